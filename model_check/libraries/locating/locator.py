@@ -1,4 +1,9 @@
-"""Locates findings in the source of a library, with the probes of its build and of any base."""
+"""Names the functions of a Raft library that most likely have the bug behind a finding.
+
+*Probes* in the build record the blocks of code that each step executes: the step's *spectrum*.
+Functions rank high if the finding's run executes them, and passing runs seldom do. Given a *base*,
+the build before the user's change, changed functions come first.
+"""
 
 from __future__ import annotations
 
@@ -31,6 +36,7 @@ from model_check.raft.age import age_of
 from spec.monitor.run import RuleViolation
 
 MOST_FUNCTIONS = 5
+"""The maximum number of functions that are named for one cause."""
 MOST_PROCESSES = 2
 """The number of runs that are recorded at the same time."""
 
@@ -42,7 +48,8 @@ def probe_table_of(library: Library, command: Sequence[str]) -> ProbeTable | Non
 
 @dataclass(frozen=True)
 class FindingLocator:
-    """Locates the findings of one check. Its paths are those in the library's package."""
+    """Locates the findings of one check. The resulting paths are relative to the library's
+    package."""
 
     library: Library
     setup: ForeignSetup
@@ -80,6 +87,7 @@ class FindingLocator:
     def _location(
         self, cause: int, run: ForeignReplay, breach: RuleViolation | None, spectra: RunSpectra
     ) -> CauseLocation:
+        """Return the suspicious functions of one cause, and its stack if it is a crash."""
         table, setup = self._table, self._setup_of(run)
         steps, printed = spectra
         assert run.violation is not None
@@ -89,13 +97,17 @@ class FindingLocator:
         weights = step_weights(run, breach.action if breach else len(run.moments))
         if breach is not None:
             explanation = f"{breach.rule.id} {breach.rule.statement} {breach.mismatch}"
-        suspects = self._ranking.suspects(steps, weights, explanation, [it.name for it in stack])
+        suspects = self._ranking.suspects(
+            steps, weights, explanation, [frame.name for frame in stack]
+        )
         diverges_at = self._divergence(setup, run)
         probes = (table.probes[block] for block in steps[diverges_at]) if diverges_at else ()
         diverging = {table.function_at(probe.file, probe.line) for probe in probes}
         changed = self._changed.keys()
         first = changed & diverging
-        suspects.sort(key=lambda it: (it.function not in first, it.function not in changed))
+        suspects.sort(
+            key=lambda suspect: (suspect.function not in first, suspect.function not in changed)
+        )
         places = [
             place
             for place in map(self._place_of, suspects)
@@ -121,6 +133,7 @@ class FindingLocator:
 
     @cached_property
     def _changed(self) -> dict[SourceFunction, list[int]]:
+        """The functions that differ from the base, with the first line of each change."""
         base = probe_table_of(self.library, self.base) if self.base else None
         return changed_lines(self._table.sources, base.sources) if base else {}
 

@@ -35,7 +35,7 @@ StepSpectrum: TypeAlias = frozenset[int]
 
 
 class RunSpectra(NamedTuple):
-    """The record of a finding's run."""
+    """The blocks that each step of a finding's run executes, and the output of its last step."""
 
     steps: list[StepSpectrum]
     """The start of the servers, and then each action, so that an action's number is its index."""
@@ -44,7 +44,8 @@ class RunSpectra(NamedTuple):
 
 
 class _ProbedServers(AdapterServers):
-    """Servers that append the spectrum of each step to `spectra`, which their variants share."""
+    """Servers that append the spectrum of each step to `spectra`, a list that their copies with
+    other settings share."""
 
     def __init__(self, setup: ForeignSetup, hits: mmap.mmap) -> None:
         super().__init__(setup)
@@ -76,7 +77,7 @@ class _ProbedServers(AdapterServers):
 
 
 class _PassingSearch(GuidedSearch[ForeignMessage]):
-    """Random runs whose violating steps leave no spectrum."""
+    """A search that takes random runs, and discards the spectrum of each violating step."""
 
     def __init__(self, servers: _ProbedServers) -> None:
         super().__init__(servers, "passing steps")
@@ -93,6 +94,7 @@ class _PassingSearch(GuidedSearch[ForeignMessage]):
 
 @contextmanager
 def _probed(setup: ForeignSetup, table: ProbeTable) -> Iterator[_ProbedServers]:
+    """Provide servers in a new process whose probes write to a temporary file."""
     with NamedTemporaryFile() as file:
         file.truncate(len(table.probes) or 1)  # an empty file cannot be mapped
         command = "env", f"{VARIABLE}={file.name}", *setup.adapter.command

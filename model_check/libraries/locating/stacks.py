@@ -21,7 +21,8 @@ def library_file(table: ProbeTable, path: str) -> str:
 
 
 def library_stack(printed: str, table: ProbeTable, library: Library) -> list[CodePlace]:
-    """Return the frames of protocol code in the first printed stack with any, innermost first."""
+    """Return the frames in the library's Raft code, innermost first, from the first ``printed``
+    stack that has such frames."""
     stacks = (
         [
             CodePlace(name=function.name, file=file, line=int(line))

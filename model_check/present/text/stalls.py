@@ -69,6 +69,7 @@ def _some(parts: Sequence[str], most: int, separator: str) -> str:
 
 
 def _kind(sent: AnyMessage) -> str:
+    """Return a short name for a message, such as "heartbeat" or "refusal"."""
     message = understood(sent) if isinstance(sent, ForeignMessage) else sent
     if isinstance(message, PullMessage):
         return type(message).__name__
