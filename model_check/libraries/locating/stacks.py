@@ -37,7 +37,10 @@ def library_stack(printed: str, table: ProbeTable, library: Library) -> list[Cod
 def stack_without_sources(printed: str, library: Library) -> list[CodePlace]:
     """Return the `library_stack` of a compiled jar: the frames in the packages of its group."""
     folder = f"{SOURCES}/{library.package.partition(':')[0].replace('.', '/')}/"
-    stacks = ([it for it in stack if it.file.startswith(folder)] for stack in _java_stacks(printed))
+    stacks = (
+        [frame for frame in stack if frame.file.startswith(folder)]
+        for stack in _java_stacks(printed)
+    )
     return _first_with_protocol_code(stacks, library)
 
 
