@@ -78,12 +78,14 @@ def test_a_crash_that_names_a_directory_has_the_same_key_at_each_server(server, 
 
 
 @pytest.mark.parametrize("release", RELEASES)
-def test_a_crash_has_a_stack_with_or_without_sources(release):
+def test_a_crash_has_a_stack_with_or_without_sources(release, monkeypatch):
+    monkeypatch.delenv("RAFT_REF_VERBOSE", raising=False)
     answer = run_on(release, "conform", "replay", "crashes-on-an-unknown-leader").stdout
     assert "stack       transitionToFollower (KafkaRaftClient.java:" in answer
 
 
-def test_a_stall_without_a_cycle_shows_its_last_steps():
+def test_a_stall_without_a_cycle_shows_its_last_steps(monkeypatch):
+    monkeypatch.delenv("RAFT_REF_VERBOSE", raising=False)
     answer = run_on(NAME, "conform", "replay", "observer-refuses-pre-votes-for-ever").stdout
     assert "FetchRefused" in answer.partition("last steps")[2].partition("evidence")[0]
     assert "S1, which is cut off, leads term 1" in answer
