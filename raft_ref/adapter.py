@@ -391,8 +391,10 @@ def _outputs(server: AdapterServer, kind: str) -> Json:
 
 
 def _reports(server: AdapterServer, method: str) -> bool:
-    """An override of `provides` may have been written before the protocol had this method."""
-    return AdapterServer.provides(server, method) and server.provides(method)
+    """Return whether ``server`` implements the optional ``method``. Older code may not know the
+    name in its `provides`, or may use the name for a setting: ``request_timeout = 2.0``."""
+    is_overridden = AdapterServer.provides(server, method) and callable(getattr(server, method))
+    return is_overridden and server.provides(method)
 
 
 def _from(node: int, messages: list[Json]) -> list[Json]:

@@ -31,6 +31,7 @@ from model_check.oracle.setup import ForeignSetup
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from raft_ref import ElectionTimeout, RequestTimeout
+from raft_ref.adapter import _reports
 from tests.oracle.test_guided import core
 from tests.oracle.test_healing import ALL, COMMAND_1, NO_RETRY, played
 from tests.oracle.test_searched_events import recorded_steps, timed_events
@@ -189,3 +190,9 @@ def test_a_removed_leader_that_the_operator_stops_answers_no_fetch(start, monkey
     healing = heal(with_lost_entry(start("", "polls")))
     assert (healing.run.violated, healing.undecided) == (None, None)
     assert RunningCluster(healing.run).leader() == 2
+
+
+@pytest.mark.parametrize(("value", "is_event"), [(2.0, False), (lambda _: [], True)])
+def test_an_older_adapter_may_have_a_setting_named_like_the_event(value, is_event):
+    server = type("Older", (retrying_adapter.RetryingRaft,), {"request_timeout": value})
+    assert _reports(server(1, [1, 2, 3], {}), "request_timeout") is is_event
