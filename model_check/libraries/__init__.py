@@ -14,7 +14,7 @@ To add a library:
 1. Put its adapter, build file and ``library.toml`` into a new folder, named as the library with
    ``_`` for ``-``. The build adds the protocol file that ``raft-ref adapter new`` writes.
 2. Put files that differ between versions into ``api/VERSION/``. The newest that compiles is used.
-   A checkout first tries ``api/unreleased/``.
+   A checkout also gets each ``api/unreleased/NAME.*`` if its sources contain that NAME.
 3. Put its known bugs, if any, into ``findings/known.toml``, beside their schedules, and its fixed
    bugs into ``history/bugs.toml``.
 4. Write ``tests/libraries/FOLDER/fork.toml``. ``.ci/slow libraries`` then builds and checks it.

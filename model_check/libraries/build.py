@@ -55,8 +55,8 @@ def built(
         package = tools.find_package(choice.library, Path(choice.source).resolve())
         version = declared_version(package)
     variants = adapter_variants(choice.library, version)
-    if checkout and (unreleased := choice.library.directory / "api" / "unreleased").is_dir():
-        variants.insert(0, {**variants[0], **read_files(unreleased)})
+    if checkout and (unreleased := unreleased_files(choice.library, checkout)):
+        variants.insert(0, {**variants[0], **unreleased})
     key = _cache_key(choice, variants, checkout, instrumentation)
     try:
         while (build := cache.use(key, tools.program)) is None:
@@ -113,6 +113,22 @@ def adapter_variants(library: Library, version: str | None = None) -> list[Files
         common | dict(file for layer in layers(api.name) for file in read_files(layer).items())
         for api in apis_in_order
     ] or [common]
+
+
+def unreleased_files(library: Library, checkout: Checkout) -> Files:
+    """Return the adapter's files for the unreleased additions to the API that ``checkout`` has.
+
+    Each file is named after an addition, and is chosen alone. Otherwise a commit that adds one
+    setting would switch on another, whose old bugs ``--against`` would then report as new.
+    """
+    return {
+        path.name: path.read_bytes()
+        for path in library.directory.glob("api/unreleased/*")
+        if any(
+            name.endswith(path.suffix) and path.stem.encode() in content
+            for name, content in checkout.files.items()
+        )
+    }
 
 
 def _read_checkout(choice: LibraryChoice, tools: type[Toolchain]) -> Checkout | None:

@@ -13,9 +13,9 @@ import pytest
 
 from model_check.cli.main import run
 from model_check.libraries import build, cache, catalogue
-from model_check.libraries.build import adapter_variants, built
+from model_check.libraries.build import adapter_variants, built, unreleased_files
 from model_check.libraries.catalogue import LibraryError, choose, libraries
-from model_check.libraries.checkout import mirror, read_files
+from model_check.libraries.checkout import Checkout, mirror, read_files
 from model_check.libraries.go import Go
 from model_check.libraries.toolchain import CompileError
 from spec.monitor.profiles import profile_named
@@ -91,6 +91,18 @@ def test_the_variant_for_the_declared_version_comes_first(version, release, is_a
     first, *others = adapter_variants(libraries()["openraft"], version)
     assert f'"={release}"'.encode() in first["Cargo.toml"]
     assert (("replacements.toml" in first), len(others)) == (is_alpha, 2)
+
+
+LATER_SETTINGS = ["disable_proposal_forwarding", "max_apply_unpersisted_log_limit"]
+
+
+@pytest.mark.parametrize("settings", [[], LATER_SETTINGS[:1], LATER_SETTINGS[1:], LATER_SETTINGS])
+def test_a_checkout_gets_exactly_the_unreleased_settings_that_it_has(settings):
+    files = {"src/config.rs": " ".join(settings), "TODO.md": " ".join(LATER_SETTINGS)}
+    checkout = Checkout({name: text.encode() for name, text in files.items()}, Path())
+    chosen = unreleased_files(libraries()["raft-rs"], checkout)
+    assert sorted(chosen) == [f"{setting}.rs" for setting in settings]
+    assert chosen.keys() <= adapter_variants(libraries()["raft-rs"])[0].keys()
 
 
 def test_concurrent_checks_build_once_and_try_the_newest_api_first(compiled):

@@ -9,16 +9,17 @@
 #[macro_use]
 mod promises;
 
-mod api;
 mod calls;
 mod check_elections;
 mod check_messages;
 mod check_ready;
 mod check_replication;
 mod check_requests;
+mod disable_proposal_forwarding;
 mod events;
 mod faults;
 mod fingerprint;
+mod max_apply_unpersisted_log_limit;
 mod members;
 mod messages;
 mod model_log;

@@ -147,7 +147,7 @@ impl Peer {
         self.check_replication(&done, waiting);
         self.check_messages(&done);
         if self.leads() && done.before.role != StateRole::Leader {
-            self.settings.later.configure_leader(&mut self.node.raft);
+            self.settings.unpersisted_limit.configure_leader(&mut self.node.raft);
         }
     }
 }

@@ -120,7 +120,7 @@ impl Peer {
 
     /// Returns the last entry that may be handed out once it is committed.
     fn last_to_apply(&self) -> u64 {
-        let ahead = if self.leads() { self.settings.later.unpersisted_limit() } else { 0 };
+        let ahead = if self.leads() { self.settings.unpersisted_limit.0 } else { 0 };
         self.node.raft.raft_log.persisted.saturating_add(ahead)
     }
 

@@ -50,7 +50,7 @@ impl Peer {
         let must_accept = if self.leads() {
             raft.promotable() && raft.lead_transferee.is_none() && self.has_room_for(size)
         } else {
-            raft.leader_id != INVALID_ID && self.settings.later.forwards_proposals(raft.id)
+            raft.leader_id != INVALID_ID && self.settings.forwarding.is_on(raft.id)
         };
         let is_open = raft.prs().get(raft.id).is_some() && raft.lead_transferee.is_none();
         let may_accept = must_accept || self.leads() && is_open;

@@ -5,7 +5,8 @@
 //! *setting* is a field of the library's `Config` or a choice of the application, and raft-ref
 //! draws it for each run. Runs that draw none, such as older saved runs, have the `fixed` values.
 
-use crate::api::LaterSettings;
+use crate::disable_proposal_forwarding::Forwarding;
+use crate::max_apply_unpersisted_log_limit::UnpersistedLimit;
 use crate::messages::{FORWARDED_COMMAND, FORWARDED_TRANSFER};
 use crate::protocol::{About, Id, Init, PerServer, Setting};
 use crate::{events, promises};
@@ -59,7 +60,8 @@ pub struct Settings {
     has_wide_limits: bool,
     configs: Vec<Config>,
     pub application: Application,
-    pub later: LaterSettings,
+    pub forwarding: Forwarding,
+    pub unpersisted_limit: UnpersistedLimit,
 }
 
 /// The choices that the library leaves to an application. `Reader::application` describes them.
@@ -89,9 +91,11 @@ impl Settings {
             }
         }
         let has_wide_limits = init.option("wide_limits")?.unwrap_or(false);
-        let later = LaterSettings::read(init)?;
+        let forwarding = Forwarding::read(init)?;
+        let unpersisted_limit = UnpersistedLimit::read(init)?;
         let mut reader = Reader { init, is_mixed: switches.contains("mixed"), has_wide_limits };
-        let configs = Vec::from_iter(reader.configs()?.into_iter().map(|it| later.added_to(it)));
+        let configs =
+            Vec::from_iter(reader.configs()?.into_iter().map(|it| forwarding.added_to(it)));
         let application = reader.application()?;
         let mut usually = |option, about, in_tikv: bool| {
             let setting = choice(option, about).draw([true, true, true, false]);
@@ -115,7 +119,15 @@ impl Settings {
             config.validate().map_err(|error| format!("server {}: {error}", config.id))?;
         }
         let (voters, switches) = (init.voters(), Vec::from_iter(switches));
-        Ok(Self { voters, switches, has_wide_limits, configs, application, later })
+        Ok(Self {
+            voters,
+            switches,
+            has_wide_limits,
+            configs,
+            application,
+            forwarding,
+            unpersisted_limit,
+        })
     }
 
     pub fn has(&self, switch: &str) -> bool {

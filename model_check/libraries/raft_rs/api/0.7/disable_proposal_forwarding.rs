@@ -1,0 +1,21 @@
+//! Stands in for a setting that 0.7.0 lacks: its followers always forward proposals.
+
+use crate::protocol::{Id, Init};
+use raft::Config;
+
+/// Which servers forward proposals to the leader.
+pub struct Forwarding;
+
+impl Forwarding {
+    pub fn read(_: &mut Init) -> Result<Self, String> {
+        Ok(Self)
+    }
+
+    pub fn added_to(&self, config: Config) -> Config {
+        config
+    }
+
+    pub fn is_on(&self, _: Id) -> bool {
+        true
+    }
+}

@@ -1,0 +1,20 @@
+//! The setting `max_apply_unpersisted_log_limit` of the branch master, which TiKV uses.
+
+use crate::{protocol::Init, settings::field, storage::Store};
+use raft::{Config, Raft};
+
+/// How many entries a leader may apply before they are on its disk.
+pub struct UnpersistedLimit(pub u64);
+
+impl UnpersistedLimit {
+    pub fn read(init: &mut Init) -> Result<Self, String> {
+        let default = Config::default().max_apply_unpersisted_log_limit;
+        let limit = field("max_apply_unpersisted_log_limit", default);
+        Ok(Self(init.setting(limit.draw([0, 1, 1024]).preset("tikv", 1024))?.at(1)))
+    }
+
+    /// Sets the limit that the library clears whenever it becomes a follower.
+    pub fn configure_leader(&self, raft: &mut Raft<Store>) {
+        raft.set_max_apply_unpersisted_log_limit(self.0);
+    }
+}
