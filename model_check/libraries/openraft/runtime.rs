@@ -28,6 +28,8 @@ struct Scheduler {
     spawner: LocalSpawner,
     now: Cell<Instant>,
     timers: RefCell<Vec<(Instant, oneshot::Sender<()>)>>,
+    /// The deadline of the last sleep that has ended early.
+    skipped: Cell<Option<Instant>>,
     /// The tasks that wait in `idle`.
     yielded: RefCell<VecDeque<oneshot::Sender<()>>>,
 }
@@ -48,6 +50,7 @@ impl Executor {
             spawner: pool.spawner(),
             now: Cell::new(Instant(LONG_TIME)), // openraft subtracts timeouts from it
             timers: RefCell::default(),
+            skipped: Cell::default(),
             yielded: RefCell::default(),
         });
         Self { pool, scheduler }
@@ -134,6 +137,13 @@ pub fn sleep_until(deadline: Instant) -> Sleep {
     let (sender, receiver) = oneshot::channel();
     current().timers.borrow_mut().push((deadline, sender));
     receiver.map(drop).boxed_local()
+}
+
+/// Records that a sleep ends before `deadline`, and returns whether the last such sleep had it too.
+#[allow(dead_code, reason = "only 0.10 skips sleeps by their deadline")]
+pub fn is_skipped_again(deadline: Instant) -> bool {
+    let scheduler = current();
+    deadline > scheduler.now.get() && scheduler.skipped.replace(Some(deadline)) == Some(deadline)
 }
 
 pub fn timeout_at<F>(deadline: Instant, future: F) -> Timeout<F> {

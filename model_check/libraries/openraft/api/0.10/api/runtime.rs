@@ -11,6 +11,14 @@ use tokio::sync::{mpsc, Mutex, MutexGuard};
 /// The time that passes whenever openraft reads the clock. It orders reads and heartbeats by time.
 pub const CLOCK_STEP: Duration = Duration::from_nanos(1);
 
+/// Ends a short sleep at once, such as the pause that collects completed writes. The clock stays, so
+/// a ticker would then compute the same deadline for ever: its second sleep really waits.
+async fn skip_pause(deadline: Instant) {
+    if runtime::is_skipped_again(deadline) {
+        runtime::sleep_until(deadline).await;
+    }
+}
+
 #[derive(Debug)]
 pub struct SteppedRuntime;
 
@@ -24,7 +32,7 @@ impl AsyncRuntime for SteppedRuntime {
 
     fn sleep_until(deadline: Instant) -> Sleep {
         if deadline - Instant::now() <= runtime::SHORT_TIME {
-            return async {}.boxed_local(); // such as the pause that collects completed writes
+            return skip_pause(deadline).boxed_local();
         }
         runtime::sleep_until(deadline)
     }
