@@ -23,8 +23,10 @@ from model_check.drive.against.replay import (
     listing_run,
     violations_by,
 )
+from model_check.drive.move_removal import kind_of_message
 from model_check.drive.run import Run, RunMove, delivery_of
 from model_check.drive.servers import Servers
+from model_check.drive.stabilize import stabilize
 from model_check.findings.conditions import LOST_WRITE, unusual
 from model_check.findings.signature import Signature
 from raft_ref import HeartbeatTimeout, Leader, NodeId
@@ -35,6 +37,13 @@ LITERAL_TRIES = 12
 """The number of tries if the base takes the same moves, which leaves little to vary."""
 INSERTIONS = 8, 24, 2, 64
 """The limits on the moves that are inserted at one place, which the tries take in turn."""
+ROUND_TRIP_MOVES = 24
+"""The limit on the deliveries and writes that follow one heartbeat."""
+
+
+def _last_sent(run: Run[Any]) -> set[tuple[NodeId, object]]:
+    """Return the destination and the kind of each message that the last move has sent."""
+    return {(sent.link[1], kind_of_message(sent)) for sent in run.sent}
 
 
 def _progress(run: Run[Any], node: NodeId) -> tuple[int, ...]:
@@ -72,6 +81,7 @@ class NearbySearch:
                 self._earlier.append(position)
             self.progress.append(_progress(run, move.node))
             self.work.append([*run.work_left([move.node])])
+        self._last_sent = _last_sent(run)
 
     def is_in_place(self, node: NodeId) -> bool:
         """Return whether a violation at ``node`` can correspond to the occurrence."""
@@ -92,7 +102,43 @@ class NearbySearch:
                 return True
             if (steps := steps - len(replay.run.moves)) <= 0:
                 break
-        return False
+        return is_literal and self.occurrence.is_of_one_server and self._is_sent_later(base)
+
+    def _is_sent_later(self, base: Servers[Any]) -> bool:
+        """Return whether the violating step sends a message that the base sends only after the
+        round trip of a heartbeat, with the same violation.
+
+        For example, the base sends each snapshot wrongly, and the change sends snapshots sooner.
+        """
+        replay = TolerantReplay(self.occurrence, base, self.before_each)
+        replay.shows_violation()
+        run, node = replay.run, self.occurrence.moves[-1].node
+        if run.failure is not None or not (early := self._last_sent - _last_sent(run)):
+            return False
+        start, is_found = len(run.moves), False
+
+        def take(move: RunMove[Any]) -> None:
+            nonlocal is_found
+            self.before_each()
+            is_same = any(map(self.is_same, violations_by(run, [move])))
+            is_found |= is_same and move.node == node and bool(early & _last_sent(run))
+
+        for heartbeat in [*run.moves_for(node, HeartbeatTimeout())]:
+            take(heartbeat)
+            stabilize(
+                run,
+                {node, *(peer for peer, _ in early)},
+                limit=ROUND_TRIP_MOVES,
+                only=lambda sent: sent.origin >= start or run.network == "fifo",
+                take=take,
+            )
+        return is_found
+
+    def is_same(self, found: Signature) -> bool:
+        """Return whether ``found`` is like the occurrence, and has no rare condition that the
+        occurrence lacks."""
+        further = found.needs - self.occurrence.signature.needs
+        return self.occurrence.is_like(found) and not (unusual(further) or LOST_WRITE in further)
 
 
 class _VariedReplay(TolerantReplay):
@@ -118,7 +164,7 @@ class _VariedReplay(TolerantReplay):
             if self._is_found or self.run.failure is not None:
                 return self._is_found
         if occurrence.stall:
-            return any(map(self._is_same, self.healed()))
+            return any(map(self._search.is_same, self.healed()))
         # The base may do later what the changed build does in the last step.
         self._insert(self._ends_of(occurrence.moves[-1]), lambda: False)
         return self._is_found
@@ -196,12 +242,6 @@ class _VariedReplay(TolerantReplay):
 
     def _note(self, node: NodeId, found: list[Signature]) -> None:
         """Record whether a step of ``node`` with these violations is the one that is sought."""
-        if self._search.is_in_place(node) and any(map(self._is_same, found)):
+        if self._search.is_in_place(node) and any(map(self._search.is_same, found)):
             self._violations += 1
             self._is_found |= self._search.corresponds(self._position, self._violations)
-
-    def _is_same(self, found: Signature) -> bool:
-        """Whether ``found`` is like the occurrence, and has no rare condition that the occurrence
-        lacks."""
-        further = found.needs - self.occurrence.signature.needs
-        return self.occurrence.is_like(found) and not (unusual(further) or LOST_WRITE in further)

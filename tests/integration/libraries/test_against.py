@@ -2,6 +2,7 @@
 
 import json
 import sys
+from contextlib import closing
 from dataclasses import replace
 from pathlib import Path
 
@@ -9,10 +10,18 @@ import pytest
 
 from model_check.cli.main import run
 from model_check.drive.against import nearby
+from model_check.drive.against.replay import Occurrence, listing_run, violations_by
+from model_check.drive.run import Run
+from model_check.drive.stabilize import stabilize
 from model_check.ladder.plan import RUNGS
 from model_check.libraries import catalogue
 from model_check.libraries.catalogue import LibraryError
 from model_check.oracle.adapter.cluster import Adapter
+from model_check.oracle.guided.adapter import AdapterServers
+from model_check.oracle.setup import ForeignSetup
+from model_check.raft.bounds import Bounds
+from model_check.raft.check import Setup
+from raft_ref import ElectionTimeout, HeartbeatTimeout
 from raft_ref.examples import toy
 from tests.ladder.test_surveys import guided
 from tests.support import in_process
@@ -242,3 +251,38 @@ def test_a_new_breach_is_blamed_only_for_harm_that_needs_it(
     code, out, report = conform([fails], [saves_role, leads_on], AGAINST, "--stop-at-first")
     assert (code, [finding["property"] for finding in report["findings"]]) == (1, violated)
     assert ("crashes a server" in out) == ("Totality" in violated)
+
+
+def lies_after(acks, to="m['from']"):
+    """The leader sends a wrong commit index once a follower has acknowledged so often."""
+    return f"""        self.acks = [*getattr(self, "acks", []), m["from"]]
+        if self.acks.count(m["from"]) == {acks}:
+            self.send({to}, "append", prev=0, prev_term=0, entries=[], commit=99)
+        for index in range(self.commit"""
+
+
+@pytest.mark.parametrize(
+    ("in_base", "is_old"),
+    [(lies_after(2), True), (lies_after(3), False), (lies_after(2, to=3), False)],
+    ids=["a round trip later", "two round trips later", "to another server"],
+)
+def test_a_wrong_message_is_old_if_the_change_only_sends_it_sooner(
+    in_base, is_old, tmp_path, monkeypatch
+):
+    monkeypatch.setattr(Adapter, "start", in_process.start)
+
+    def servers(name, edit):
+        text = Path(toy.__file__).read_text("utf-8")
+        (tmp_path / name).write_text(text.replace("        for index in range(self.commit", edit))
+        adapter = Adapter(command=(sys.executable, str(tmp_path / name)), servers=3, step_timeout=9)
+        space = Setup(bounds=Bounds(), rules=True)
+        return closing(AdapterServers(ForeignSetup(adapter=adapter, space=space)))
+
+    with servers("base.py", in_base) as base, servers("changed.py", lies_after(1)) as changed:
+        taken = Run(changed)
+        for event in ElectionTimeout(), HeartbeatTimeout():
+            taken.take(next(taken.moves_for(1, event)))
+            stabilize(taken, [1, 2], limit=2)
+        (signature,) = violations_by(listing_run(changed), taken.moves)
+        search = nearby.NearbySearch(Occurrence(changed, taken.moves, signature), changed, tuple)
+        assert search.finds(base, 100, is_literal=True) is is_old
