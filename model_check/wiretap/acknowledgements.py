@@ -6,9 +6,11 @@ pre-vote request or a rejection is a *claim* about how far its log goes. `losses
 One rule is checked here, FOLLOWER-PREV-MATCH: for example, a follower accepts entries after entry 6
 of term 2, although requests have brought it that term only up to index 4.
 
-The *tree* has the leaders' logs as their requests show them. In a *one-way* protocol such as
-etcd's, a response does not name its request. A *life* numbers one run of a server, from a start to
-a crash. A line number of 0 means that there is no such line in the recording.
+The *tree* has the leaders' logs as their requests show them. A request is from an *unknown log* if
+the tree has no log of its sender for that term. ``origins.empty`` is the index at which an empty
+log ends, and ``late_start`` is set if the cluster may be older than the recording. In a *one-way*
+protocol such as etcd's, a response does not name its request. A *life* numbers one run of a server,
+from a start to a crash. A line number of 0 means that there is no such line in the recording.
 """
 
 from __future__ import annotations
@@ -225,6 +227,7 @@ class AcknowledgementChecks:
             end = min(end, reply.match_index)
         if reply.next_index is not None and reply.next_index > origins.empty + 1:
             end = min(end, reply.next_index - 1)
+        # A reply is not plain if a further field may restrict its success.
         if not reply.is_plain or end < request.end:
             return False
         if self._tree.is_of_leader(request) and self._check_previous(reply.call, reply.line):
@@ -278,7 +281,7 @@ class AcknowledgementChecks:
         """Return the last entries that a server acknowledged in a term, committed by counting its
         own copy, or sent before it resumed the term. Whether heartbeats count is known only at the
         end of the recording: ``is_final``."""
-        # Some followers accept every heartbeat, and their leaders do not count on those.
+        # Some followers accept every heartbeat unchecked, so their success acknowledges nothing.
         counts_heartbeats = is_final and self._checks_heartbeats and not self.unchecked_heartbeat
         activity, found = self.servers[server].terms[term], []
         for has_entries, (index, last, asked, line) in activity.acknowledged.items():
@@ -302,8 +305,8 @@ class AcknowledgementChecks:
     def _keep_highest(
         self, state: ServerActivity, term: int, new: tuple[int, int, int, int], *, has_entries: bool
     ) -> None:
-        """Keep an acknowledgement if it is the highest of its term, or repeats that after a
-        restart."""
+        """Keep an acknowledgement if it is the highest of its term, or repeats the highest after a
+        restart. ``new[0]`` is its index, and ``new[3]`` the line of the reply."""
         best = state.terms[term].acknowledged
         old = best.get(has_entries)
         if old is None or new[0] > old[0] or (new[0] == old[0] and old[3] < state.started):
@@ -345,6 +348,7 @@ class AcknowledgementChecks:
             return True
         if author is None or author.first.sender == server:
             return True
+        # The server may know that its own entry at this index is committed.
         if index <= self._knowledge.known[server].confirmed:
             return True
         may_be_older = late_start and not late_start.was_seen_below(server, term)
@@ -374,7 +378,8 @@ class AcknowledgementChecks:
         request = reply.call.request
         self._checks_heartbeats |= not request.runs
         best = self.servers[request.receiver].terms[request.term].acknowledged.get(True)
-        # Requests below a snapshot may be refused, and a snapshot has only committed entries.
+        # A server may refuse requests below its snapshot. The snapshot has only committed entries,
+        # and `told` is the highest commit index that the server has heard of.
         is_uncommitted = request.index > self._knowledge.known[request.receiver].told
         if best and is_uncommitted and request.index <= best[0] and best[3] < reply.call.line:
             self.refused_again = self.refused_again or (best[3], request.line, reply.line)

@@ -120,7 +120,8 @@ class AllChecks:
     def _sent(self, request: TappedRequest) -> None:
         """Dispatch a request or a one-way response that has been sent."""
         kind, late_start = request.kind, self.late_start
-        if kind in ("transfer", "pre-vote grant"):  # a pre-vote grant has the candidate's term
+        # A TimeoutNow matters only on delivery. A pre-vote grant does not show its sender's term.
+        if kind in ("transfer", "pre-vote grant"):
             return
         if late_start and request.term > 0 and self._was_built_during_recording(request):
             late_start.saw(request.sender, request.term)
@@ -133,6 +134,7 @@ class AllChecks:
             self._commits.send(request)
         elif kind == "vote":
             if (request.sender, request.term) not in self._elections.campaigns:
+                # `shown[0]` is the highest term in the server's messages so far.
                 self._pre_votes.campaign(request, self._elections.terms[request.sender].shown[0])
             self._elections.send(request)
             self._acks.vote(request.sender, request, request.line)
@@ -161,6 +163,7 @@ class AllChecks:
         kind = response.kind
         acknowledges = kind == "ack" and response.index > self._wire.origins.empty
         known = self.knowledge.known[response.sender]
+        # The sender may know of commits that it was told of, or was justified in making as leader.
         self._elections.respond(
             response, max(known.told, known.justified), acknowledges=acknowledges
         )

@@ -94,6 +94,7 @@ def _advice(wire: WireVerdict, stopped_by: str | None) -> str:
         return "--verbose shows how the fields were read"
     if wire.verdict == "inconclusive" and not wire.lines:  # the command stopped before this run
         return advice_after_stop(stopped_by, CHECK_FIELDS)
+    # The `withheld` reasons name missing evidence, which correcting the fields cannot supply.
     only_lacks_evidence = wire.withheld and len(wire.withheld) == len(wire.reasons)
     return _RECORD_AGAIN if only_lacks_evidence else CHECK_FIELDS
 

@@ -64,7 +64,8 @@ class TappedRequest(_Tapped, tag=6):
     entry with its own log."""
     snapshot_index: int | None
     runs: tuple[tuple[int, int], ...]
-    """Its entries, as inclusive ranges of their numbers in the `EntryTable`."""
+    """Its entries, as inclusive ranges of their serial numbers in the `EntryTable`, which are not
+    log indexes."""
     end: int
     """The index of its last entry; ``index`` if it has none."""
     end_term: int
@@ -121,7 +122,8 @@ class UnansweredCall(_Tapped, tag=2):
 
 
 class TappedStart(_Tapped, tag=4):
-    """A start or a restart of a server."""
+    """A start or a restart of a server. The flags declare whether it may show a term before storing
+    it, answer a snapshot before installing it, and resume its role after a restart."""
 
     server: ServerLabel
     life: int

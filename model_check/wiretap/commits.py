@@ -6,6 +6,14 @@ that each server can know from the messages that have reached it. This module re
 goes beyond that bound. For example, a leader of three servers sends leaderCommit=5, although no
 follower has acknowledged more than index 4 to it: COMMIT-QUORUM.
 
+A server has three bounds. ``told`` is the highest commit index that it has heard of. ``confirmed``
+is the highest index at which it can know its own entry to be committed. ``justified`` is the
+highest index that acknowledgements have allowed it to commit as leader. Any server may also know of
+commits up to ``known_to_all``, which rises only if the cluster uses ReadIndex requests.
+
+A commit needs a ``share`` of the voters: a majority, or half if they never change. The *tree* has
+the leaders' logs; its ``term_at`` returns an entry's term and a line that shows it.
+
 Nothing is reported if the missing evidence may predate the recording (`LateStart`), or if the
 voters are uncertain (`Membership`). Fields may number entries differently; adding
 ``origins.FIELD.least`` converts an index to the lowest prevLogIndex that it can mean.
@@ -106,8 +114,8 @@ class CommitChecks:
     def apply(self, applied: TappedApply, terms: ShownTerms) -> None:
         """Check that an applied command is the same on all servers, and is known to be committed.
 
-        ``terms`` has the terms in the server's messages. If the server leads the latest of them,
-        and was not told of this commit, it has committed the index itself.
+        ``terms`` has the terms in the server's messages. If the server has ``led`` the latest of
+        them, and was not told of this commit, it has committed the index itself.
         """
         server, line = applied.server, applied.line
         block = self._applied[applied.index >> BLOCK_BITS]
@@ -163,7 +171,8 @@ class CommitChecks:
             knowledge.highest, knowledge.highest_line = index, line
         if index > known.justified and index > known.told and index > knowledge.known_to_all:
             known.justified = index  # so that later messages do not repeat the finding
-            # It may be the sole voter, also by an entry that it has not sent.
+            # The leader may be a quorum by itself, and then needs no acknowledgement. Those of
+            # followers do not count for an entry of an earlier term (§5.4.2).
             matches = {server: ANY_INDEX} if found and found[0] != term else progress.matches
             if self._quorum_index(term, matches) < index:
                 if not self._lacks_evidence(term, index, line):
@@ -237,7 +246,7 @@ class CommitChecks:
 
     def _may_know(self, server: ServerLabel, term: int, index: int, line: int) -> bool:
         """Return whether a server can know of an index that no recorded message has brought it."""
-        # It may have committed alone, as a leader whose requests are still to leave.
+        # A sole voter may have committed the index alone, before sending any request as leader.
         return server in self._members.sole_voters or self._lacks_evidence(term, index, line)
 
     def _report_early_commit(
@@ -252,6 +261,8 @@ class CommitChecks:
         progress, voters = self._progress[server, term], self._members.at(term, index).everyone
         held = self._quorum_index(term, progress.matches)
         best = sorted(progress.lines, key=progress.matches.__getitem__, reverse=True)
+        # A quorum needs this many followers (`share` is 0 for half, and 1 for a majority). Cite the
+        # last two of them, and then non-voters that the leader may have counted.
         needed = (len(voters) + 1 + self._members.share) // 2 - (server in voters)
         shown = [follower for follower in best if follower in voters][max(needed - 2, 0) : needed]
         shown += [

@@ -3,7 +3,8 @@ that were committed in earlier terms (§5.4).
 
 For example, the leader of term 2 sends leaderCommit=5, and its entry 5 has term 2. The leader of
 term 3 violates the property if its requests show another term at index 5, or if it was elected with
-lastLogIndex=4. The leaders' logs, as far as their requests show them, come from `EntryTree`.
+lastLogIndex=4. The leaders' logs, as far as their requests show them, come from `EntryTree`. Its
+``term_at`` returns an entry's term and a line of the recording that shows it.
 """
 
 from __future__ import annotations
@@ -32,6 +33,7 @@ def check_completeness(
     earlier: list[_Commit] = []
     for term, log in sorted(tree.leaders.items()):
         leader, leads = log.first.sender, log.first.line
+        # A request that left after its sender's recorded crash is no evidence against the sender.
         if log.first.is_after_crash:
             continue
         for commit in earlier:
@@ -83,6 +85,7 @@ def _short_log(
     if vote_request is None:
         return None
     committed = tree.term_at(commit.leader_term, commit.highest)
+    # Adding `last.most` gives the highest index that this implementation's lastLogIndex can mean.
     is_short = vote_request.index + wire.origins.last.most < commit.highest
     if not (is_short or (committed and vote_request.index_term < committed[0])):
         return None

@@ -10,7 +10,8 @@ call, so it is compared with the terms shown before the call began.
 
 In a *one-way* protocol such as etcd's, a response does not name its request. A *life* numbers one
 run of a server, from a start to a crash. ``late_start`` is set if the cluster may be older than the
-recording, so that votes may be missing.
+recording, so that votes may be missing, except those of a server that ``was_seen_below`` their
+term. To *withhold* a violation that cannot be proved makes the verdict inconclusive.
 """
 
 from __future__ import annotations
@@ -43,11 +44,9 @@ class ShownTerms:
 
     shown: tuple[int, int] = (NO_TERM, 0)
     durable: tuple[int, int] = (NO_TERM, 0)
-    """The highest term that it must have stored. With an asynchronous disk, not every message
-    proves that."""
+    """The highest term that it must have stored. An asynchronous disk may lag behind `shown`."""
     before_start: tuple[int, int] = (NO_TERM, 0)
-    """The value of `durable` at its latest start, in the line `started`. It must not fall below
-    this."""
+    """The value of `durable` at its latest start. Its term must not fall below this."""
     started: int = 0
     has_async_disk: bool = False
     followed: TappedReply | None = None
@@ -249,7 +248,8 @@ class ElectionChecks:
         term."""
         votes, started = self._votes[server, term], self.terms[server].started
         if (same := votes.get(vote.candidate)) is not None:
-            if same.line < started:  # it knows this vote since its restart
+            # A vote that is repeated after a restart shows that the restart has not lost it.
+            if same.line < started:
                 votes[vote.candidate] = vote
             return
         if votes:

@@ -58,6 +58,7 @@ class EntryTable:
             return ((first, first + len(entries) - 1),), len(entries)
         runs, count = [], 0
         for run in entries:
+            # (1, 0) is an invalid run, which the next test refuses.
             first, last = run if type(run) is list and len(run) == 2 else (1, 0)
             if type(first) is not int or type(last) is not int or first > last:
                 raise NotUnderstood("its entries are neither objects nor runs of item numbers")
@@ -97,7 +98,8 @@ class EntryTable:
         self._count += 1
         try:
             item = self._parse(line, value)
-        except NotUnderstood as problem:  # it matters only if it is sent as an entry
+        except NotUnderstood as problem:
+            # An item need not be a log entry, so the error waits until a request sends it as one.
             item = TappedItem(value, str(problem))
         self._items[number >> BLOCK_BITS][number] = item
 
@@ -106,6 +108,7 @@ class EntryTable:
         if not isinstance(value, dict):
             raise NotUnderstood("it is no object")
         shape, read = self._shapes.shape("", "entry", value), value
+        # A shape says which field has which meaning. Numbers may be quoted, as in protobuf's JSON.
         if shape.problem or self._shapes.is_quoted:
             shape, read = self._shapes.unquoted("", "entry", value)
         term, index, command = shape.read(read)

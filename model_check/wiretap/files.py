@@ -70,7 +70,8 @@ def read_and_check_wire(
     )
     if skipped.strange is None:
         return wire, verdict
-    # It may be a record with a mistyped "e", and a missing record can make a server look wrong.
+    # The strange object may be a record with a mistyped "e", and a missing record can make a server
+    # look wrong.
     number, line = skipped.strange
     reason = f'line {number} is an object without the field "e": {excerpt(line)}'
     reasons = [reason, *verdict.reasons]

@@ -3,6 +3,9 @@
 A rejection or an election is always safe, so these patterns are hints and never violations. For
 example, if followers start elections just after they have answered their leader, AppendEntries
 probably does not reset the election timer. Line numbers in the recording serve as its clock.
+
+The *tree* has each leader's log as *runs*: for each term, the range of indexes up to ``high``.
+``knowledge.highest`` is the highest committed index, first shown in ``highest_line``.
 """
 
 from __future__ import annotations

@@ -127,11 +127,13 @@ class ClusterKnowledge:
         request, origins = call.request, self._origins
         known, term = self.known[request.receiver], request.term
         commit = origins.empty if request.commit is None else request.commit + origins.commit.most
-        # A one-way heartbeat commits only what its receiver has acknowledged.
+        # A one-way heartbeat commits only entries that its receiver has acknowledged. For other
+        # heartbeats and for votes, no such convention is known, so their commit index is trusted.
         is_unknown = request.kind == "heartbeat" and not self._is_one_way
-        if is_unknown or request.kind == "vote":  # how these confirm an entry is not known
+        if is_unknown or request.kind == "vote":
             self._learn(known, commit)
             return
+        # With the committed entry's term, the receiver can confirm that entry in its own log.
         if request.has_commit_term:
             self._learn(known, commit)
         if request.snapshot_index is not None:
@@ -172,7 +174,8 @@ class ClusterKnowledge:
         if request.kind == "vote":
             return
         match = self.reach(request) if reply.success else origins.empty
-        if reply.stated >= match:  # it may speak of earlier requests, too
+        # `stated` is the highest number in the reply that may be an index of the follower's log.
+        if reply.stated >= match:
             known = self.known[follower]
             held = max(self.confirmed(known), self._highest_match(known, term))
             match = max(match, min(reply.stated + 1, held))

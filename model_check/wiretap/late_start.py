@@ -6,7 +6,9 @@ recording. For example, the first line is a heartbeat of term 3 with prevLogInde
 term 3, and the acknowledgements of entries up to 40, are then not required. But once a server has
 been seen in term 3, all that it does in term 4 must be in the recording.
 
-"The start" always means the start of the recording.
+"The start" always means the start of the recording. Three facts are tracked: the lowest term in
+which each server was seen, the `index` up to which entries may be older than the start, and how
+much each follower can have acknowledged before the start.
 """
 
 from __future__ import annotations
@@ -138,12 +140,14 @@ class LateStart:
             return True
         log, found = self._tree.leaders.get(leader_term), self._tree.term_at(leader_term, index)
         is_beyond = log and log.last_term == leader_term and index > log.runs[leader_term].high
+        # Find the entry's term. Every entry after one of the leader's own term has that term, too.
         term = found[0] if found else leader_term if is_beyond else NO_TERM
         if not self.may_be_led_before_start(term):
             return False
         if term in self._tree.leaders:
             self.withhold(line, f"entry {index}")
         else:
+            # The entry has no recorded leader, so it is taken to be older than the recording.
             self.index = index
         return True
 

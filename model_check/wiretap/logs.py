@@ -179,6 +179,7 @@ class EntryTree:
         reported."""
         if (key := (request.term, request.life)) in self._inconsistent_leaders:
             return
+        # These requests are added last, so a throwaway collector can replace the real one.
         self._findings = WireFindings()
         try:
             self._add(request)
@@ -205,6 +206,7 @@ class EntryTree:
             return
         index, previous_term = request.index, request.index_term
         if request.kind == "snapshot":
+            # Skip a snapshot if it is unclear how its index converts to a prevLogIndex.
             if origins.snapshot.least != origins.snapshot.most:
                 return
             index += origins.snapshot.least
@@ -214,6 +216,8 @@ class EntryTree:
             self._show(log, request, index, previous_term)
         if request.runs and self._wire.has_dropped_placeholder:
             self._require_new_entry(request)
+        # A request's `runs` are not runs of terms: they are ranges of the serial numbers (item
+        # numbers) under which the recording stores entries.
         for run in request.runs:
             previous_term = self._add_items(log, request, index + 1 - run[0], run, previous_term)
             index += run[1] - run[0] + 1
@@ -234,6 +238,7 @@ class EntryTree:
             entry = self._wire.entries.entry(number, request.line)
             if number + offset > self._origins.empty:
                 self._add_entry(log, request, number + offset, entry, previous_term)
+            # Skip the entries that an earlier request of this leader has already shown.
             if seen_low <= number < seen_high:
                 number = min(seen_high, high)
                 entry = self._wire.entries.entry(number, request.line)

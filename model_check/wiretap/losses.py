@@ -9,6 +9,9 @@ Messages may leave late, so each server is followed in the order of its terms, n
 what it accepted in one term precedes its votes in later terms. An acknowledgement raises the last
 entry that it must have. A request of a newer leader lowers that to the prefix which the two logs
 are known to share, since the rest may rightly be overwritten.
+
+A ``position`` is an entry's index and term. A *citation* is a line of the recording with a remark;
+``citations[-1][0]`` is the line from which an entry is required.
 """
 
 from __future__ import annotations
@@ -69,12 +72,15 @@ class LossChecks:
                     self._compare_rejection(server, required, claim)
             due.append(_highest([*self._acks.required_entries(server, term, is_final=True), *kept]))
         for term in terms:
+            # `_compare_pre_vote` explains why only the terms up to `term - 2` are due.
             for claim in activities[term].pre_votes.values():
                 self._compare_pre_vote(server, claim, terms, due[bisect_right(terms, term - 2)])
                 self._compare_snapshots(server, claim)
 
     def _compare_snapshots(self, server: ServerLabel, claim: LogClaim) -> None:
-        """Check a vote or a pre-vote request against the snapshots that the server has answered."""
+        """Check a vote or a pre-vote request against the snapshots that the server has answered. A
+        snapshot is required only if its installation is proved: some servers reply before they
+        install it."""
         for snapshot in claim.answered:
             if snapshot.is_proved:
                 required = RequiredEntry(snapshot.position, snapshot.citations)
@@ -95,7 +101,9 @@ class LossChecks:
     def _is_behind(self, request: TappedRequest, index: int, term: int) -> bool:
         """Return whether a candidate's log is less up-to-date than this entry."""
         if request.index_term == NO_TERM and request.index > self._origins.empty + 1:
-            return False  # it does not state the term
+            # The request states no lastLogTerm, so the logs cannot be compared.
+            return False
+        # Adding `last.most` gives the highest index that this lastLogIndex can mean.
         return (request.index_term, request.index + self._origins.last.most) < (term, index)
 
     def _compare_pre_vote(
@@ -137,6 +145,7 @@ class LossChecks:
         kept = []
         for entry in entries:
             shared = self._tree.shared(entry.position, term)
+            # None means that the shared prefix is unknown, and NO_TERM that it is empty.
             if shared is None or shared[1] != NO_TERM:
                 replaced_at = entry.maybe_replaced_at or activity.unknown_log_line
                 if not replaced_at and shared is None:
@@ -154,7 +163,8 @@ class LossChecks:
             return
         stale = self._findings.violations.get("FOLLOWER-CURRENT-TERM")
         if stale and claim.line < stale.line <= required.citations[-1][0]:
-            return  # it has accepted the entry too late, rather than lost it
+            # The server accepted the entry from a stale leader after this claim: nothing was lost.
+            return
         ends = f"a log that ends with entry {request.index} of term {request.index_term}"
         if request.sender == server:
             votes = "pre-votes" if request.kind == "pre-vote" else "votes"

@@ -9,6 +9,11 @@ For example, entry 5 adds d to the voters a, b and c. On append, entry 6 needs t
 apply, a and b suffice, since the leader may not have applied entry 5 yet; `replaced_voters` checks
 whether it has. If the voters cannot be determined, a missing quorum makes the verdict inconclusive,
 and is no violation.
+
+The *tree* has the leaders' logs, as far as their requests show them. A change either lists all
+``voters``, or has ``steps`` that each give one server a new status. ``incoming`` are a
+configuration's voters, and ``outgoing`` the old voters of a joint one. ``matches`` are match
+indexes by server.
 """
 
 from __future__ import annotations
@@ -78,6 +83,7 @@ class Membership:
             )
         self.changes = len(all_voter_sets) - 1
         """The number of distinct configurations after the first."""
+        # If half of the voters may commit, one of two voters is a quorum.
         most = 2 if self.least_share == HALF else 1
         self.sole_voters = {
             server
@@ -179,6 +185,9 @@ class Membership:
         """Return the highest index that a quorum holds, in the log of the leader of ``term``.
 
         The configurations are tried from the last to the first, each for its own range of the log.
+        On apply, the previous voters may also commit in that range, since the leader may lag behind
+        its log. On append, the following voters may, since the leader may already have appended the
+        next change.
         """
         if not self._changes:
             return self._first.quorum_index(matches, share)
@@ -191,12 +200,14 @@ class Membership:
                 held_by_previous = configs[position - 1].voters.quorum_index(matches, majority)
             if self.is_on_apply:
                 index = held_by_previous
-                if index >= since or change_term < term:  # only then can it have applied the change
+                # The leader can have applied the change only if the change may be committed.
+                if index >= since or change_term < term:
                     index = max(index, voters.quorum_index(matches, majority))
             else:
                 # The change itself may be committed before the leader has switched its voters.
                 index = max(voters.quorum_index(matches, share), min(held_by_previous, since))
-                if index >= since or change_term < term:  # only then can it append the next change
+                # The leader can append the next change only if this change may be committed.
+                if index >= since or change_term < term:
                     index = max(index, following.quorum_index(matches, majority))
             if index >= since:
                 return min(index, end)

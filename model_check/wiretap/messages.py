@@ -90,7 +90,8 @@ class MessageReader:
             if kind == "vote" and not shape.problem:
                 self.shapes.require_one_mode(method, shape, value)
         term, index, index_term, entries, commit, commit_term, included, is_pre = shape.read(value)
-        if index_term is None:  # it names no entry
+        # A request without the term of an entry, such as a bare heartbeat, names no entry.
+        if index_term is None:
             index, index_term = NO_TERM if index is None else index, NO_TERM
         kind = "pre-vote" if is_pre else kind
         request = self._build_request(
@@ -113,6 +114,8 @@ class MessageReader:
         """
         request = call.request
         if (kind := request.kind) not in LEADER_REQUESTS and kind != "vote":
+            # Of the remaining replies, only those to pre-votes are kept, and they are never
+            # binding.
             may_grant = _may_grant(value)
             reply = TappedReply(call, line, False, NO_TERM, may_grant, True, None, None, None, 0)
             return reply if kind == "pre-vote" else None
@@ -123,15 +126,18 @@ class MessageReader:
         term, stated = NO_TERM if term is None else term, NO_TERM
         if term > MOST:
             raise out_of_range(line)
+        # `stated` becomes the highest number in the reply that may be an index of its server's log.
         if match is not None or next_index is not None or commit is not None:
             stated = max(number for number in (match, next_index, commit) if number is not None)
         if shape.numbers and success:
             stated = max(stated, *map(value.__getitem__, shape.numbers))
+        # A success is plain if no further flag or number may restrict it to a part of the request.
         is_plain = not shape.flags or all(value[name] == usual for name, usual in shape.flags)
         if shape.limits and request.runs and success and is_plain:
             is_plain = not shape.may_be_partial(value, request.index, request.end)
         has_flag = success is not None
         if not has_flag:
+            # The reply of Figure 13 has only a term. In other replies, an omitted flag is false.
             success = kind == "snapshot" and term <= request.term
         return TappedReply(
             call,
@@ -204,6 +210,7 @@ class MessageReader:
         signs = self.origin_evidence
         if kind in LEADER_REQUESTS:
             signs.request(request)
+            # The first few entries show whether the log begins with a dummy entry.
             if runs and (index <= 1 or not signs.has_plain_entries) and kind == "append":
                 signs.entries(request, islice(self.entries.of(request), 3))
         elif kind == "vote":

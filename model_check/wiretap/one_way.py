@@ -67,7 +67,8 @@ _TRANSFER = ("CampaignTransfer", "Q2FtcGFpZ25UcmFuc2Zlcg==")
 
 
 class OneWayMessage(NamedTuple):
-    """A message with the kinds and numbers of a `TappedRequest`."""
+    """A parsed message. ``named_index``, ``index_term`` and ``hint`` are etcd's Index, LogTerm and
+    RejectHint. For a snapshot, the first two describe its last entry."""
 
     kind: str
     term: int

@@ -9,6 +9,9 @@ Each field has its own origin. For example, the first AppendEntries has prevLogI
 leaderCommit=0. Then leaderCommit may count entries, or may be an index that merely starts at 0. The
 messages cannot tell which, so its shift is -1 or 0, and each check takes the value that is best for
 the server.
+
+`OriginEvidence` sees each request, and `OriginEvidence.origins` then decides. Origins are expected
+between -1 and 1, which is why the code compares indexes with 1. ``1 << 62`` stands for infinity.
 """
 
 from __future__ import annotations
@@ -126,6 +129,8 @@ class OriginEvidence:
         if request.term < self.first_term:
             self.first_term = request.term
         if first.term > _MAX_FIRST_TERM:
+            # The cluster is also older if this log has an entry from before all recorded terms,
+            # which the log of the first request's sender lacks.
             is_old = request.index > 1 and first.index_term < request.index_term < self.first_term
             self.predates_recording |= is_old or request.term < first.term
         if self.first_append is None and request.kind != "vote" and request.commit is not None:
@@ -174,7 +179,8 @@ class OriginEvidence:
             return self._assumed_origins(given)
         last, prev = self.first.index if self.first else 0, self._before_first_entry
         if prev is not None and (self._first_real <= prev or prev - self._placeholders == last):
-            prev -= self._placeholders  # they have no index
+            # These placeholders are sent, but take no index in the log.
+            prev -= self._placeholders
         empty = given.get("prev", last if prev is None else prev)
         if self.first and self.predates_recording:
             return self._assumed_origins({"prev": empty, "last": last, **given})

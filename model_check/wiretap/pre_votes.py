@@ -153,7 +153,9 @@ class PreVoteChecks:
     def _check_grants(
         self, request: TappedRequest, rounds: list[_PreVoteRound], highest_term: int
     ) -> None:
-        """Check an election against the ``rounds`` that may have led to it, the latest first."""
+        """Check an election against the ``rounds`` that may have led to it, the latest first. Ever
+        weaker grants are added until they make a quorum: current grants pass, late grants for
+        another term are noted, and grants of an earlier attempt are inconclusive."""
         server, term, members = request.sender, request.term, self._members
         asked = [round_.request for round_ in rounds if round_.request]
         by_term, voters = self._rounds[server], members.of_candidate(request, term).everyone
@@ -234,6 +236,7 @@ class PreVoteChecks:
         }
 
     def _withhold(self, request: TappedRequest, grant: str) -> None:
+        """Make the verdict inconclusive, because the election may rest on this stale ``grant``."""
         self._findings.withhold(
             "pre-votes",
             f"the election of server {request.sender} in line {request.line} may rest on {grant}, "

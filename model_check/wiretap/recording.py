@@ -307,6 +307,7 @@ class WireRecording:
             cause = f"a request to {request.receiver!r} is delivered to {server!r}"
             raise MalformedWire(line, cause, 'name a server in "to" as in its line "up"')
         block[record.call] = TappedCall(request, record.life, line, record.t)
+        # One integer encodes the call and its moment, since it packs faster than a pair.
         self._events.recent.append(2 * record.call + DELIVER)
         if request.is_after_crash and request.kind in LEADER_REQUESTS:
             self._requests_after_crash.recent.append(request)
@@ -321,6 +322,7 @@ class WireRecording:
         if not call or value is None or value.get("type") == "error":
             block[record.call] = call and UnansweredCall(call)
             return
+        # A reply is evidence against its server only before a crash, and if its call is certain.
         is_binding = self.servers[call.request.receiver] == call.life and not record.uncertain
         try:
             reply = self.messages.reply(line, call, value, is_binding=is_binding)

@@ -85,7 +85,8 @@ class ReplacedVoterChecks:
         if self._members.is_on_apply and term != NO_TERM:
             sign = applied.line, f"it has applied index {index}"
             self._switch(server, term, index, sign)
-            # The change itself may be handed out before it takes effect.
+            # A change may reach the state machine before it takes effect, so only changes below
+            # this index are proved.
             self._switch(server, term, index - 1, sign, is_proved=True)
 
     def commit(self, server: ServerLabel, term: int, index: int, line: int) -> None:

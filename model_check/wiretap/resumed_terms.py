@@ -75,6 +75,7 @@ class ResumedTermChecks:
             earlier = led.first.line, f"it leads term {term}"
         elif campaign and campaign.life != request.life:
             earlier = campaign.line, ELECTION_REMARK
+        # A term is `unelected` if its election may predate the recording, and so the restart.
         elif not (late_start and term in late_start.unelected):
             return None
         does = f"server {server} leads term {term} after a restart, without a new election"

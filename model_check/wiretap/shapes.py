@@ -4,7 +4,8 @@ A *value* is a request, a reply, a log entry or an applied command. A *role* is 
 ``prev_log_index`` for a field ``PrevIdx``. A *shape* maps roles to fields, and is computed once for
 all values with the same field names and types. The user's corrections come first, and then the
 patterns of `names`. An ambiguous value is `NotUnderstood`, since a wrong guess could cause a false
-positive. A *wire* is one recording.
+positive. Fields without a role are classified too, since they may restrict an acknowledgement or
+mark a pre-vote. A *wire* is one recording, and a `plain` name is in lower case, without separators.
 """
 
 from __future__ import annotations
@@ -94,7 +95,8 @@ class ValueShape:
 
     def may_be_partial(self, reply: Mapping[str, Any], before: int, end: int) -> bool:
         """Return whether a reply may accept only some entries after ``before``, as LastIndex=5 does
-        for entries 5 to 7. A 0 is taken as a field that was not set."""
+        for entries 5 to 7. A 0 is taken as a field that was not set. A count, such as LogLen, may
+        be one more than the last index."""
         return any(
             max(before, 1) <= reply[name] < end + (may_count and end > before + 1)
             for name, may_count in self.limits
@@ -169,6 +171,7 @@ class ShapeTable:
             if len(shapes) > _MOST_SHAPES:
                 shapes.clear()
         whole = key
+        # The cache that wires share must also tell apart the fields of nested objects.
         if dict in key:
             whole = (*key, *((path, type(content)) for path, content in leaf_fields(value)))
         found = self._earlier.get(whole)
@@ -362,7 +365,8 @@ def _find_field(
     role: str, wanted: FieldRole, unassigned: Mapping[FieldPath, Any]
 ) -> FieldPath | None:
     """Return the field that fits a role, trying top-level, nested and then misspelt names."""
-    # A command is the client's, so its fields are no part of an entry.
+    # Optional numbers and commands are sought only at the top level: a nested field of that name
+    # may belong to a client's command.
     depths = (1, 2) if wanted.is_required or wanted.type in (list, bool) else (1,)
     for depth in depths:
         fitting = [
@@ -398,7 +402,8 @@ def _fits(value: object, wanted: FieldRole) -> bool:
 
 
 def _getter(path: FieldPath, wanted: FieldRole) -> FieldGetter:
-    if len(path) == 1:  # its type is part of the shape
+    # The type of a top-level field is part of the shape's key, and needs no further check.
+    if len(path) == 1:
         return itemgetter(path[0])
 
     def get(value: Mapping[str, Any]) -> Any:

@@ -41,6 +41,7 @@ class SnapshotReplies:
         self._origins, self._messages, self._tree = wire.origins, wire.messages, tree
         self._starts: dict[ServerLabel, TappedStart] = {}
         self._highest: dict[ServerLabel, dict[bool, AnsweredSnapshot]] = defaultdict(dict)
+        """The highest snapshots by server, and then by whether their installation is proved."""
         self._methods_with_success = {
             method
             for (method, kind), roles in wire.shapes.reading.items()
@@ -54,6 +55,7 @@ class SnapshotReplies:
     def handled(self, reply: TappedReply, shown_term: int) -> None:
         """Record the reply of a running server, whose highest term so far is ``shown_term``."""
         request = reply.call.request
+        # Adding `least` gives the lowest log index that this implementation's number can mean.
         index = request.index + self._origins.snapshot.least
         if index <= self._origins.empty or not self._may_acknowledge(reply, shown_term):
             return
@@ -61,6 +63,7 @@ class SnapshotReplies:
         says_so = reply.has_success_flag or reply.match_index is not None
         # A reply that leaves its term unset may be the refusal of a past term.
         is_stored = says_so or (start.has_async_snapshots is False and reply.term > 0)
+        # A reply is plain if no further flag may restrict its success.
         is_whole = reply.is_plain and (request.is_last_chunk or not self._messages.may_have_chunks)
         is_proved = is_stored and is_whole and not start.has_async_snapshots
         cited = (request.line, f"a snapshot up to entry {index}"), (reply.line, "it accepts it")

@@ -6,7 +6,8 @@ missing, most rules prove nothing: a leader that seems to lack a vote may have r
 message. Two leaders of one term remain a violation. Without such a violation, the verdict is then
 ``inconclusive``.
 
-The *origin* of an index field is its value for an empty log, such as 0 or -1.
+A possible violation is *withheld* if a check lacks the evidence to prove it, which is inconclusive
+too. The *origin* of an index field is its value for an empty log, such as 0 or -1.
 """
 
 from __future__ import annotations

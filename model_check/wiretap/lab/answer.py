@@ -3,7 +3,7 @@
 ``raft-ref lab`` checks a student's solution of the Raft lab of MIT's course 6.5840. The answer has
 the verdict, the *causes*, the limits of the check, advice, and a command that shows the problem
 again. A cause is a rule that the recorded messages (the *wire*) break, or a failure such as a
-panic.
+panic. A seed can repeat its run only in *virtual* time, on a simulated clock.
 """
 
 from __future__ import annotations
@@ -69,7 +69,8 @@ def lab_answer(report: LabReport, command: Sequence[str], fields: str | None) ->
         causes.insert(
             0 if report.verdict == "failed" else len(causes), _failure_cause(run.failure, report)
         )
-        if run.failure.kind == "deadlock":  # it explains what the messages only hint at
+        # The deadlock explains the stall, so the guesses from the messages are left out.
+        if run.failure.kind == "deadlock":
             omitted_rows.add("hint")
     runs = f"{report.runs:,} of {report.planned:,} runs in {report.time} time"
     # A student would take a bare line number for a line of the source.

@@ -56,6 +56,7 @@ def check_lab(
                 report = LabPlan(checkout, program, options, notes).carry_out(deadline, on_progress)
                 return replace(report, go=go.version)
 
+            # Newer tests start each server as a process, and processes share no virtual clock.
             if tests and checkout.daemons():
                 cause = "this harness gives each server a process"
             elif options.is_real_time:

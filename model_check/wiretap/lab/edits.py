@@ -93,6 +93,7 @@ def hooked(file: GoFile, kind: BuildKind, edits: list[GoEdit], *, is_solution: b
     if kind.copies_loop_variables:
         hook_edits += _loop_variable_copies(file)
     text = file.edited([*edits, *hook_edits])
+    # The //line directives make Go name the student's file, instead of the copy.
     return "\n".join([f"//line {file.path}:1", text, f"//line {HOOK}.go:1", *added, ""])
 
 
@@ -102,6 +103,7 @@ def _wrappers(file: GoFile, kind: BuildKind) -> Iterator[tuple[GoEdit, str]]:
     if kind.is_test:
         wrappers |= {_SERVICE: _SERVICE_WRAPPER, CONSTRUCTOR: _CONSTRUCTOR_WRAPPER}
     elif file.find(PERSISTER):
+        # The edit is empty: the persister is registered with the hook, and not renamed.
         yield GoEdit(0, 0, ""), _NEW_PERSISTER
     for pattern, wrapper in wrappers.items():
         if found := file.find(pattern):
@@ -166,7 +168,8 @@ def _loop_variable_copies(file: GoFile) -> Iterator[GoEdit]:
             if name != "_"
             and (is_range or not re.search(rf"\b{name}\s*(\+\+|--|[-+*/]?=[^=])", body))
         ]
-        is_literal = re.search(r"\][\w.*]+$", found[1])  # the brace is that of []int{
+        # In `for _, x := range []int{`, the brace opens a literal, and not the loop's body.
+        is_literal = re.search(r"\][\w.*]+$", found[1])
         if names and not is_literal and re.search(r"\bfunc\b|&", body):
             copies = "".join(f" {name} := {name}; _ = {name};" for name in names)
             yield GoEdit(found.end(), found.end(), f"{copies} {{")

@@ -8,6 +8,10 @@ early. A run is one of the course's tests, or is *steered*: the hook injects ran
 Before steered runs comes a *calm* run, without faults. It shows whether the Raft works at all, and
 whether its messages are understood. The plan ends at the first run that fails, cannot be judged,
 or breaks a rule in a way that can do harm.
+
+The verdict on a wire has ``findings`` (broken rules), ``reasons`` why it could not be checked in
+full, and a ``reading`` of the recognised messages. *Virtual* time is a simulated clock, on which a
+seed can repeat its run.
 """
 
 from __future__ import annotations
@@ -267,7 +271,8 @@ class LabPlan:
             self._notes += map(sentence.format, run.ended.notes.get(kind, ()))
 
     def _make_runs(self, specs: Iterable[RunSpec]) -> Generator[CheckedLabRun, None, None]:
-        """Yield the checked runs in order, while the next are made. Closing it kills those."""
+        """Yield the checked runs in order, while the next are made. Closing the generator kills the
+        unfinished runs."""
         program, jobs, stop = self._program, self._options.jobs, Event()
         if not (program.is_virtual or program.is_test):
             jobs *= REAL_TIME_RUNS_PER_JOB

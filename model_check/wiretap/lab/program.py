@@ -74,7 +74,7 @@ def build(
     wanted = minor_in(checkout.module_text) or 0
     kind = replace(kind, copies_loop_variables=go.minor < _LOOP_VARIABLES_SINCE <= wanted)
     # The tester of the newer labs needs a module from the network and a new Go, and its annotations
-    # need a running test. Our own runs do without it, unless the solution uses more of it.
+    # need a running test. Our own runs first try with only the tester's persister.
     copy = _ModuleCopy(
         checkout, go, kind, work_directory / "src", "all" if kind.is_test else "no tester"
     )
@@ -139,6 +139,7 @@ class _ModuleCopy:
         self._require(CALL, "func (e *ClientEnd) Call")
         self._require(PERSISTER, "func MakePersister()")
         self._add_shipped_package(_HERE / "hook", HOOK)
+        # `STEERING` has the hook's files that record a run and inject its faults.
         self._add_shipped_package(STEERING, HOOK)
         if not kind.is_test:
             self._write(f"{_DRIVER}/main.go", _MAIN % raft_package)

@@ -58,6 +58,7 @@ class MaelstromCluster:
         """The clients make ``rate`` requests a second."""
         self._nodes, self._log, self._random = nodes, log, random
         self._dialect, self._services = NodeDialect(corrections), MaelstromServices()
+        # A link carries ten messages for each client request, and at least 300 a second.
         self.network, self.clients = NodeNetwork(max(300, 10 * rate)), LinKvClients(random)
         self.steering = FaultSteering(nodes.names, self.network, self.clients, nodes.now, random)
         self._numbers, self._uninitialised = count(1), list(nodes.names)
@@ -87,6 +88,7 @@ class MaelstromCluster:
                 "with a line feed and flush standard output, or raise --init-timeout"
             )
             raise NodeFailed(name, reason, self._nodes.unfinished_line(name))
+        # The messages that were held during init were not delayed by a fault.
         self.network.counts["late"] = 0
 
     def run(self, faults: FaultOrder | None, seconds: float, on_tick: Callable[[], None]) -> None:

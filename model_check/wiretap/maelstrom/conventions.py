@@ -86,7 +86,8 @@ class RunConventions:
                 if type(value) is int and meaning.term is not None
                 if value == meaning.term or (value < meaning.term and not is_first)
             }
-            if positions or not is_first:  # else it is a placeholder
+            # An entry of the first leader without its term is a dummy entry, and is no evidence.
+            if positions or not is_first:
                 known = self._term_positions
                 self._term_positions = positions if known is None else known & positions
 
@@ -106,6 +107,7 @@ class RunConventions:
         """Return the user's ``given`` corrections, extended by the inferred ones. ``unnamed_votes``
         are the methods that have the fields of a RequestVote, but no such name."""
         methods = dict(given.methods)
+        # Find the methods whose messages were all notices from the leader of their term.
         notices = sorted(
             name for name, senders in self._notices.items() if senders <= self._leaders
         )

@@ -98,7 +98,7 @@ class NodeDialect:
         if request is None:
             self.others.add(method)
             return None
-        # The reply to a heartbeat may have just its fields.
+        # A reply with only a term has the fields of a bare heartbeat, so the name must decide.
         is_named = method in self._methods or _HEARTBEAT.fullmatch(plain(method))
         if request.kind == "heartbeat" and not is_named:
             return reply
@@ -129,6 +129,8 @@ class NodeDialect:
 
     def as_request(self, method: str, fields: dict[str, Any]) -> MessageMeaning | None:
         """Read a message as a request. Return None if nothing in it suggests Raft."""
+        # A shape maps fields to Raft's. The kind "other" with a problem means that the method is
+        # unknown but has fields of Raft, so it is tried as a RequestVote.
         shape = self._shapes.shape(method, "", fields)
         if shape.kind == "other":
             if not shape.problem:
@@ -181,7 +183,8 @@ def _unwrapped(body: Mapping[str, Any]) -> tuple[list[str], dict[str, Any]]:
         if len(inner) != 1 or any(RAFT_FIELD.search(name) and name != "term" for name in outer):
             break
         wrapped = fields[inner[0]]
-        if "term" in outer and "term" in map(plain, wrapped):  # such as the last entry of a log
+        # An inner object with a second term is data, such as a log entry, and no wrapped message.
+        if "term" in outer and "term" in map(plain, wrapped):
             break
         names += [inner[0], *_tags(wrapped)]
         fields = {name: value for name, value in fields.items() if name != inner[0]} | wrapped

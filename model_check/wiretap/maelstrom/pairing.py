@@ -2,13 +2,14 @@
 
 The log has separate messages, but a wire has calls: a request's ``send`` and ``deliver``, and its
 reply's ``handled`` and ``return``. So each reply must be paired with the request that it answers.
-``in_reply_to`` says which that is. Without it, a reply belongs to the only open request of its
-kind.
+``in_reply_to`` says which that is. Without it, a reply belongs to the only *open* request of its
+kind: one that was recently delivered, and is not yet answered.
 
-If several are open, the reply is marked ``uncertain``, and paired with the furthest request of each
-kind and term. For example, requests up to index 5 and up to 7 are open, and one success comes back.
-The leader may then count index 7, but the follower is not required to hold it, so neither gets a
-false positive. Nodes never restart here, so each has one *life*, the number of its run in the wire.
+If several are open, the reply is marked ``uncertain``, and paired with the request that reaches the
+highest index, for each kind and term. For example, requests up to index 5 and up to 7 are open, and
+one success comes back. The leader may then count index 7, but the follower is not required to hold
+it, so neither gets a false positive. Nodes never restart here, so each has one *life*, the number
+of its run in the wire.
 """
 
 from __future__ import annotations
@@ -278,7 +279,8 @@ class ReplyPairing:
         calls = self._replies[line.id] = []
         for request in requests:
             call, request.call = request.call, None
-            if call is None:  # a call has one reply, but a request may have several calls
+            # A call has only one reply, so a further reply gets a repeated delivery of its request.
+            if call is None:
                 call, life = next(self._calls), self._lives[line.by]
                 yield DeliverRecord(t=line.t, id=request.number, call=call, life=life)
             calls.append(call)

@@ -222,7 +222,8 @@ class _NodesRun:
             wire = replace(
                 wire, verdict=word, findings=findings, reasons=[why_incomplete, *wire.reasons]
             )
-        if not _is_stalled(cluster):  # the faults explain these signs
+        # If writes succeed in the end, the injected faults explain any signs of a stall.
+        if not _is_stalled(cluster):
             wire = replace(
                 wire, hints=[hint for hint in wire.hints if hint.kind not in STALL_HINTS]
             )

@@ -75,7 +75,7 @@ class FaultSteering:
                 faults.put_back(name)
             self._heal()
             yield from self._wait(lambda: False, REACTION_SECONDS)
-            # Later faults must not hide that the cluster has not got over this one.
+            # Wait for recovery even beyond the run's end, so that no later fault hides a stall.
             end, self._end = self._end, self._now() + 2 * self._election_wait
             works = yield from self._wait_for_writes(3, 2 * self._election_wait)
             self._end = end
@@ -168,6 +168,7 @@ class FaultSteering:
         self._cut_off(leader)
         is_elected = yield from self._wait_for_new_leader()
         if is_elected and (new := network.leader):
+            # Let the new leader send a few rounds of requests, which show what it commits.
             goal = network.appends[new] + 3 * len(self._names)
             yield from self._wait(lambda: network.appends[new] >= goal, 2.5)
         self.is_paused, self.favourite = False, leader
@@ -179,6 +180,7 @@ class FaultSteering:
         election with that long but stale log (§5.4.1), which is then repaired (§5.3)."""
         network = self._network
         others = [name for name in self._names if name != leader]
+        # Add followers to the leader, up to the largest minority.
         minority = leader, *self._random.sample(others, max((len(self._names) - 3) // 2, 0))
         self._cut_off(*minority)
         self.favourite = leader

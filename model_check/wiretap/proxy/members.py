@@ -98,12 +98,14 @@ async def watch(member: ProxiedMember, on_death: Callable[[MemberProcess], None]
             was_reached, refusals = True, 0
         except ConnectionRefusedError:
             refusals += 1
-        except OSError:  # a partition looks the same
+        except OSError:
+            # Other errors, such as a timeout, may come from a partition, and prove no crash.
             refusals = 0
         process = member.process
         if refusals and not was_reached:
             process.was_running = False
-        # Between two refusals, the proxy accepts the connections that the process had last opened.
+        # Wait for a second refusal: by then, the proxy has accepted the last connections that the
+        # process opened.
         elif refusals > 1 and not process.connections:
             process.has_ended, was_reached = True, False
             member.process = MemberProcess(member.name)

@@ -77,7 +77,7 @@ class WireFile:
             self._write_all(_LAST_LINE)
             self._file.truncate()
         except OSError:
-            # Without a gap, the file is true only if nothing more passes.
+            # The file cannot say that messages are missing, so the proxy must stop relaying them.
             raise RecordingFailed(f"{problem}; the members are now disconnected") from None
         self.is_cut_off = True
         self._warn(f"{problem}; the recording ends here with a gap, but the traffic goes on")

@@ -80,8 +80,8 @@ class ConnectionTap:
         self.caller_urls: list[str] = []
         """The peer URLs that the caller advertises, once a request has stated them."""
         self._unanswered: deque[_Request] = deque()
-        # h11 wants both directions in turn. These do not wait for each other, so each request and
-        # each response has a parser of its own.
+        # An h11 connection expects requests and responses to alternate. Here the two directions are
+        # independent, so each request and each response has a parser of its own.
         self._request_parser = h11.Connection(h11.SERVER)
         self._response_parser: h11.Connection | None = None
         self._post: _Carrier | None = None

@@ -41,7 +41,7 @@ _FIXED_SIZES = {1: 8, 5: 4}
 
 
 class Undecodable(Exception):
-    """Bytes are not what etcd sends. The text goes into the recording, so it quotes none."""
+    """Bytes are not what etcd sends. The text is recorded, so it must not quote users' data."""
 
 
 class RaftConfChange(NamedTuple):

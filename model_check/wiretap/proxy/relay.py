@@ -46,6 +46,7 @@ async def record(
     Raises:
         RecordingFailed: if a port or the file cannot be used.
     """
+    # The cache drops a repeated call with the same text.
     warn = cache(warn)
 
     def accept(
@@ -59,7 +60,7 @@ async def record(
             writer.close()
 
     with ExitStack() as stack:
-        # First the ports, so that a busy one leaves no empty file behind.
+        # Bind the ports before creating the file, so that a busy port leaves no empty file behind.
         servers = [
             stack.enter_context(closing(await _bind(member, partial(accept, member))))
             for member in members
@@ -153,7 +154,8 @@ class _Connection:
                 await target.drain()
                 data = await source.read(_READ_SIZE)
             target.write_eof()
-        except OSError:  # which ends the other direction, too
+        except OSError:
+            # Closing both writers also ends the task that copies the other direction.
             target.close()
             back.close()
         finally:

@@ -202,7 +202,8 @@ def _watch(process: subprocess.Popen[bytes], wire: Path | None, printed: Path, s
 def _ends_within(process: subprocess.Popen[bytes], seconds: float) -> bool:
     """Wait for the process, and return whether it has ended.
 
-    ``Popen.wait`` polls at doubling intervals, which adds up to as much again to a short run.
+    ``Popen.wait`` polls at doubling intervals, which can double the time of a short run. On Linux,
+    a pidfd wakes the caller as soon as the process ends.
     """
     if sys.platform == "linux" and hasattr(os, "pidfd_open") and process.returncode is None:
         with suppress(OSError):  # an old kernel

@@ -1,8 +1,10 @@
 """Decides which findings in a library with threads are new against a *base*, an earlier build.
 
-After any change of timing, one seed gives the builds different runs. So *kinds* of findings are
-compared by frequency: the settings of their runs are repeated on both builds, in *pairs* of runs
-with fresh schedules. The runs that raised the suspicion are no part of this test.
+Each build has a *harness*, a program that runs a cluster under random faults. A seed chooses a
+run's settings and its timing (the *schedule*). After any change of timing, one seed gives the
+builds different runs. So *kinds* of findings are compared by frequency: the settings of their runs
+are repeated on both builds, in *pairs* of runs with fresh schedules. The runs that raised the
+suspicion are no part of this test.
 
 The test is sequential, by betting. Its hypothesis is that the changed build shows the kind at most
 `MARGIN` times as often as the base; or just as often, while the base has never shown it. Each pair
@@ -12,8 +14,7 @@ For example, if only the changed build shows the kind, each such pair multiplies
 1.9, so 11 are enough.
 
 A kind is new if its evidence reaches `SIGNIFICANT`. It is also new if it is no known bug, and the
-base shows it in no run at all, as for a library that is driven step by step. Its text then says
-what was tried.
+base shows it in no run at all. Every other kind is *old*, and does not fail the check.
 """
 
 from __future__ import annotations
@@ -102,7 +103,8 @@ class _KindRecord:
 
 
 class FrequencyComparison:
-    """Compares the runs of the ``changed`` harness with those of its ``base``."""
+    """Compares the runs of the ``changed`` harness with those of its ``base``. ``unusual`` names
+    the rare conditions, such as a torn write, that the library's known races need."""
 
     def __init__(
         self, changed: Path, base: ThreadedBase, unusual: frozenset[str], make_runs: MakeRuns
@@ -124,6 +126,7 @@ class FrequencyComparison:
         self._seeds.append(seed)
         for found in findings:
             record = self._kinds[self._kind_of(found)]
+            # Count a seed once, even if its run has several findings of this kind.
             record.seeds += [seed] * (seed not in record.seeds[-1:])
             record.is_known &= any(accepts(bug, found, self._unusual) for bug in self._base.known)
 
@@ -133,7 +136,8 @@ class FrequencyComparison:
 
     @property
     def old(self) -> OldViolations:
-        """The findings that were judged, and are not new."""
+        """The counts of old findings, by whether the base showed their kind with the same seed
+        ("same run"), with another seed ("similar run"), or never ("presumed")."""
         old: OldViolations = Counter()
         for kind, record in self._kinds.items():
             other: OldEvidence = "similar run" if self._in_base(kind, self._of_base) else "presumed"
@@ -175,6 +179,7 @@ class FrequencyComparison:
             )
             if not test.base and (test.evidence >= SIGNIFICANT or not record.is_known):
                 record.why_new, record.is_absent = self._describe(kind, test), True
+        # Scale the base's sample up to all runs. A sample without the kind counts as half a hit.
         expected = SAMPLED * (self._in_base(kind, sample) or 0.5)
         if self._in_base(kind, self._of_base) and len(record.seeds) > MARGIN * expected:
             test = self._tested(kind, record, PairedTest(MARGIN), pairs)
@@ -193,6 +198,7 @@ class FrequencyComparison:
             for seed in seeds:
                 in_changed, self._of_base[seed] = self._has(kind, next(found)), next(found)
                 test.add(in_changed=in_changed, in_base=self._has(kind, self._of_base[seed]))
+            # The margin 1 applies only while the base has never shown the kind.
             if not FUTILE < test.evidence < SIGNIFICANT or (test.base and test.margin == 1):
                 break
         return test

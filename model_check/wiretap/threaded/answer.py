@@ -3,7 +3,8 @@
 A Raft library that owns its threads cannot be fed single events. So its *harness*, a Go program,
 runs a whole cluster under random faults, once for each seed. Similar violations of many runs form a
 *cause*, which is shown by one example run. A *baseline* is the user's file of known findings, which
-do not fail the check.
+do not fail the check. Nor do the findings that ``--against`` also sees in an earlier build. With
+only such findings, the verdict is ``violates``, but there is no cause, and the check passes.
 """
 
 from __future__ import annotations
@@ -44,6 +45,7 @@ def threaded_answer(report: ThreadedReport, outcome: ThreadedOutcome) -> ShortAn
     ]
     unnamed = [("more", _brief_name(part)) for part in report.causes[1 + MOST_FURTHER :]]
     advice = "--depth deep makes more runs, and --seed N other ones"
+    # With `wanted`, the user has asked for certain findings only.
     if causes and (report.against or outcome.plan.wanted):
         advice = ""
     elif causes and outcome.plan.baseline:
@@ -130,7 +132,8 @@ def _caveats(report: ThreadedReport, outcome: ThreadedOutcome) -> Iterator[Cavea
 
 
 def _answer_cause(found: FoundCause, part: ThreadedCause, report: ThreadedReport) -> AnswerCause:
-    """Return a cause for display, with rows on its harm, its frequency and its recording."""
+    """Return a cause for display, with rows on its harm, its frequency and its recording. ``part``
+    is the report's form of ``found``. The harm is the run's worst consequence, with its line."""
     cause, harm = found.finding.cause, found.finding.harm
     needs = " and ".join(part.needs)
     effect = CONSEQUENCES.get(part.violates) or risk_of([part.violates])
@@ -138,6 +141,8 @@ def _answer_cause(found: FoundCause, part: ThreadedCause, report: ThreadedReport
         words = "does not recover" if harm[0] == PROGRESS else CONSEQUENCES[harm[0]]
         effect = f"the same run then {words} (line {harm[1]})"
         cause = replace(cause, severity=severity_of([part.violates, harm[0]]))
+    # Only the harness's own findings need the run again. Their replay command is `conform` if the
+    # seed has repeated the run.
     is_repeated = part.judge != "harness" or part.replay[1] == "conform"
     known = ""
     if part.max_rate:

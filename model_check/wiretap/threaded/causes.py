@@ -7,9 +7,10 @@ check.
 
 A race shows as almost any violation, so its symptom does not identify it. A finding that shows only
 after a rare, *unusual* condition, such as a crash between two writes of a vote, is therefore
-identified by that condition and by its `severity_class`. Any other finding is identified by its
-rule and key. Most runs cannot meet a given unusual condition, so these runs show the bugs that a
-baseline entry for it would hide. An entry also stops accepting a finding that has become much more
+identified by that condition and by its `severity_class`: a risk to data, a crash, a stall, or a
+rule that serves only liveness. Any other finding is identified by its rule and key. Most runs
+cannot meet a given unusual condition, so they still show the bugs that a baseline entry for that
+condition hides in other runs. An entry also stops accepting a finding that has become much more
 frequent, since that suggests a second bug.
 """
 
@@ -51,6 +52,7 @@ class FoundCause:
     exceeded: Signature | None = None
     """The baseline entry that matches these findings, but allows them in fewer runs."""
     known: tuple[KnownMatch, ...] = ()
+    """The library's documented bugs that this group resembles."""
     why_new: str = ""
     """The evidence that the base of ``--against`` lacks this cause, or shows it far less often."""
 
@@ -67,6 +69,7 @@ class FoundCause:
         probably nearest to the defect.
         """
         rule = self.finding.rule
+        # Violations of safety have the lowest ranks. All other ranks count as equal here.
         ranks = (min(value, len(SAFETY_VIOLATIONS)) for value in (rank(rule), self.severity))
         return severity_class(rule), *ranks, -self.runs
 
@@ -153,6 +156,7 @@ class FindingTally:
             if indexes := [
                 index for index, entry in enumerate(self._baseline) if self._accepts(entry, found)
             ]:
+                # Each baseline entry keeps only the run's first finding that it accepts.
                 known = dict.fromkeys(indexes, cause) | known
             else:
                 _merge_into(self._kinds, replace(found, needs=found.needs & run.unusual), cause)

@@ -4,6 +4,10 @@ A Raft library that owns its threads cannot be fed single events. So its *harnes
 runs a whole cluster under random faults, once for each seed. Similar violations of many runs are
 grouped into a *cause*, and the files of one example are kept. A *baseline* is the user's file of
 known findings, which do not fail the check.
+
+`carry_out` makes the runs, and drops the findings that an earlier build (the *base*, if given) has
+too. It then *reduces* each cause: it looks for an example with fewer non-default settings. Last, it
+keeps the examples' files, and checks that each example can be shown again.
 """
 
 from __future__ import annotations
@@ -137,9 +141,12 @@ def carry_out(
             reasons.append(f"{len(unjudged):,} of the runs cannot be judged: {unjudged[0]}")
         with deadline.finishing():
             causes = _new_causes(tally, comparison)
+        # A plan that ends after one run is taken for the replay of a seed, which is shown
+        # unchanged.
         is_replay = progress.done == 1 and not (plan.base or plan.baseline)
         if is_complete and not is_replay:
-            with suppress(KeyboardInterrupt):  # the causes are complete without it
+            # Reducing only simplifies the examples, so an interrupt here loses no finding.
+            with suppress(KeyboardInterrupt):
                 on_progress("reducing the settings of the findings")
                 _reduce_settings(causes, plan, Path(name), deadline)
         with deadline.finishing():
@@ -147,7 +154,8 @@ def carry_out(
             unrepeated = {
                 cause.run.seed for cause in causes if not _repeats(cause, plan, Path(name))
             }
-            shutil.rmtree(name, ignore_errors=True)  # here, the deadline cannot interrupt it
+            # Delete the files within `finishing`, where the deadline cannot interrupt the deletion.
+            shutil.rmtree(name, ignore_errors=True)
             return ThreadedOutcome(
                 plan=plan,
                 runs=progress.done,

@@ -1,9 +1,14 @@
 """Finds a run with fewer non-default settings for a finding in a library with threads.
 
-Almost any other setting gives a seed another run, so a run cannot be shortened step by step.
-Instead, its kinds of faults are repeated with fresh random timing, with some settings at their
-defaults. A run that shows the same finding with the same harm becomes the example. So the settings
-that are printed always suffice, but a rare finding may keep some that it does not need.
+A run is a simulated cluster under random faults, and its seed chooses the library's settings, the
+faults and the timing. Changing almost any setting changes the whole run, so a run cannot be
+shortened step by step. Instead, its kinds of faults are repeated with fresh random timing, with
+some settings at their defaults. A run that shows the same finding with the same harm becomes the
+example. So the settings that are printed always suffice, but a rare finding may keep some that it
+does not need.
+
+The first attempt drops all settings, that is, resets them to their defaults. Later attempts
+alternate between dropping several, and dropping the single setting that was tried least often.
 """
 
 from __future__ import annotations
@@ -30,7 +35,8 @@ def simpler_examples(
     cause: FoundCause, pinned: Mapping[str, str], make_run: MakeRun, most_runs: int
 ) -> Iterator[FoundCause]:
     """Yield ``cause``, a group of findings, with example runs that have ever fewer non-default
-    settings. The ``pinned`` options stay."""
+    settings. The options that the user has ``pinned`` stay. The option ``settings`` names a preset
+    for all settings, so pinning it leaves nothing to reduce."""
     misses, variations = Counter[frozenset[str]](), count(1)
     random = Random(cause.run.seed)  # noqa: S311 - no secret
     for attempt in range(0 if "settings" in pinned else most_runs):
@@ -46,7 +52,8 @@ def simpler_examples(
             some = single | {name for name in free if random.getrandbits(1)}
             dropped = frozenset(free) - cause.common_settings or some
         kept = {name: value for name, value in values.items() if name not in dropped}
-        # A setting that the run never uses can go without a change of the schedule.
+        # First keep the seed, since dropping an unused setting leaves the run as it is. Later
+        # attempts at the same settings vary the timing.
         seed = varied(cause.run.seed, next(variations)) if misses[dropped] else cause.run.seed
         misses[dropped] += 1
         try:
@@ -61,7 +68,8 @@ def simpler_examples(
 
 def _shown_by(run: HarnessRun, cause: FoundCause) -> FoundCause | None:
     """Return ``cause`` with ``run`` as its example, if the run has the same finding with no less
-    harm."""
+    harm (a lower ``severity`` is worse). A finding's ``needs`` are the conditions that its run had
+    met, such as a failed write. A further rare (``unusual``) condition may mean another bug."""
     wanted = cause.finding.signature
     for finding in run.findings:
         other, found = replace(cause, run=run, finding=finding), finding.signature

@@ -3,7 +3,12 @@
 A Raft library that owns its threads cannot be fed single events. So its *harness*, a Go program,
 runs a whole cluster under random faults, once for each seed. It records the messages (the *wire*)
 and the clients' operations (the *history*). Similar violations of many runs form a *cause*. A
-*baseline* is the user's file of known findings, which do not fail the check.
+*baseline* is the user's file of known findings, which do not fail the check. Nor do *old* findings,
+which ``--against`` also sees in an earlier build, the *base*.
+
+A *promise* is a guarantee beyond Raft in the library's documentation. A *symptom* is the harness's
+name for a finding that it recognises directly. Races are instead named by the rare (*unusual*)
+conditions that precede them.
 """
 
 from __future__ import annotations

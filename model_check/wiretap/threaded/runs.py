@@ -11,7 +11,8 @@ property, from one of three sources:
 
 The harness also notes *conditions*: events such as a failed write, which help to tell bugs apart.
 The *unusual* conditions are rare, and identify races. Once a finding has corrupted the cluster,
-later findings count only as its *harm*.
+later findings count only as its *harm*. A lower `rank` is a worse harm. Breaking a *promise*, a
+guarantee beyond Raft in the library's documentation, does not count as corruption.
 """
 
 from __future__ import annotations
@@ -133,7 +134,8 @@ def run_and_check(
         *crash_findings(ended, wire.lines),
     ]
     has_requests = any(reading.method for reading in wire.reading)  # a sole member sends none
-    # Messages cannot always tell the members, but the steps of the servers show all quorums.
+    # A membership change that the messages may hide leaves no doubt here, since the steps of the
+    # servers show all quorums.
     reasons = [
         reason for reason in wire.reasons if has_requests and reason not in wire.hidden_changes
     ]
@@ -186,8 +188,9 @@ def _may_be_harm(later: RunFinding, unusual: frozenset[str], *, of: RunFinding) 
     """Return whether ``later`` can count as a consequence of the finding ``of``.
 
     The harness or a client must have observed it. A stall has no consequence but itself. And an
-    unusual condition between the two, such as a torn write, may be the real cause. A promise, and a
-    finding with a symptom, have causes of their own.
+    unusual condition between the two, such as a torn write, may be the real cause. A broken promise
+    has a cause of its own, and so has a *symptom*: a finding that the harness recognises and names
+    directly.
     """
     further = later.signature.needs - of.signature.needs
     is_seen = (

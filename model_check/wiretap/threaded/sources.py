@@ -3,6 +3,9 @@
 The run is made by a *harness*, a Go program. Its records are the *wire* of all messages, whose line
 numbers serve as a clock; the clients' history; the steps of the servers; the harness's own notes;
 and the output of a crash.
+
+A finding violates a rule of Raft, `PROGRESS` (the cluster does not recover), `TOTALITY` (the
+library panics or loops), or a *promise*: a guarantee beyond Raft in the library's documentation.
 """
 
 from __future__ import annotations
@@ -57,7 +60,8 @@ class RunFinding:
     """A violation in one run."""
 
     signature: Signature
-    """The finding's identity across runs. Its ``needs`` are the conditions met by then."""
+    """The finding's identity across runs. It has the rule, a stable key for the way of breaking it,
+    and as ``needs`` the conditions that the run had met by then, such as a failed write."""
     judge: FindingSource
     line: int
     """The line of the wire at which the violation is proved."""
@@ -66,7 +70,8 @@ class RunFinding:
     harm: tuple[str, int] | None = None
     """The worst consequence in the run from there on, with its line."""
     symptom: str = ""
-    """The harness's name for a finding that is recognisable without any unusual condition."""
+    """The harness's name for a finding that it recognises directly, and not by a rare condition
+    that precedes it."""
     promise: LibraryPromise | None = None
 
     @property
@@ -209,6 +214,8 @@ def history_findings(history: JudgedHistory) -> Iterator[RunFinding]:
     Its times are lines of the wire, and a client's name ends in the method by which it reads.
     """
     if isinstance(history.found, RefutedLines):
+        # `refused` is an operation whose result fits nowhere at the point where the search is
+        # stuck.
         (cause,), refused = history_causes([history]), history.found.found.impasse.refusals[0]
         assert isinstance(refused.operation, Completed)
         method = _without_numbers(str(refused.operation.client).rpartition(" ")[2])

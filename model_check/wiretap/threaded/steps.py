@@ -1,12 +1,17 @@
 """Checks the steps that the harness of a library with threads has recorded, by the rules of `spec`.
 
-The harness observes a server whenever the library calls it. All that the server does for one
-request is one step, and so is any other change between two observations. Its term, vote and log are
-those on its disk, so a reply that precedes its write breaks a rule on replies.
+The *harness* is a Go program that runs a cluster, and records its messages (the *wire*). It
+observes a server whenever the library calls it. All that the server does for one request is one
+step, and so is any other change between two observations. Its term, vote and log are those on its
+disk, so a reply that precedes its write breaks a rule on replies.
 
 A request leaves on a thread of its own, some time after it was made. So a request for a vote obeys
 the rules if any earlier state of its sender allows it. A leader's requests may name entries that
 its observed log has discarded, and are left to the checks of the wire and of the harness.
+
+Each step is translated into the reference's states and events. `observe` adds the *evidence*, the
+history that the rules need, such as the votes received. The checker's *profile* lists the safe
+deviations from the paper that the library is allowed.
 """
 
 from __future__ import annotations
@@ -114,6 +119,7 @@ class _ObservedLife:
 
     def take(self, noted: _NotedServerStep) -> list[tuple[str, Mismatch]]:
         """Follow a step, and return the rules that it breaks."""
+        # HeartbeatTimeout stands in for any step without a message or an election timeout.
         event: Event = ElectionTimeout() if noted.event == "timeout" else HeartbeatTimeout()
         if noted.received:
             event = Receive(_message(*noted.received))
@@ -132,9 +138,11 @@ class _ObservedLife:
             if any(not _broken_rules(observe(old, event, old.state, outputs)) for old in earlier):
                 broken = []
         self.steps.append((noted.line, step))
+        # A step that only reports the members is checked, but leaves the tracked state as it is.
         if not noted.members:
             self._now = step.after
         self._has_leader = noted.state.has_leader if noted.state else self._has_leader
+        # The rules learn only from a ContactLost event that the server has given up on its leader.
         if self._now.evidence.in_contact and not self._has_leader:
             self._now = observe(self._now, ContactLost(), self._now.state, ()).after
         return broken
