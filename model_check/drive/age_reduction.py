@@ -8,12 +8,6 @@ boundary. A reported run has large numbers only if the bug needs them.
 The moves (events and deliveries) stay, and their terms and indexes shift with the start. A bug may
 need just any snapshot or any earlier term, so a new cluster is also tried after a *prelude* of
 ordinary moves that gives it these.
-
-A *healing phase* is the fault-free end of a run, in which the cluster must recover. A *stall* is a
-failure to do so.
-
-A *move* is one event at a server, or the delivery or loss of one message. A *step* is a server's
-reaction to a move.
 """
 
 from __future__ import annotations
@@ -103,6 +97,7 @@ class AgeReduction(Generic[MessageT]):
         if old.stall is not None and run.violated is None:
             down, workload = old.stall.down, old.stall.workload
             run = heal(run, down, workload=workload, before_each=self._before_each).run
+        # `waste` is the time lost to crashed or hung servers, counted in steps.
         self._steps += len(run.moves) + servers.waste - waste
         return run if run.can_replace(old) else None
 
@@ -113,7 +108,7 @@ def _later_starts(
     """Ages nearer to the boundary, each with the positions of moves that it may make unnecessary.
 
     For example, a run that starts in term 253 and needs term 256 may start in term 255 instead,
-    without two of its election timeouts.
+    without two of its election timeouts, or without all moves before a later timeout.
     """
     events = [move.event for move in moves_before_healing(run)]
     timeouts = [
@@ -159,8 +154,10 @@ def _prelude(run: Run[MessageT], old: Run[MessageT]) -> Iterator[RunMove[Message
 def _shifted_moves(
     run: Run[MessageT], old: Run[MessageT], without: Collection[int]
 ) -> Iterator[RunMove[MessageT]]:
-    """The moves of ``old`` from the present states of ``run``, as far as they are possible. If some
-    are left out, the start has made up for them, and the numbers stay."""
+    """The moves of ``old`` from the present states of ``run``, as far as they are possible. Terms
+    and indexes shift by the difference between the two starts. They do not shift if moves are left
+    out (``without``): the higher start then replaces the terms or entries that those moves
+    added."""
     then, now = old.servers.initial[0], run.states[0]
     by_index = 0 if without else now.log.last_index - then.log.last_index
     by_term = 0 if without else now.current_term - then.current_term

@@ -7,9 +7,10 @@ cluster that starts in term 65,534 overflows a 16-bit term in its second electio
 A run that crosses 2**32 also crosses a multiple of every lower power of two, and so shows a number
 that is cut to fewer bits. A sign, a limit or a rounding may show only at its own boundary.
 
-The boundaries are the powers of two with 7, 8, 15, 16, 24, 31, 32 or 48 bits, for a core also 53,
-63 and 64, and powers of ten. Term and index each begin 1 to 10 below one, and the search prefers
-steps that are new at a boundary. Shortening tries a new cluster, and then ever higher boundaries.
+The boundaries are the powers of two with 7, 8, 15, 16, 24, 31, 32 or 48 bits, for a pure Python
+step function also 53, 63 and 64, and powers of ten. Term and index each begin 1 to 10 below one,
+and the search prefers steps that are new at a boundary. A counterexample is simplified by trying a
+new cluster, and then the boundaries from the lowest up. A number below `OLD` counts as *small*.
 
 At the depth ``standard``, two searches also replay the runs of known bugs across 2**32, or across
 2**16 if the adapter refuses that, in about 6,000 steps.

@@ -2,7 +2,8 @@
 
 This is swarm testing: each run turns on a random subset of the features (pre-vote, snapshots, and
 so on), since one feature can hide the bugs of another. Runs also draw batch sizes, and an *age*:
-the term and log index at which the cluster starts.
+the term and log index at which the cluster starts. A `Bounds` value, here also called a *shape*,
+holds the cluster's sizes and features.
 """
 
 from __future__ import annotations
@@ -127,7 +128,8 @@ class CoreServers(Servers[Message]):
         self.checks = Checks(
             checker=checker, properties=self.setup.run_properties, milestones=bounds.milestones
         )
-        # On links that keep the order, the messages of a write are sorted by a cheaper key.
+        # `Fifo` only selects a cheaper sort key for the messages of a write. The run has its own
+        # network.
         core = self.setup.node()
         self._node = with_disks(core, Fifo[Message]())
         self.has_unique_ids = isinstance(core, MutantNode) and UNIQUE_IDS in core.mutant.declares
@@ -188,7 +190,8 @@ class CoreServers(Servers[Message]):
         return self._step(message.destination, state, Receive(message))
 
     def _step(self, node: NodeId, state: NodeState, event: ServerEvent) -> Stepped[Message]:
-        """Take one step. It fails if the core raises an exception or misaddresses a message."""
+        """Take one step. It fails if the core raises an exception or misaddresses a message, which
+        violates `TOTALITY`: the property that every step has a result."""
         try:
             (outcome,) = self._node.outcomes(node, state, event)
             has_failed = not all(

@@ -7,7 +7,9 @@ search counts them and prefers steps with rare details; they are never checked o
 A detail is a small tuple that begins with its name, and holds no term or index. For example,
 ``("tail", 2, False, True)`` says that a server has two or more uncommitted entries, has committed
 nothing of its term, and has an entry of its term. Details use only what every implementation shows,
-and `Evidence`: what the checker has inferred from a server's earlier messages.
+and `Evidence`: what the checker has inferred from a server's earlier messages. Its ``reads`` count
+*rounds*, the numbered heartbeats that confirm reads: the last round ``sent``, and the last that a
+quorum has ``confirmed``. `unmatched` returns why a log lacks an entry, or an empty string.
 """
 
 from __future__ import annotations
@@ -48,7 +50,7 @@ def of_server(
     uncommitted = min(log.last_index - committed, 2)
     yield "tail", uncommitted, log.term_at(committed) == term, log.last_term == term
     yield "log", not log.entries, committed > log.snapshot_index
-    if led_with is not None:  # it may remember too much of that time
+    if led_with is not None:  # A former leader may wrongly keep state from its time in office.
         yield "has led", unmatched(led_with.last_index, led_with.last_term, log)
     lease, reads = evidence.lease, evidence.reads
     if isinstance(role, Follower):
@@ -61,6 +63,7 @@ def of_server(
             reads.sent > reads.confirmed,
         )
         if lease is not None and reads.confirmed > lease.expired:
+            # Count the changes of the voters, up to two, since a quorum last renewed the lease.
             changes = (
                 reads.confirmed <= round_number
                 for round_number in (reads.confirmed_at_change, reads.revoked)

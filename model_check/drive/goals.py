@@ -5,6 +5,9 @@ delivers whatever two servers send each other until the goal holds. All other me
 flight, so a caller can build scenarios such as Figure 8 of the Raft paper.
 
 A *move* is one event, delivery or loss. Times such as ``since`` are positions in the list of moves.
+
+An election is `start_election`, followed by `ask`, or by `canvass` to leave the votes in flight.
+`replicate`, `commit` and `inform` are the goals for logs. All of them build on `exchange`.
 """
 
 from __future__ import annotations
@@ -293,7 +296,8 @@ class GoalDriver(Generic[MessageT]):
             candidate, RequestVoteReply, self._election_start(candidate), state.current_term
         )
         if self.now > start and not self.leads(candidate):
-            self.flush(candidate)  # its own vote may count only then
+            # A candidate may count its own vote only once that vote is on disk.
+            self.flush(candidate)
         self.gather(candidate, voters, partial(self.leads, candidate), is_patient=is_patient)
 
     def canvass(self, candidate: NodeId, voters: Sequence[NodeId]) -> None:

@@ -166,7 +166,7 @@ class RunLinks(Generic[MessageT]):
             return False
         if self._network == "fifo":
             queue = self._queues[sent.link]
-            queue.remove(sent)  # it is the first
+            queue.remove(sent)  # The message is mostly the head of its queue, so this is fast.
             if not queue:
                 del self._queues[sent.link]
         elif self._network == "once":

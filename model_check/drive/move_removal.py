@@ -11,6 +11,9 @@ the moves that have become impossible.
 
 A run may end in a *stall*: a lack of progress in a final fault-free (*healing*) phase. That phase
 is not replayed, but run anew.
+
+`MoveRemoval` records its last successful replay, with *checkpoints*: copies of the run. The next
+attempt resumes at the last checkpoint before the first move that it leaves out.
 """
 
 from __future__ import annotations
@@ -127,7 +130,7 @@ class MoveRemoval(Generic[MessageT]):
         needs nearly all its moves."""
         if (attempt := (frozenset(positions), is_literal, is_hasty)) in self._failed:
             return None
-        self._failed.add(attempt)  # until it succeeds
+        self._failed.add(attempt)  # A successful replay clears this set.
         return self._replay(run, run.servers, positions, is_literal=is_literal, is_hasty=is_hasty)
 
     def with_a_feature_less(self, run: Run[MessageT]) -> Run[MessageT] | None:
@@ -136,8 +139,9 @@ class MoveRemoval(Generic[MessageT]):
         return next(filter(None, tried), None)
 
     def with_a_simpler_event(self, run: Run[MessageT]) -> Run[MessageT] | None:
-        """Return ``run`` with one custom event replaced by its standard event, or given a lower
-        argument; None if each such change loses the violation."""
+        """Return ``run`` with one library-specific (*custom*) event replaced by the standard event
+        that it resembles, or given a lower argument; None if each such change loses the
+        violation."""
         for position, move in enumerate(moves_before_healing(run)):
             for event in custom.simpler() if (custom := as_custom(move.event)) else ():
                 changed = run.copy()
@@ -214,7 +218,7 @@ class MoveRemoval(Generic[MessageT]):
             if position in long_burst_starts and self._has_other_role(
                 run, moves[position].node, position
             ):
-                return None  # say, 500 commands for a server that no longer leads
+                return None  # The burst would be wasted, like 500 commands for a deposed leader.
             adapted = _literal_moves if is_literal or position < first_change else adapted_moves
             before = (*run.states,)
             for move in adapted(run, moves[position], sent):

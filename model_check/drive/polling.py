@@ -79,8 +79,11 @@ def overdue_timeout(
         if (node, leader) in cut or (leader, node) in cut:
             continue
         if state.current_term != own.current_term and not fired[leader]:
-            return RunMove(leader, RequestTimeout())  # its announcement was lost
+            # The server may have missed the leader's announcement, which this timeout repeats.
+            return RunMove(leader, RequestTimeout())
         may_owe_acknowledgement = own.commit_index < own.log.last_index
+        # A server that does not lag gets one timeout (True is 1) if the leader may still need its
+        # fetch as an acknowledgement.
         if fired[node] < (MOST_RETRIES if lags(state, own) else may_owe_acknowledgement):
             return RunMove(node, RequestTimeout())
     return None

@@ -3,9 +3,6 @@
 A step is classified by its *situation*, such as "RequestVote of a later term at a leader", and by
 several finer *details*, such as "the sender is a learner". See `model_check.raft.situations` and
 `model_check.drive.details`.
-
-A *move* is one event at a server, or the delivery or loss of one message. A *step* is a server's
-reaction to a move.
 """
 
 from __future__ import annotations
@@ -32,7 +29,8 @@ def numbered(details: Iterable[Hashable]) -> tuple[int, ...]:
 def rarest(
     moves: Iterable[_ItemT], frequency: Callable[[_ItemT], float], below: float = inf
 ) -> _ItemT | None:
-    """The first move with the lowest ``frequency``; None unless that is ``below`` the limit.
+    """The first move (an event or a delivery) with the lowest ``frequency``; None unless that is
+    ``below`` the limit.
 
     After a move with the frequency 0, no further frequency is computed.
 

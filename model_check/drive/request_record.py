@@ -84,6 +84,7 @@ class RequestRecord(Generic[MessageT]):
         if isinstance(role := step.before.role, Leader) and role.transferee is not None:
             self.transferring |= {(step.before.current_term, step.after.commit_index)}
         if not self.direction.pushes:
+            # A pure step function (`is_white_box`) always pushes its entries.
             is_core = servers.is_white_box
             self.direction = (
                 ReplicationDirection(pushes=True) if is_core else self.direction.after_step(step)
@@ -99,8 +100,11 @@ class RequestRecord(Generic[MessageT]):
                 self.unanswered -= {(step.node, output.id)}
 
     def _accepting_term(self, step: MonitoredStep, servers: Servers[MessageT]) -> Term | None:
-        """The term of a leader that has accepted the read of ``step``. Unless the adapter comes
-        with raft-ref, only a new round of heartbeats shows that."""
+        """The term of a leader that has accepted the read of ``step``. None if that is not known.
+
+        With an adapter that comes with raft-ref (``is_shipped``), it is enough that the leader has
+        committed an entry of its term. Otherwise the step must send a new round of heartbeats.
+        """
         state = step.before
         is_ready = state.log.term_at(state.commit_index) == state.current_term
         if servers.is_shipped and isinstance(state.role, Leader) and is_ready:

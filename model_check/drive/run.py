@@ -134,7 +134,8 @@ class Run(Generic[MessageT]):
         self.is_checked = only not in (PROGRESS, TOTALITY)
         """Whether steps are checked. A lack of progress or a failed server shows without checks."""
         self.checks_answers = False
-        """Whether answers to clients and promises are checked even if nothing else is."""
+        """Whether answers to clients, and the *promises* in the library's documentation, are
+        checked even if nothing else is."""
         self.promise_witnesses: tuple[Run[MessageT], ...] = ()
         """The prefixes of this run that break a library's promise while only `checks_answers` is
         on. The run itself goes on."""
@@ -274,6 +275,7 @@ class Run(Generic[MessageT]):
         if possible is None:
             return
         if self._timers is not None and isinstance(event, ContactLost | ElectionTimeout):
+            # A receipt is (follower, term, round) of a heartbeat on which a lease may rest.
             last_rounds = dict(
                 sorted(receipt[1:] for receipt in self._timers.received if receipt[0] == node)
             )
@@ -301,7 +303,7 @@ class Run(Generic[MessageT]):
                 yield standard
 
     def due_move(self, node: NodeId) -> RunMove[MessageT] | None:
-        """The next move towards the first custom event that is due at a server, and can occur."""
+        """The next move towards the first possible event that the application owes a server."""
         for event in self.servers.due(self.states[node - 1]):
             if move := next(self.moves_for(node, event), None):
                 return move

@@ -2,7 +2,9 @@
 
 A *property* is a safety condition on the cluster, such as Election Safety. A *rule* is a condition
 on one step of one server, such as "vote at most once in a term". A broken rule is not reported if
-the *baseline*, the user's list of known findings, accepts it.
+the *baseline*, the user's list of known findings, accepts it. A *promise* is a guarantee in a
+library's own documentation. The library's adapter checks it, and reports a breach among the outputs
+of a step.
 """
 
 from __future__ import annotations
@@ -95,7 +97,9 @@ class RunChecker:
             if (name := self._violated_property(step, changes, states)) is None:
                 break
             names.append(name)
-            self._memories = memories  # the properties after it have not seen the step
+            # The next pass shows the step to all remaining properties, so undo this pass's updates.
+            self._memories = memories
+            # After some violations, even correct servers give clients wrong answers.
             done = (name, CLIENT_ANSWERS) if name in SPOILS_ANSWERS else (name,)
             self._properties = tuple(prop for prop in self._properties if prop.name not in done)
         return names

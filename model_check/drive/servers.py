@@ -96,7 +96,7 @@ class Checks:
     too."""
     monitor: type[RunMonitor] = RunMonitor
     promises: frozenset[str] = frozenset()
-    """The labels of the library's own promises."""
+    """The labels of the guarantees in the library's own documentation, which its adapter checks."""
 
     def only(self, name: str) -> Checks:
         """The checks of one property or rule alone."""
@@ -174,7 +174,8 @@ class Servers(ABC, Generic[MessageT]):
         self, settings: Sequence[SettingValue], *, others: Literal["default", "fixed"] = "default"
     ) -> Servers[MessageT] | None:
         """The same servers with these ``settings``; None if they do not go together. The ``others``
-        get the library's defaults, or the adapter's fixed values. Otherwise as `aged`."""
+        get the library's defaults, or the *fixed* values that the adapter uses if none are chosen.
+        Closing and resuming work as for `aged`."""
         return self
 
     def simpler(self) -> Sequence[Servers[MessageT]]:

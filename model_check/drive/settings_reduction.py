@@ -114,6 +114,7 @@ class SettingsReduction(Generic[MessageT]):
 
         moves = _moves_like(old, run, self._states if adds_moves else ())
         take_moves(run, moves, limit=3 * len(old.moves) + MOST_ADDED, take=take)
+        # `waste` is the time lost to crashed or hung servers, counted in steps.
         self._steps += len(run.moves) + servers.waste - waste
         return run, states[:-1] if run.failure else states
 

@@ -10,7 +10,10 @@ replayed literally or adapted to the gap (a delivery then takes the most similar
 *burst*, a block of moves that repeats many times, counts as one move, and its number of repetitions
 is bisected.
 
-A run may end with a fault-free (*healing*) phase. A *stall* is a lack of progress in that phase.
+The functions nest in this order: `shortened_within` simplifies settings, `_with_same_settings`
+lowers the age, and `_with_fewest_moves` removes moves. For speed, attempts first *trust
+fingerprints*: they take two states for equal if a server reports the same digest for both. A digest
+may omit state, so the result is confirmed by a replay without that shortcut.
 """
 
 from __future__ import annotations
@@ -357,7 +360,8 @@ class _Shortener(Generic[MessageT]):
 
 
 def _length(run: Run[MessageT]) -> int:
-    """The number of moves of a run; a final fault-free phase counts as one move."""
+    """The number of moves of a run. A final fault-free phase without progress (``run.stall``)
+    counts as one move."""
     return len(run.moves) if run.stall is None else run.stall.begins + 1
 
 

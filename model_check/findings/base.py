@@ -1,6 +1,8 @@
 """The result of comparing violations with a *base*: the build from before the user's change.
 
-A violation that the base shows too is *old*, and does not fail a check with ``--against``.
+A violation that the base shows too is *old*, and does not fail a check with ``--against``. Its
+`Signature` identifies a violation across runs: by the rule, a *key* for the part of the rule that
+is broken, and *conditions* of the run, such as a restart.
 """
 
 from __future__ import annotations
@@ -31,7 +33,8 @@ class BaseOfRun(Protocol):
     is_thorough: bool
     """Whether variations of the run are tried on the base before a violation is called new."""
     has_old: bool
-    """Whether the run has had an old violation other than a library's broken promise."""
+    """Whether the run has had an old violation that may have corrupted its state. A breach of a
+    guarantee in the library's own documentation does not count."""
 
     def follow(self, run: Any) -> None:
         """Note that ``run`` has taken a step."""

@@ -74,7 +74,8 @@ class NewEntry(NamedTuple):
 
 
 class _Entry(msgspec.Struct, forbid_unknown_fields=True):
-    # An entry that has lost a line must not fit more than before, so no default fits anything.
+    # `step` and `needs` have no defaults: if a user deletes such a line by mistake, the entry must
+    # not silently accept more violations.
     violates: str
     step: dict[str, Annotated[list[str], msgspec.Meta(min_length=1)]]
     needs: list[str]
@@ -161,7 +162,7 @@ def extend_baseline(
         InputError: if the file is damaged. It is then unchanged.
         OSError: if it cannot be written. Likewise.
     """
-    path = path.resolve()  # a link stays a link
+    path = path.resolve()  # The renaming below must not replace a symbolic link.
     with _locked(path.parent):  # checks with several seeds may end at the same time
         exists = path.exists()
         known = read_baseline(path, conditions).entries if exists else ()
@@ -199,7 +200,7 @@ def _require_extended(draft: Path, path: Path, conditions: Collection[str]) -> N
 @contextmanager
 def _locked(directory: Path) -> Iterator[None]:
     """Hold an exclusive lock on a directory. A lock on the file would not survive its renaming."""
-    import fcntl  # Windows lacks it, and starts no adapters
+    import fcntl  # Windows lacks this module, but never gets here: it starts no adapters.
 
     descriptor = os.open(directory, os.O_RDONLY)
     try:

@@ -2,7 +2,12 @@
 
 Conditions tell apart two bugs that break the same rule. For example, one stale read may need a
 ``duplicate ReadIndex``, and another a ``leader without a vote``. This module derives the conditions
-from a run's steps, and has the heuristics for which conditions a bug really needs.
+from a run's steps, and guesses which of them a bug really needs. Even a *shortened* (minimized) run
+has some by chance, so there are three filters:
+
+- `without_variations` widens the record of a finding that only one search has seen.
+- `without_background` widens the record of a finding that a rare condition identifies.
+- `essential` keeps the conditions by which findings are grouped into *causes*, or presumed bugs.
 
 A baseline, the user's file of known findings, stores the names below, so they never change.
 """
@@ -144,7 +149,8 @@ class RunConditions:
             count += 1
             met.update(_event_conditions(step), _log_conditions(step))
             if isinstance(step.event, Receive):
-                # The sending of a relayed read is not observed.
+                # A message whose sending was not observed, such as a relayed read, counts as sent
+                # once.
                 if undelivered.setdefault(message := step.event.message, 1):
                     undelivered[message] -= 1
                 else:
@@ -182,7 +188,7 @@ def _log_conditions(step: MonitoredStep) -> Iterator[str]:
         yield COMPACTION
     elif isinstance(step.event, Receive) and new.term_at(old.last_index) != old.last_term:
         yield TRUNCATION
-    # Every configuration is at first the last one in the log of a leader.
+    # Looking at leaders is enough: each configuration begins as the last one in a leader's log.
     if not isinstance(step.after.role, Leader) or not (members := new.members_at(new.last_index)):
         return
     if members != old.members_at(old.last_index):

@@ -1,9 +1,13 @@
 """The consequences that a bug can have, in a user's words, and ranked from the worst.
 
-A broken rule says little about harm. So for each cause of findings, the checker searches for a run
-in which that cause violates a property, crashes a server (`Totality`) or stops the cluster
-(`Progress`). The result of that search is the cause's `Cost`. It orders the causes in a report, and
-decides with ``--fail-on`` whether the command fails.
+A broken *rule*, a condition on one step of one server, says little about harm. So for each *cause*,
+a group of findings with one presumed bug, the checker searches for a run in which that cause
+violates a property, crashes a server (`Totality`) or stops the cluster (`Progress`). The result of
+that search is the cause's `Cost`. It orders the causes in a report, and decides with ``--fail-on``
+whether the command fails.
+
+A *promise* is a guarantee in a library's own documentation. Breaking it violates one of three
+properties, by its harm: `SAFETY_PROMISE`, `PROGRESS_PROMISE` or `MINOR_PROMISE`.
 """
 
 from __future__ import annotations
@@ -78,8 +82,8 @@ CONSEQUENCES: Mapping[str, str] = {
 """All consequences, by the name of the violated property or rule, the worst first."""
 
 OF_LEADERS = "ElectionSafety", "LeaderCompleteness"
-"""The properties whose lesser harm is a leader that nobody saw. A server that keeps all rules can
-be such a leader: it wins alone, and crashes before it writes its term."""
+"""The properties that a leader can violate without any other server or client seeing it. A server
+that keeps all rules can be such a leader: it wins alone, and crashes before it writes its term."""
 
 SURVIVED = "survived"
 """The first word by which an adapter marks a failure that the implementation catches, after which
@@ -91,9 +95,9 @@ _RANKS = {name: rank for rank, name in enumerate(CONSEQUENCES)}
 
 
 def risks_no_data(name: str) -> bool:
-    """Return whether ``name`` is a rule that a server can break and still be safe. The proof does
-    not need the rules on reported members, but a server with the wrong members counts the wrong
-    quorums."""
+    """Return whether ``name`` is a rule that a server can break and still be safe. The two rules on
+    reported members are excepted: the safety proof does not need them, but a server with the wrong
+    members counts the wrong quorums."""
     if name == MINOR_PROMISE:
         return True
     rule = RULES_BY_ID.get(name)
@@ -150,6 +154,7 @@ class Cost:
     @property
     def kind(self) -> CostKind:
         """The kind of the worst consequence."""
+        # If no rule is broken, a leader that nobody saw is no consequence; see `OF_LEADERS`.
         unseen = dict(self.lesser).keys() & (() if self.rules else OF_LEADERS)
         if unseen.issuperset(self.violated):
             return "none" if self.stopped_by is None else "unknown"

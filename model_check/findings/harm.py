@@ -2,7 +2,9 @@
 
 A property is violated as soon as harm is possible. For example, `LinearizableReads` is violated by
 a read index that misses only a no-op, although no client got stale data. Such a run is still a
-finding, but is named for what it shows.
+finding, but is named for what it shows. For each such property, a function in `_JUDGES` goes
+through the run's steps again. A `Stall`, a lack of progress, is named by the goal that the cluster
+has missed.
 """
 
 from __future__ import annotations
@@ -97,7 +99,9 @@ def _of_read(steps: Sequence[MonitoredStep]) -> LesserHarm | None:
     committed command, or includes an uncommitted command."""
     last, asked = steps[-1], _commands(steps)
     committed = steps[0].before.log.snapshot_index
-    written = {committed} - {0}  # an initial snapshot stands for commands
+    # These are the indexes of committed commands. An initial snapshot counts as a command.
+    written = {committed} - {0}
+    # For each read, `due` has the cluster's highest commit index at the time of the request.
     applied, due = 0, dict[int, Index]()
     for step in steps:
         if step.node == last.node:
@@ -111,7 +115,8 @@ def _of_read(steps: Sequence[MonitoredStep]) -> LesserHarm | None:
         written.update(index for index, entry in entries if _is_command(entry, asked))
         committed = max(committed, step.after.commit_index, step.after.log.snapshot_index)
     answers = [output for output in last.outputs if isinstance(output, ReadReady)]
-    if (disk := disk_of(last.after)) is None or not disk.writes:  # else it may not be loaded yet
+    # While writes are outstanding, the state machine may not have loaded the snapshot yet.
+    if (disk := disk_of(last.after)) is None or not disk.writes:
         applied = max(applied, last.after.log.snapshot_index)
     for answer in answers:
         reflected = max(answer.index, applied)

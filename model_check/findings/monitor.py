@@ -3,7 +3,12 @@
 A *signature* identifies a violation across runs: the rule, a key, what had happened in the run, and
 the kind of step. A *baseline* is the user's list of the signatures of known findings. A search asks
 this monitor about each violation, and continues the run if the baseline accepts it, or if the
-*base*, the build from before a change, shows it too.
+*base*, the build from before a change, shows it too. The violation is then called *known*, or
+*old*.
+
+A violation is a *breach* of a rule (a condition on one step of one server), a violated property of
+the cluster, a failed server (`TOTALITY`), a `Stall` (`PROGRESS`), or a broken *promise*: a
+guarantee in the library's own documentation. Each has an ``of_`` method that returns its signature.
 """
 
 from __future__ import annotations
@@ -153,7 +158,7 @@ class BaselineMonitor:
 
     @property
     def seen_in_raft(self) -> list[int]:
-        """The entries in `seen` other than broken promises, which spoil no run."""
+        """The entries in `seen` other than broken promises, which leave Raft's state intact."""
         return [entry for entry in self.seen if not is_promise(self.baseline[entry].violates)]
 
     def of_last_step(self, name: str, key: str = "", detail: str = "") -> Signature:

@@ -1,8 +1,8 @@
 """A library's own promises: what its documentation guarantees beyond Raft, such as a limit.
 
-The adapter or harness declares and checks them. A broken promise violates one of three properties,
-by its harm, and has the promise's name as its stable key. Its *label* joins the two, and tells it
-from all other findings.
+The adapter or harness, the program that wraps the library for tests, declares and checks them. A
+broken promise violates one of three properties, by its harm, and has the promise's name as its
+stable key. Its *label* joins the two, and tells it from all other findings.
 
 >>> limit = LibraryPromise(name="window", text="Two at most.", source="Config", harm="minor")
 >>> limit.label, promise_label_in("MinorPromise: window: S1: three are in flight")

@@ -1,5 +1,8 @@
 """Decides whether a baseline's entry accepts a finding in a library that runs on its own threads.
 
+A *baseline* is the user's list of known findings. An entry's ``needs`` are the conditions that a
+run must have met.
+
 One race can show as almost any violation, so the violated rule does not identify such a bug. The
 library's test harness therefore notes *unusual conditions*: rare events that known races need, such
 as a heartbeat that is handled while the main loop is at work. The library's manifest lists them.
@@ -22,7 +25,9 @@ from model_check.findings.signature import Signature
 def accepts(entry: Signature, found: Signature, unusual: frozenset[str]) -> bool:
     """Return whether ``entry`` accepts the finding, given the library's ``unusual`` conditions."""
     follows_the_race = bool(entry.needs & unusual) and entry.needs <= found.needs
+    # A lower class is more severe.
     is_no_worse = severity_class(entry.violates) <= severity_class(found.violates)
+    # An entry that release 0.4.0 wrote may name a check that another check has replaced since.
     if is_successor((entry.violates, entry.key), (found.violates, found.key)):
         entry = replace(entry, violates=found.violates, key=found.key)
     return entry.covers(found) or (follows_the_race and is_no_worse)

@@ -1,7 +1,7 @@
 """The settings of a library in the run of a finding, and their description in a report.
 
 The description says how the run was configured. It does not say that the bug needs these settings:
-shortening shows only that this one run needs them.
+trying the defaults has shown only that this one run needs them.
 """
 
 from __future__ import annotations

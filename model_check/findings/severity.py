@@ -1,7 +1,8 @@
 """The severity of a finding, judged by the names of the rules and properties that it violates.
 
 `Totality` is the property that no server fails on a step, and `Progress` is the property that the
-cluster recovers once faults have ended.
+cluster recovers once faults have ended. `PROGRESS_PROMISE` is a library's documented guarantee that
+a call ends.
 """
 
 from __future__ import annotations

@@ -5,7 +5,11 @@ that the run had met (such as ``restart``), and the kind of the violating step. 
 user's list of the signatures of known findings; each is an *entry*.
 
 `Signature.generalized` makes an entry from one finding. An entry that is too narrow reports the
-known bug again on another seed, and an entry that is too wide hides a new bug.
+known bug again on another seed, and an entry that is too wide hides a new bug. So it compares the
+finding with the other violations that searches have seen, and first chooses the conditions to keep,
+and then the fields of the step. The `unusual` conditions are those that few bugs need, and the
+`essential` conditions are those that tell bugs apart. `TOTALITY` names a crash, and `PROGRESS` a
+*stall*: a lack of progress.
 """
 
 from __future__ import annotations
@@ -80,10 +84,12 @@ class Signature:
 
     @property
     def _wider_keys(self) -> list[str]:
+        """The other keys by which an entry covers this violation."""
         return [EXIT_KEY] if self.ends_process else self._stall_keys
 
     @property
     def _stall_keys(self) -> list[str]:
+        """The missed goal and the symptom of a stall; empty for any other violation."""
         return self.key.split("/") if self.violates == PROGRESS else []
 
     def values(self, name: str) -> set[str]:
@@ -115,7 +121,9 @@ class Signature:
         any ``others``.
         """
         observed = [*chain(others, *searches)]
-        if is_promise(self.violates):  # its key is narrow, so one entry covers all its runs
+        # The key of a library's documented promise names that one promise, so an entry for it need
+        # not restrict the step.
+        if is_promise(self.violates):
             alike = filter(Signature(self.violates, self.key).covers, observed)
             shared = self.needs.intersection(*(other.needs for other in alike))
             return replace(self.at_any_step, needs=essential(shared - OF_ELECTIONS))
@@ -133,8 +141,9 @@ class Signature:
             alike = filter(replace(self.at_any_step, needs=rare).covers, observed)
             return without_background(self.needs.intersection(*(other.needs for other in alike)))
         if self.violates == TOTALITY and (events := essential(self.needs - OF_ELECTIONS)):
-            return events  # its text and its file say the rest
-        if SINGLE_VOTER in self.needs:  # by a change, or from the start
+            return events  # The key of a crash has its message, which narrows the entry enough.
+        # A cluster may have a single voter from the start, so the membership change is not needed.
+        if SINGLE_VOTER in self.needs:
             return without_background(self.needs) - {CHANGE}
         return None
 
@@ -164,10 +173,11 @@ class Signature:
         elif is_frequent:
             max_values = dict.fromkeys(OF_STEPS, 1) | max_values
         elif essential(self.needs):
-            del max_values["event"]  # it may be a write that is completed, or the step before it
+            # The violation may show at an event, or only when the write of that event completes.
+            del max_values["event"]
         events = set[str]().union(*(other.values("event") for other in similar))
         if len(events) > 1 and events & _BACKGROUND:
-            # It shows whenever an output leaves, which may be at any step.
+            # The violation shows when a delayed output is released, which any event may cause.
             max_values = {"role": 1, "voters": max_values.get("voters", 0)}
         step: set[tuple[str, str]] = set()
         for name, limit in max_values.items():

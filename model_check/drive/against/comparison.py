@@ -4,18 +4,24 @@ A violation that the base shows too is *old*. Its *signature* consists of its *k
 the part of it that is broken) and the *conditions* of its run, such as a restart. Two bugs can have
 one signature, so each single *occurrence* is tried on the base, by the cheapest means:
 
-1. A broken rule or a crash depends on one server. So that server of the base gets the same inputs,
-   which works however the builds differ in timing. But a correct server may also fail on a message
-   that only a new bug sends. So this counts only for a violation that the base is known to have.
-   For a crash, and for the first occurrence under some conditions, it counts only if the base
-   cannot take the same run: the base may have fixed the sender.
-2. The whole run is replayed.
-3. A few runs near it are tried. Then it is shortened, and many runs near the result are tried.
+1. A broken rule or a crash (`TOTALITY`) depends on one server. So only that server of the base gets
+   the same events and messages, which works however the builds differ in timing.
+2. The whole run is replayed. The replay is *literal* if the base can take exactly the same moves.
+3. A few runs *near* it are tried: the same requests and faults, with deliveries, writes or
+   heartbeats added, or messages lost. Then the run is shortened, and many runs near the result are
+   tried.
+
+Step 1 can mislead, since the base might never send those messages. A correct server may fail on a
+message that only a new bug sends, so step 1 needs a violation that is expected of the base
+(`_is_expected`). In three cases, step 2 comes first, and step 1 counts only if the replay is not
+literal: for a crash, for a kind that has been new before, and for conditions that no old occurrence
+has had.
 
 An occurrence that passes all three steps without showing on the base is new. Step 3 takes seconds,
 so its shortening is sampled. If the base cannot follow a run move by move, and step 3 has already
 found an occurrence with the same conditions to be old, only the 1st, 2nd, 4th, 8th... repetition is
-shortened. The others are *presumed* old, and the verdict says so.
+shortened. The others are *presumed* old, and the verdict says so. Without a literal replay, a
+violated property is also presumed old if old breaches of rules explain it.
 """
 
 from __future__ import annotations
@@ -105,6 +111,8 @@ class BaseComparison:
         self._replayed: set[Signature] = set()
         """The conditions of the old occurrences whose whole runs the base was given."""
         self._takes_inputs = True
+        """Whether step 1 is possible: the base has not failed to read the other build's
+        messages."""
         self._live: Run[Any] | None = None
         """The `_Inputs.run` whose states the base's process still holds, so that it can go on
         without a replay."""
@@ -172,7 +180,8 @@ class BaseComparison:
             if self._server_shows(occurrence, run):
                 return "same inputs"
             self._live = None
-            if not self._base.is_open(replay.run.servers):  # it could not read the inputs
+            # The base has failed on the inputs and was closed. Start again; step 1 is now off.
+            if not self._base.is_open(replay.run.servers):
                 return self._evidence(occurrence, run, follows_old=follows_old)
         if self._presumes and follows_old and not replay.is_literal:
             return "presumed"
@@ -256,15 +265,20 @@ class BaseComparison:
         alike = [old for old in earlier if old.covers(occurrence.signature)]
         if alike and self._presumes and not replay.is_literal:
             earlier[alike[0]] += 1
+            # Shorten only if the count of repetitions is a power of two.
             if earlier[alike[0]].bit_count() > 1:
                 return "presumed"
         if (run := self._repeated(occurrence)) is None:
-            return None  # confirming the finding will blame the adapter
-        run, is_minimal = shortened_within(run, self.deadline)  # it keeps only what replays miss
+            # The changed build does not repeat its own run. That is reported as a fault of the
+            # adapter when the finding is confirmed.
+            return None
+        # Shortening accepts a shorter run only if a replay on the base still misses the violation.
+        run, is_minimal = shortened_within(run, self.deadline)
         short = cast(RunComparison, run.checker.known.base).last_new
         again = self._replay(short) if short else None
         evidence = self._evidence_by(again) if again else None
         if again and (evidence or self._is_found_near(again, NEARBY_STEPS)):
+            # Adding 0 enters these conditions in the counter, and keeps a count that they have.
             earlier[_conditions_of(again.occurrence.signature)] += 0
             return "presumed" if evidence == "presumed" else "similar run"
         self.new_runs.setdefault(run.label, (run, is_minimal))
@@ -293,7 +307,8 @@ def _conditions_of(signature: Signature) -> Signature:
 
 class RunComparison:
     """Tells for each violation of one run whether it is old; implements
-    `model_check.findings.base.BaseOfRun`."""
+    `model_check.findings.base.BaseOfRun`. Step 3 is taken only if the caller sets
+    ``is_thorough``."""
 
     _servers: Servers[Any]
     _moves: Sequence[RunMove[Any]]
@@ -338,6 +353,7 @@ class RunComparison:
         moves = self._moves[: stall.begins if stall else self._length]
         occurrence = Occurrence(self._servers, moves, signature, stall)
         if self._comparison.is_old(occurrence, self, follows_old=follows_old):
+            # A broken promise of the library's documentation does not corrupt Raft's state.
             self.has_old |= not is_promise(signature.violates)
             return True
         self.last_new, self._new = occurrence, self._new | {signature}

@@ -94,7 +94,8 @@ class NearbySearch:
         return is_further or position == len(self.occurrence.moves) - 1
 
     def finds(self, base: Servers[Any], steps: int, *, is_literal: bool) -> bool:
-        """Return whether the base shows the violation within about ``steps`` steps."""
+        """Return whether the base shows the violation within about ``steps`` steps. ``is_literal``
+        says that the base could take exactly the moves of the run."""
         delivers = not is_literal or self.occurrence.stall is not None
         for number in range(LITERAL_TRIES if is_literal else MOST_TRIES):
             replay = _VariedReplay(self, base, number, delivers=delivers)
@@ -170,7 +171,11 @@ class _VariedReplay(TolerantReplay):
         return self._is_found
 
     def _follow(self, move: RunMove[Any]) -> None:
-        """Take the counterpart of ``move``, with the moves that it needs for the same effect."""
+        """Take the counterpart of ``move``, with the moves that it needs for the same effect.
+
+        Moves are inserted before it until its message exists, and after it until its server has
+        caught up and done the same writes. Each part is sometimes skipped, so that tries differ.
+        """
         run, chance, position = self.run, self._chance, self._position
         nodes, is_strict = self._ends_of(move), chance.random() < 0.2
 
@@ -232,7 +237,8 @@ class _VariedReplay(TolerantReplay):
             moves = [*run.work_left(nodes)]
             if self._delivers:
                 between = [sent for sent in run.deliverable() if {*sent.link} <= {*nodes}]
-                moves += map(delivery_of, between[-3:])  # the run may need older ones to be late
+                # Only the newest three are offered: the run may need older messages to come late.
+                moves += map(delivery_of, between[-3:])
             if leaders and (not moves or chance.random() < 0.1):
                 moves = [*run.moves_for(leaders.pop(), HeartbeatTimeout())]
             if not moves:

@@ -2,7 +2,9 @@
 
 The builds may batch or time their messages differently. So a delivery takes the most similar
 message that the base has sent, and a *move* (an event, a delivery or a loss) that is impossible
-there is left out. A replay that needed neither is *literal*.
+there is left out. A replay that needed neither is *literal*. The purpose is to learn whether the
+base has the run's violation too: a broken rule or property of Raft, a broken *promise* of the
+library's documentation, a crash (`TOTALITY`) or a lack of progress (`PROGRESS`).
 """
 
 from __future__ import annotations
@@ -96,7 +98,8 @@ def possible_event(run: Run[Any], move: RunMove[Any]) -> RunMove[Any] | None:
     """Return the event of ``move`` as it can occur in ``run``, if it can."""
     assert move.event is not None
     adapted = next(run.moves_for(move.node, move.event), None)
-    if adapted and isinstance(move.event, ReadRequest):  # messages may name its id
+    # Keep the read's id if it is free, since later messages may refer to it.
+    if adapted and isinstance(move.event, ReadRequest):
         is_free = move.event.id not in run.servers.reads(run.states[move.node - 1]).pending
         return move if is_free else adapted
     return adapted
@@ -173,7 +176,8 @@ class TolerantReplay:
         if run.network == "replayable" and wanted in self._delivered:
             return move._replace(sent_message=self._delivered[wanted])
         siblings = self._sent.get(wanted.origin, ())
-        for sent in siblings:  # thousands of others may be in flight
+        # Look first among the messages of the same move, since thousands may be in flight.
+        for sent in siblings:
             is_next = run.links.is_pending(sent) and not run.links.ahead_of(sent)
             if is_next and sent.message == wanted.message:
                 return move._replace(sent_message=sent)
@@ -197,6 +201,7 @@ def _may_stand_for(old: Stall, new: Stall) -> bool:
     The symptom may depend on timing, and a phase shows only the first goal that it misses. But a
     base that only refuses a transfer, say, has elected a leader and replicated its log.
     """
+    # The harm is None for a stall that may stop all commits, and so can mask any other stall.
     old_harm, new_harm = lesser_harm(old, ()), lesser_harm(new, ())
     if old.label == new.label or old_harm is None:
         return True

@@ -188,7 +188,8 @@ class BacklogEnvironment(Environment[MessageT]):
             if leader == self._slow:
                 yield from self._react(leader, "request")
         elif action == "elect" or leader is None:
-            self._failed_elections = 0  # or else the partition may end
+            # After three failed elections, `_elect` would end the partition that the episode needs.
+            self._failed_elections = 0
             yield from self._elect()
         elif action == "choose":
             self._choose(leader)

@@ -8,8 +8,9 @@ As in swarm testing, each run enables a random subset of the events, and some ru
 rate does not grow with the number of events, so they do not crowd out standard events. A custom
 event comes
 
-- in the place of a standard event that it is like, which the chooser has put where it matters;
-- directly before another step of its server, if it arms a fault;
+- in place of a standard event of which it is a variant (``like``), since the chooser has put that
+  event where it matters;
+- directly before another step of its server, if it *arms* a fault, as "fail the next write" does;
 - between the chooser's moves, at any server. Of several draws, the rarest step is taken.
 """
 
@@ -92,7 +93,8 @@ class CustomEventMixer(Generic[MessageT]):
             elif self._happens(ARMING) and (fault := self._choice(node, _only_arms)):
                 self._left -= 1
                 yield RunMove(node, fault[0].event(fault[1]))
-                # The step before may have done more than arm, so that the event is impossible.
+                # Arming may have changed the server's state, so check that the event can still
+                # occur.
                 yield from self._run.moves_for(node, event) if event else [move]
             else:
                 yield self._replaced(move)

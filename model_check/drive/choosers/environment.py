@@ -63,7 +63,8 @@ RETRY_CHANCE = 0.6
 POLL_CHANCE = 0.3
 """The probability that servers without a leader go on fetching from each other."""
 DUE_RATES = 0.02, 0.1, 0.5
-"""The probabilities that a due custom event comes next. With the lowest, it outlasts elections."""
+"""The probabilities that a *due* event, a call that the application owes its library, comes next. A
+run draws one of them. With the lowest, the call stays open through elections."""
 
 _LEADER_EVENTS = "heartbeat", "read", "compact", "change", "transfer"
 """The kinds of events among which a rare step of a leader is sought."""
@@ -122,7 +123,11 @@ class Environment(NetworkChooser[MessageT]):
         return other
 
     def moves(self) -> Iterator[RunMove[MessageT]]:
-        """The next few moves; perhaps none. Take each before asking for the next."""
+        """The next few moves; perhaps none. Take each before asking for the next.
+
+        The first of these that applies and wins its draw is chosen: a planned reaction, a due
+        event, a write, an apply, a delivery, a needed election, a retry, or a random activity.
+        """
         run, rates, draw = self.run, self._rates, self._chance.random
         if (planned := self._planned_moves() or self._due_moves()) is not None:
             return planned
@@ -334,7 +339,7 @@ class Environment(NetworkChooser[MessageT]):
         else:
             self._split([node, *self._chance.sample(others, self._draw_companion_count())])
             for _ in range(self._chance.randrange(4) if node in self._leaders() else 0):
-                # What it appends now will conflict with the next leader's log.
+                # Entries that the cut-off leader appends will conflict with the next leader's log.
                 name = self._chance.choice(("request", "request", "request", "change", "read"))
                 yield from self._moves_for_rarest(filter(None, [self._draw_event(name, node)]))
             if reaction == "depose":
@@ -381,7 +386,8 @@ class Environment(NetworkChooser[MessageT]):
         for new ones. Independent duplicates would hardly ever make up such a sequence.
         """
         run = self.run
-        if run.servers.is_white_box:  # the reads of a core are explored within bounds
+        # The reads of a pure step function are left to the bounded exhaustive search.
+        if run.servers.is_white_box:
             return
         inbox = [sent for sent in run.delivered if sent.link[1] == leader]
         arrivals = enumerate(sent.arrival for sent in inbox)

@@ -10,13 +10,15 @@ An action applies to the current leader, unless it names a server: `FIRST` is th
 whichever of the first two does not lead. After each action, messages are delivered until the
 cluster is quiet, unless it has ``stabilize=False``. `Do` documents the actions.
 
-The largest size comes first, whatever the seed. The remaining steps go to each power of two and ten
-below it, and then to sizes drawn on a logarithmic scale. Large runs take about 1,500 steps at the
-depth ``quick``, and 35,000 at ``standard``. A load ends early if the servers need too many steps
-for it: raft-rs reaches about 150 single commits and 60 leaders.
+`model_check.drive.guided.large` runs the loads. It tries the largest size first, whatever the seed.
+The remaining steps go to each power of two and ten below it, and then to sizes drawn on a
+logarithmic scale. Large runs take about 1,500 steps at the depth ``quick``, and 35,000 at
+``standard``. A load ends early if the servers need too many steps for it: raft-rs reaches about 150
+single commits and 60 leaders.
 
-Shortening bisects the repetitions of a burst. With bursts of more than 150 actions, it ends after
-10,000 steps. The JSON report lists each repetition, and the sizes reached in ``coverage.sizes``.
+To shorten a counterexample, the number of repetitions is bisected. With more than 150 repeated
+actions, that ends after 10,000 steps. The JSON report lists each repetition, and the sizes reached
+in ``coverage.sizes``.
 
 The sizes at ``standard``:
 

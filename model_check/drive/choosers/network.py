@@ -71,7 +71,7 @@ class NetworkChooser(Generic[MessageT]):
             return
         first = chance.choice((chance.random() < 0.5 and leaders) or nodes)
         self._split([first, *chance.sample(nodes, self._draw_companion_count())])
-        if chance.random() < 0.35:  # it only sends, or only receives
+        if chance.random() < 0.35:  # Cut only the links from `first`, or only the links to it.
             end = chance.randrange(2)
             self._cut = frozenset(link for link in self._cut if link[end] == first)
 

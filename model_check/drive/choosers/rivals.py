@@ -3,6 +3,10 @@
 A random run mostly lets one candidate win undisturbed. In this script, a candidate meets the winner
 of its term (§5.2). Then a leader is cut off, appends entries, and is replaced. It learns of that by
 a snapshot (§7), or campaigns with its longer but older log (§5.4.1).
+
+Each ``Do`` action applies to the leader unless it names a server. `FIRST` is the server that wins
+the first election, and `LAGGING` is its rival. Messages are delivered after each action, unless it
+has ``stabilize=False``. `Do.SYNC` replicates and commits the leader's log.
 """
 
 from __future__ import annotations

@@ -287,7 +287,8 @@ class ScriptedEnvironment(Environment[MessageT]):
         return sent.link not in self._cut
 
     def _is_unpaused_write(self, move: RunMove[MessageT]) -> bool:
-        """Whether ``move`` is a write or a due custom event of a server that is not paused."""
+        """Whether ``move`` is a write or a call that the application owes, at a server that is not
+        paused."""
         if as_custom(move.event):
             return move.node != self._paused_server
         return isinstance(move.event, WriteCompleted) and self._can_work(move)

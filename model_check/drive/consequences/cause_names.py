@@ -1,5 +1,4 @@
-"""Names for the presumed bugs (*causes*) behind findings, where the broken rule alone is not
-enough.
+"""Names the presumed bugs (*causes*) behind findings, where the broken rule is not enough.
 
 Two bugs may break the same rule, and one bug may break several rules. Both cases are recognized by
 the `Signature` of a finding: the rule that it ``violates``, and the conditions that its shortened
@@ -9,6 +8,10 @@ run ``needs``, such as a restart or a snapshot.
   causes. They get names such as ``R`` and ``R #1``.
 - If two rules on reads are both broken only with a duplicated ReadIndex, a condition that is
   `unusual`, there is probably one cause. Each finding gets both names, so callers group them.
+
+A cause is stored as a widened signature (``of_cause``). It *covers* the findings that break its
+rule and have at least its conditions. A lack of progress counts as the rule `PROGRESS`, with its
+symptom as the ``key``.
 """
 
 from __future__ import annotations

@@ -1,9 +1,9 @@
 """Heuristics that blame each finding on broken rules, and group the findings that one bug causes.
 
-A *finding* is a run that ends in a broken rule, a violated safety property, a crash or a stall. A
-*rule* is a condition on one step of one server, and a *breach* is a step that breaks it. A
-*liveness rule* is a rule that safety does not need. The ``action`` of a breach is the number of
-its step in the run, from 1.
+A *finding* is a run that ends in a broken rule, a violated safety property, a crash (`TOTALITY`) or
+a stall (a lack of progress). A *rule* is a condition on one step of one server, and a *breach* is a
+step that breaks it. A *liveness rule* is a rule that safety does not need. The ``action`` of a
+breach is the number of its step in the run, from 1.
 
 One bug often gives several findings: it breaks several rules at the same server, often in the same
 step, and later violates a property. `rules_to_blame` picks the rules that explain one finding.

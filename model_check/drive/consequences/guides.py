@@ -171,7 +171,8 @@ def known_guides(
 ) -> list[Guide]:
     """Return the guides for the catalogued bugs (mutants of the reference Raft) that first break
     one of ``rules``, need no other ``features``, and are not ``withheld``."""
-    # A smaller quorum may overlap all majorities but those after a change that its leader lacks.
+    # A commit quorum that is too small may still overlap every majority, and do harm only after a
+    # membership change that its leader lacks. The runs for MEMBERS-OWN-TERM have such a change.
     if "COMMIT-QUORUM" in rules:
         rules = {*rules, "MEMBERS-OWN-TERM"}
     bugs = (MUTANTS[name] for name in known_bugs(features) if name not in withheld)
@@ -252,14 +253,16 @@ class GuideFollower(Generic[MessageT]):
         if isinstance(event, Compact) and step.stores is not None:
             event = Compact(self._last_indexes[step.stores])
         driver.occur(node, event)
-        if isinstance(event, ElectionTimeout) and step.raises_term:  # after pre-votes
+        # With pre-vote, the term rises only once the server has gathered its pre-votes.
+        if isinstance(event, ElectionTimeout) and step.raises_term:
             driver.gather(
                 node,
                 self._order(node),
                 lambda: driver.state(node).current_term > before.current_term,
             )
         is_refused = step.appends and driver.state(node).log == before.log
-        if isinstance(event, ChangeRequest) and is_refused:  # it waits for its no-op
+        # A leader may refuse changes until its no-op is committed. Commit the log, and ask again.
+        if isinstance(event, ChangeRequest) and is_refused:
             driver.commit(node, self._order(node), before.log.last_index)
             driver.occur(node, event)
 

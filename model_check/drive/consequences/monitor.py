@@ -78,8 +78,8 @@ class ConsequenceChecker(RunChecker):
         self.votes: frozenset[Vote] = frozenset()
 
     def violated(self, step: MonitoredStep, states: Sequence[NodeState]) -> str | None:
-        """Record ``step``. Return a rule of another bug if the step breaks only such rules, or else
-        the worst property that it violates, if any."""
+        """Record ``step``. If it breaks rules and shows nothing of ``bug_rules``, return one of
+        those rules. Otherwise return the worst property that it violates, if any."""
         after, names = step.after, self._violated_properties(step, states)
         self.violations += len(names)
         if (last := min(after.commit_index, after.log.last_index)) > self.committed.last:

@@ -11,9 +11,6 @@ attempt of the search has three parts:
 On the way, runs are kept in buckets by how close their state is to a violation. As in a fuzzer, the
 buckets that are close, short and seldom tried are resumed most often.
 
-A *healing phase* is the fault-free end of a run, in which the cluster must recover. A *stall* is a
-failure to do so.
-
 A *move* is one event at a server, or the delivery or loss of one message. A *step* is a server's
 reaction to a move.
 """
@@ -71,7 +68,7 @@ class _Bucket(Generic[MessageT]):
 
 
 class ConsequenceSearch(Generic[MessageT]):
-    """A search for the consequences of breaking the ``bug_rules`` rules, in runs that break no
+    """A search for the consequences of breaking the ``bug_rules``, in runs that break no
     ``forbidden`` rule. The same ``seed`` gives the same runs.
 
     ``found`` has the guides from this bug's findings, and ``known`` the guides of catalogued bugs
@@ -194,8 +191,8 @@ class ConsequenceSearch(Generic[MessageT]):
         self._play_strategies(driver, strategies, chance.randrange(3))
 
     def _with_further_settings(self, servers: Servers[MessageT]) -> Servers[MessageT]:
-        """Return ``servers`` with the adapter's fixed values in place of the defaults. The harm may
-        need a setting that the finding does not, such as a slow disk."""
+        """Return ``servers`` with the adapter's own test settings in place of the library's
+        defaults. The harm may need a setting that the finding does not, such as a slow disk."""
         if servers not in self._further:
             kept = changed_settings(servers.settings)
             self._further[servers] = servers.with_settings(kept, others="fixed") or servers
@@ -274,6 +271,7 @@ class ConsequenceSearch(Generic[MessageT]):
         trigger, breaches, waste = trigger_of(driver, move), checker.breaches, run.servers.waste
         run.take(move)
         self._taken += 1
+        # `waste` is the time lost to crashed or hung servers, counted in steps.
         self.charged_steps += run.servers.waste - waste if run.violated else 0
         if checker.known.has_accepted or run.is_known():
             raise RunEnded

@@ -6,9 +6,6 @@ has seen a server break a *rule*, a condition on a single step. Most strategies 
 could be lost. Others trigger the bug again, by a step like the step that broke the rule.
 
 They act through a `GoalDriver`, which silently gives up a goal that is out of reach.
-
-A *move* is one event at a server, or the delivery or loss of one message. A *step* is a server's
-reaction to a move.
 """
 
 from __future__ import annotations
@@ -374,7 +371,8 @@ class Strategies(Generic[MessageT]):
                 return
 
     def _take_and_deliver(self, move: RunMove[MessageT]) -> None:
-        """Take ``move``, and deliver up to three of the messages that follow from it."""
+        """Take ``move``, an event or a delivery, and deliver up to three of the messages that
+        follow from it."""
         driver, start = self._driver, self._driver.now
         if move.sent_message is not None:
             driver.deliver(move.sent_message)

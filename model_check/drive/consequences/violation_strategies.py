@@ -5,7 +5,10 @@ here try to lose a committed entry, to elect two leaders in one term, or to get 
 use only faults that Raft must tolerate, so they fail on correct servers. The search for the
 consequences of a bug plays them to show what harm the bug can do.
 
-They act through a `GoalDriver`, which silently gives up a goal that is out of reach.
+They act through a `GoalDriver`, which silently gives up a goal that is out of reach. The base class
+has the helpers: ``_estimator`` says who lacks a commit or could win an election, ``_weight`` is
+high for the events that matter to the bug, and ``_trigger_bug`` repeats a step that has shown the
+bug.
 """
 
 from __future__ import annotations
@@ -82,7 +85,7 @@ class ViolationStrategies(Strategies[MessageT]):
             and missing_votes[node]
             and self._happens(0.7)
         ):
-            # It requests votes with a log that the restart below will shorten.
+            # The server requests votes with a log that the restart below will shorten.
             self._elect(node, self._next_term(), delivers_votes=False)
         if node in estimator.candidates() and estimator.lacks_commit(self._state(node).log):
             driver.ask(node, self.order(node), is_patient=self._voters_time_out())
@@ -104,7 +107,9 @@ class ViolationStrategies(Strategies[MessageT]):
         """Commit an entry, perhaps trigger the bug, and try to elect a server without the entry."""
         if not self._estimator.leaders():
             self._change_leader()
-        if self._happens(0.3):  # pre-votes would be refused later
+        # Start an election now: after the commit, a server without the entry would get no
+        # pre-votes.
+        if self._happens(0.3):
             self._start_election()
         self._commit()
         if self._happens(0.5):
@@ -179,6 +184,7 @@ class ViolationStrategies(Strategies[MessageT]):
             driver.start_election(
                 node, [voter for voter in self.order(node) if voter not in pair], term
             )
+        # The sort makes the first candidate ask its rival last.
         driver.ask(pair[0], sorted(self.order(pair[0]), key=pair.count))
         self._make_voters_forget(term)
         driver.ask(pair[-1], self.order(pair[-1]))
@@ -195,7 +201,8 @@ class ViolationStrategies(Strategies[MessageT]):
                 share = 0.2 if driver.leads(vote.voter) else 0.8
                 if not self._happens(share * self._weight(Restart)):
                     continue
-                if self._happens(0.3):  # in the middle of the writes of a later term
+                # Let the crash fall in the middle of the writes for a later term.
+                if self._happens(0.3):
                     driver.flush(vote.voter)
                     driver.occur(vote.voter, ElectionTimeout())
                     driver.write(vote.voter)

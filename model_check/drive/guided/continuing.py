@@ -1,16 +1,15 @@
 """A coverage-guided random search that continues after a violation, to find all bugs in one pass.
 
 A violation is a broken *rule* (a condition on one step of one server), a violated safety property,
-a crash or a stall. Its *label* is its name, with the kind of a crash. Its *signature* adds the
-conditions of the run, such as a restart. The user's *baseline* lists the signatures of known bugs,
-which are not reported.
+a broken *promise* of the library's documentation, a crash, or a *stall*: a lack of progress in a
+fault-free phase at the end of a run. Its *label* is its name, with the kind of a crash. Its
+*signature* adds the conditions of the run, such as a restart. The user's *baseline* lists the
+signatures of known bugs, which are not reported. Nor are the violations that the *base*, an earlier
+build, shows too.
 
 A bug shows in many runs. For each label, the search keeps as *witness* the run that is easiest to
 explain and to shorten. It also keeps runs with other signatures (`variants`), since a second bug
 may break the same rule.
-
-A *healing phase* is the fault-free end of a run, in which the cluster must recover. A *stall* is a
-failure to do so.
 """
 
 from __future__ import annotations
@@ -133,7 +132,8 @@ class ContinuingSearch(GuidedSearch[MessageT]):
 
     def discoveries(self, steps: int, strata: Sequence[Stratum] = ()) -> Iterator[list[str]]:
         """Search for ``steps`` steps, and yield the newly found labels after each run. With
-        ``strata``, the runs are the large runs that these describe."""
+        ``strata``, the runs are these scripted workloads, which grow a log or a queue to a large
+        size."""
         count, moves, self._is_large = 0, 0, bool(strata)
         for run in self._runs(steps, strata):
             self._record_ending(run)

@@ -1,8 +1,6 @@
 """Measures the largest logs, batches, terms and clusters that the random runs of a search reached.
 
 Reports show these sizes as a limit of the check: a bug that needs larger sizes was not tested.
-
-A *move* is one event at a server, or the delivery or loss of one message.
 """
 
 from __future__ import annotations
@@ -32,7 +30,8 @@ class RunExtent:
 
 
 def extent_of(run: Run[MessageT], since: int) -> RunExtent:
-    """Return the sizes at the end of ``run``. Batches count from the move at position ``since``."""
+    """Return the sizes at the end of ``run``. Batches count only if they were delivered at position
+    ``since`` of the run or later."""
     arrivals = (
         move.sent_message.arrival
         for move in run.moves[since:]

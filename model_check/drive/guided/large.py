@@ -87,7 +87,7 @@ class LargeRuns(Generic[MessageT]):
             environment.parts = self._parts(servers, stratum)
             environment.follow(self._build_up(environment, stratum), 0)
             yield environment
-            # Their number is limited, too: a continuation without a possible move uses no steps.
+            # The number of continuations is limited, too, since one that cannot move uses no steps.
             for _, continuation in zip(
                 range(stratum.steps), self._continuations(stratum.load), strict=False
             ):
@@ -101,6 +101,7 @@ class LargeRuns(Generic[MessageT]):
 
     def _scale(self, stratum: Stratum) -> Scale:
         """Return the limits on batches and windows, and the features, for ``stratum``."""
+        # A power of two above twice the size is a limit that the load does not reach.
         batch = window = 1 << (2 * stratum.size).bit_length()
         if not stratum.is_unlimited:
             batch, window = sorted(draw_size(self._chance, stratum.size) for _ in range(2))

@@ -71,7 +71,8 @@ SMALL_STEPS = 6_000
 """The number of steps of a search before its first burst. As in QuickCheck, sizes grow during a
 search, since small runs are easier to explain."""
 RIVAL_STEPS = 400
-"""The number of steps at the end of a longer search in which new runs follow `rival_elections`."""
+"""The number of steps at the end of a longer search in which new runs follow `rival_elections`, a
+script of contested elections."""
 BURST_SHARE = 0.25
 """The share of the later runs that have a burst."""
 STEPS_PER_SIZE = 64
@@ -175,7 +176,8 @@ class GuidedSearch(Generic[MessageT]):
         """Return the first run with a violation, or None once the search has taken ``steps`` steps.
 
         A violation in a fault-free phase is returned only if there is no other, which may be its
-        cause. With ``strata``, the runs are the large runs that these describe.
+        cause. With ``strata``, the runs are these scripted workloads, which grow a log or a queue
+        to a large size.
         """
         violating = (run for run in self._runs(steps, strata) if run.violated is not None)
         return next(violating, None) or (self._healer.finding if self._healer else None)
@@ -287,7 +289,8 @@ class GuidedSearch(Generic[MessageT]):
                 step = run.take(move)
                 coverage.steps += 1
                 if run.violated is not None and not self._goes_on_after(run):
-                    self._rarity.add(situation)  # or else it would stay the rarest
+                    # Count the situation, or the search would keep choosing it as the rarest.
+                    self._rarity.add(situation)
                     return
                 if step is None:
                     continue
@@ -335,6 +338,7 @@ class GuidedSearch(Generic[MessageT]):
             effective.add(kind)
         if not has_changed:
             return False
+        # The first four fields are the situation without the server's pending work.
         pair = last.get(step.node), situation[:4]
         last[step.node] = situation[:4]
         is_new_pair = pair not in self._pairs

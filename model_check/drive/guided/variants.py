@@ -4,9 +4,6 @@ A search reports one run for each violation, but two bugs may break the same rul
 restart and the other after a snapshot. A `Signature` names a violation with such conditions. The
 simplest runs with different signatures are kept here, so that they can later be shortened and
 reported as further bugs.
-
-A *healing phase* is the fault-free end of a run, in which the cluster must recover. A *stall* is a
-failure to do so.
 """
 
 from __future__ import annotations
@@ -33,7 +30,7 @@ class VariantRun(NamedTuple):
     initial: tuple[NodeState, ...]
     actions: list[Action[EnvironmentEvent, Any]]
     stall: Stall | None
-    """The stall of a fault-free phase after `actions`; None for any other violation."""
+    """The lack of progress in a fault-free phase after `actions`; None for any other violation."""
 
     @property
     def order(self) -> tuple[int, int, int]:

@@ -8,7 +8,9 @@ each goal offers several changes in turn, and the leader must accept any one of 
 A *core* is a step function in Python, whose whole state is visible (``is_white_box``). A library
 is seen only through its adapter, so less is demanded of it.
 
-A *move* is one event at a server, or the delivery or loss of one message.
+A joint configuration must be left first. After that, a core goes through stages: it must add a
+server unless it has a learner (``grow``), ``promote`` a learner, and remove a server (``shrink``).
+A library must accept just one change. While servers are down, only a core is asked: to remove one.
 """
 
 from __future__ import annotations
@@ -142,7 +144,9 @@ class ChangeGoals:
             yield _Demand("addition-refused", "refuses to add a server", additions, "promote")
         removals = self._changes(leader, old, up, *_removals(old))
         yield _Demand("removal-refused", "refuses to remove a server", removals, "done")
-        if is_first and self._has_accepted and old == self._first:  # so it has had fewer voters
+        # No other goal applies. The core has accepted a change and has its first members again, so
+        # it has shown that it allows fewer voters.
+        if is_first and self._has_accepted and old == self._first:
             shifts = (_VOTER, _LEARNER), (_VOTER, _OUTSIDE)
             yield _Demand("change-refused", _ANY, self._changes(leader, old, up, *shifts), "done")
 
@@ -161,6 +165,7 @@ class ChangeGoals:
             for node in self._run.nodes
         }
         known = [shift for shift in _SHIFTS if shift in made or shift[::-1] in made]
+        # Keep the shifts that add or promote a server, or that leave enough voters.
         sure = [shift for shift in known if shift[0] < shift[1] or shift in _removals(old)]
         if self._changes(leader, old, up, *sure):
             yield _Demand("change-refused", _ANY, self._changes(leader, old, up, *_SHIFTS), "done")

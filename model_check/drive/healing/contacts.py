@@ -3,6 +3,10 @@
 A timer that was reset must not fire: the election would repair a leader that never resends, which
 no real cluster would see. A timer that still runs must fire, or a correct Raft looks stuck. An
 adapter does not report its timers, so for some servers the answer is *uncertain*.
+
+If leaders push entries, any heartbeat resets the timer. If followers *pull* them, a follower that
+waits for entries or a commit needs a message that `replicates`: one that carries or compares a log.
+The uncertain servers are those in ``heard`` but not in ``certain``.
 """
 
 from __future__ import annotations
@@ -64,5 +68,5 @@ class LeaderContacts:
         if replicates(message):
             self._replicated.add(node)
         elif pulls and (lags(after, sender) or sender.commit_index < sender.log.last_index):
-            return  # its timer waits for the answer to a fetch
+            return  # Only the answer to a fetch resets this follower's timer.
         self.heard.add(node)

@@ -4,6 +4,10 @@ A *healing phase* is the fault-free end of a test run, in which the cluster must
 goals. Each reason exempts only the goals that it explains. In the `NOT_OWED` cases, Raft itself
 promises no progress. In the cases of `REMEDIES`, the cluster has stalled and the checker cannot
 tell whose fault that is, so the check is inconclusive.
+
+An *adapter* wraps a library and plays its application, so a stall may be the adapter's fault. That
+cannot be so for a pure step function (``is_white_box``). The adapters that come with raft-ref
+(``is_shipped``) are known to tell a leader of lost snapshots.
 """
 
 from __future__ import annotations
@@ -94,8 +98,9 @@ def possibly_pulling(run: Run[Any]) -> frozenset[NodeId]:
 
 def silent_learners(cluster: RunningCluster, recent: Sequence[RunMove[Any]]) -> frozenset[NodeId]:
     """Return the members without a vote that are in a later term than a leader, and have not told
-    it so in the ``recent`` moves. Figure 2 relies on a server's next election for that; with
-    pre-votes or stickiness, every server must answer."""
+    it so in the ``recent`` moves. Figure 2 relies on a server's next election for that, but a
+    learner starts none. With pre-votes or leader stickiness, the rule `rejoin` makes every server
+    answer, so no member is exempt."""
     if rejoin.applies_with(cluster.run.servers.checks.checker.features):
         return frozenset()
     told = {(message.source, message.destination, message.term) for message in arrived(recent)}
@@ -123,7 +128,7 @@ def _awaited_snapshot(
     is_unreported = not reports_losses and (
         sent.origin < begins or all(move.sent_message is not sent or move.is_loss for move in later)
     )
-    if not isinstance(sent.arrival, Receive):  # of an unknown kind: it may be a snapshot
+    if not isinstance(sent.arrival, Receive):  # A message of an unknown kind may be a snapshot.
         return LOST_SNAPSHOT if is_unreported and log.snapshot_index else None
     snapshot, term = sent.arrival.message, cluster.term(leader)
     assert isinstance(snapshot, InstallSnapshot)

@@ -1,4 +1,4 @@
-"""The progress goals of a cluster, and the states in which a correct Raft need not reach them.
+"""The progress goals that a cluster must reach once faults have ended, in their order.
 
 A *healing phase* is the fault-free end of a test run, in which the cluster must reach a list of
 goals. A *core* is a step function in Python, whose whole state is visible (``is_white_box``). A
@@ -22,9 +22,6 @@ and each kind of request meets the idle cluster in one of them:
 - ``wait``: a leader stays in office for two election timeouts, and then answers a read.
 - ``all``: new `reads` are answered; then come the command, the changes if the run has asked for
   one, and the transfer if a core has accepted one.
-
-A *move* is one event at a server, or the delivery or loss of one message. A *step* is a server's
-reaction to a move.
 """
 
 from __future__ import annotations
@@ -157,6 +154,8 @@ class Goals(RunningCluster, Generic[MessageT]):
         return UnmetGoal("call-open", f"{call} does not end at S{node}", promise=promise)
 
     def _unmet_goals(self, leader: NodeId) -> Iterator[UnmetGoal]:
+        """Yield the unmet goals in order. The caller takes only the first, so each goal may assume
+        that the earlier goals are met."""
         run, workload, members = self.run, self._workload, self.members(leader)
         command = UnmetGoal(
             "command-refused", f"the leader S{leader} accepts no command", leader, NEW_COMMAND
@@ -165,7 +164,7 @@ class Goals(RunningCluster, Generic[MessageT]):
             yield from self._transfers(leader)
         yield from self._when_idle(leader, command)
         yield from self._reads.pending(leader, members, self.up)
-        if self._transfer.asked.is_done:  # it is the last request
+        if self._transfer.asked.is_done:  # The transfer is the last request of any workload.
             return
         if workload == "wait":
             if self._asked.periods < IDLE_PERIODS:

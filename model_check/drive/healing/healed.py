@@ -1,7 +1,9 @@
 """Chooses which runs of a random search end with a healing phase, and which servers stay down.
 
 A *healing phase* is the fault-free end of a test run, in which the cluster must reach a list of
-goals. A cluster that recovers may be disturbed, and then gets another phase.
+goals. A cluster that recovers may be disturbed, and then gets another phase. A cluster that misses
+a goal has *stalled*. Each phase draws a *workload*: the requests that the recovered cluster must
+serve.
 
 Healing has its own random generator and budget, so it does not change the runs of the search.
 """
@@ -74,7 +76,7 @@ class RunHealer(Generic[MessageT]):
         self._stalls: set[Signature] = set()
         """The signatures of the stalls so far."""
         self._promises: set[str] = set()
-        """The labels of the broken promises so far."""
+        """The labels of the library's documented guarantees that were broken so far."""
 
     def offer(self, run: Run[MessageT], steps: int) -> None:
         """Heal ``run``, which has just ended, if the budget allows it after this many ``steps`` of
@@ -94,8 +96,8 @@ class RunHealer(Generic[MessageT]):
     ) -> None:
         """Apply the function ``healed`` to ``run``, and set `finding` if the result has a new
         violation."""
-        # Healing commits what the run has left open. The harm of a known bug would go unnoticed
-        # there, and then look like a wrong answer.
+        # Answers to clients are not checked after a known bug. The phase checks no other property,
+        # so it would miss that bug's harm, and report the resulting wrong answer as a new bug.
         run.checks_answers = not run.checker.known.has_accepted
         run = healed(run)
         if run.violated is not None and not (run.stall and self._is_reported(run)):
@@ -151,7 +153,9 @@ class RunHealer(Generic[MessageT]):
         signature = known.of_stall(run.stall)
         entries = covering(known.baseline, signature)
         if known.base and not entries and run.label not in self._ignored:
-            return known.base.repeats(signature, run.stall)  # a new bug may have an old signature
+            # When comparing with an earlier build (the base), try the stall there: a new bug may
+            # have the signature of an old one.
+            return known.base.repeats(signature, run.stall)
         return run.label in self._ignored or any(
             earlier.covers(signature) or entries & covering(known.baseline, earlier)
             for earlier in self._stalls
@@ -177,7 +181,8 @@ class RunHealer(Generic[MessageT]):
                 key=lambda node: (cluster.term(node) <= cluster.term(leader), node == lagging)
             )
             if lagging and lagging != failed and not cluster.members(leader).is_voter(lagging):
-                nodes.remove(lagging)  # no quorum would keep it up
+                # No quorum needs this non-voter, so the loop below would always take it down.
+                nodes.remove(lagging)
         for node in sorted(nodes, key=lambda node: node != failed):
             if RunningCluster(run, down | {node}).has_quorums():
                 down |= {node}

@@ -4,7 +4,11 @@ Time passes in *periods*, each of which stands for an election timeout, until th
 reached its goals or has *stalled*. The module `phase` describes the order of events in a period.
 
 A *move* is one event, delivery or loss. A *goal* is something that a correct Raft must achieve,
-such as an elected leader or a committed command.
+such as an elected leader. Before `PhaseHealer.result` reports a stall, it rules out bad timing:
+
+1. If terms or logs still change, requests time out more often.
+2. If there is no leader, each server times out several times in a row.
+3. The *uncertain* election timers fire: those that a leader may or may not have reset.
 """
 
 from __future__ import annotations
@@ -68,8 +72,7 @@ class Healing(Generic[MessageT]):
 
 
 class _End(Exception):
-    """Ends a phase without a stall: the goals are reached, a step has failed, or it is
-    undecided."""
+    """Ends a phase without a stall: all goals are met, a step has failed, or it is undecided."""
 
     def __init__(self, undecided: str | None = None) -> None:
         super().__init__(undecided)
@@ -119,16 +122,14 @@ class PhaseHealer(Generic[MessageT]):
         self._period_ends: list[PeriodEnd[MessageT]] = []
         """The ends of the periods since that progress."""
         self._outlasting: UnmetGoal | None = None
-        """A goal of this period that the cluster may miss by losing its leader, such as a
-        transfer."""
+        """A goal of this period, such as a transfer, that may be missed by losing the leader."""
         self._has_silent_learner = False
         self._compactions: set[tuple[NodeId, Compact]] = set()
         """The snapshots that leaders were asked to take for a new member."""
         self._retries_often = False
         """Whether each period begins with `PhaseTimers.retries`."""
         self._fires_uncertain = False
-        """Whether the *uncertain* election timers fire, too: those that may or may not have been
-        reset."""
+        """Whether the uncertain election timers fire, too."""
         self._stalled: tuple[NodeId, UnmetGoal] | None = None
         """The leader and the missed goal of a stall, while uncertain timers get their chance to end
         it. That leader must stay in office."""
@@ -181,6 +182,7 @@ class PhaseHealer(Generic[MessageT]):
                 self._restart_time_limit()
             elif is_cycle and ends_at_cycle:
                 break
+            # A stall is likely after a cycle, or once each server could have timed out twice.
             elif is_reported and (is_cycle or len(ends) == 4 + 2 * len(self._timers.turns)):
                 if is_reported(likely := self._with_stall()):
                     return likely
@@ -219,7 +221,8 @@ class PhaseHealer(Generic[MessageT]):
         except _Deposed:
             return None
         except _End:
-            if self._run.violated and self._stalled:  # that step need not be possible
+            # Ignore a violation after an uncertain timer, which might never fire in a real cluster.
+            if self._run.violated and self._stalled:
                 return None
             raise
         return None if self._unmet == unmet else later
@@ -272,7 +275,7 @@ class PhaseHealer(Generic[MessageT]):
         why = exemptions.exemption(goals, self._unmet, self._begins)
         if why == exemptions.OLD_SNAPSHOT and (leader := goals.leader()):
             compaction = leader, Compact(goals.state(leader).commit_index)
-            if compaction not in self._compactions:  # the application's duty
+            if compaction not in self._compactions:  # Take the snapshot, as an application must.
                 self._compactions.add(compaction)
                 self._trigger(*compaction)
                 return True
@@ -316,8 +319,7 @@ class PhaseHealer(Generic[MessageT]):
             self._trigger(node, event)
 
     def _request_goals(self) -> None:
-        """Send the request that each unmet goal needs, once. End the phase if all goals are
-        reached."""
+        """Send the request that each unmet goal needs, once. End the phase if all goals are met."""
         asked = set()
         while (unmet := self._goals.unmet()) is not None:
             self._unmet = unmet
@@ -334,8 +336,7 @@ class PhaseHealer(Generic[MessageT]):
     # --- messages and writes ---------------------------------------------------------------------
 
     def _trigger(self, node: NodeId, event: EnvironmentEvent) -> None:
-        """Give a server a timeout or a request, and then deliver all messages that follow from
-        it."""
+        """Give a server a timeout or a request, and then deliver all resulting messages."""
         self._events += 1
         for move in self._run.moves_for(node, event):
             self._take(move)
@@ -368,9 +369,9 @@ class PhaseHealer(Generic[MessageT]):
         turn."""
         run, sent_message = self._run, move.sent_message
         if sent_message and poll_in(sent_message) and self._timers.is_stopped(move.node):
-            self._lose([sent_message])  # its answer would be a further heartbeat
+            self._lose([sent_message])  # A stopped leader's answer would act as a heartbeat.
             return
-        # Few exchanges are as long, and hashes take time.
+        # Hashing messages is slow, so look for loops only after an unusual 8 moves per server.
         if sent_message is not None and len(run.moves) - start > 8 * len(run.states):
             states = met[sent_message.message]
             states.append(run.states[move.node - 1])

@@ -8,9 +8,6 @@ have to reach the term of a silent voter by itself. A small cluster gets enough 
 that. With a log of 5,000 entries, each stall would then take thousands of periods to show. So a
 large cluster gets the same time as a small cluster, but the time starts again whenever a server
 makes progress, for example by storing one more of the missing entries.
-
-A *move* is one event at a server, or the delivery or loss of one message. A *step* is a server's
-reaction to a move.
 """
 
 from __future__ import annotations
@@ -62,12 +59,16 @@ class RecoveryLimits:
         self._leaderships: dict[Term, int] = {}
         """For each term in which a leader has sent entries, its ordinal number within the phase."""
         entries, count = min(longest, LARGE), len(states)
-        # A window may hold a lost message for each entry, and free one of them on each heartbeat.
+        # A leader's window of unacknowledged messages may hold a lost message for each entry, and
+        # free only one on each heartbeat.
         draining = (longest - entries) // HEARTBEATS_A_PERIOD
+        # Allow a period for each entry. Servers time out in turn, so `count` periods give each of
+        # them one election: allow two elections, and one more for each term that a server lags.
         self.periods = PERIODS + entries + draining + count * (2 + min(terms, LARGE))
         """The number of periods without progress after which the cluster has stalled."""
         self.moves = count * (60 + 10 * entries + (4 * queued if self._is_large else 0))
-        """The number of moves without progress after which an exchange of messages is cut off."""
+        """The number of deliveries and writes without progress after which an exchange of messages
+        is cut off."""
 
     def _queued_at(self, state: NodeState) -> int:
         """Return the number of unapplied entries, unfinished writes and held messages at a
@@ -111,7 +112,8 @@ class RecoveryLimits:
             yield "applied", node, min(applied[-1], last)
         if sent_message is None:
             return
-        if not isinstance(sent_message.arrival, Receive):  # it may be the next chunk of a snapshot
+        # A new message of an unknown kind counts as progress: it may be a snapshot's next chunk.
+        if not isinstance(sent_message.arrival, Receive):
             yield sent_message.message
         elif isinstance(request := sent_message.arrival.message, AppendEntries):
             # An adapter need not show the next index, by which its leader goes back and forward.

@@ -9,17 +9,14 @@ which stands for an election timeout:
 2. The servers that have heard from no leader lose contact, and one of them times out; see
    `timers`.
 
-Before a stall is reported, the timers that an adapter leaves uncertain fire, too; see `contacts`.
-And if terms or logs still change, requests time out more often; see `PhaseTimers.retries`. If
-messages of unknown kinds may be fetches, the stall must recur with the timers of a Raft that pulls.
+A library is seen only through its *adapter*, which does not report timers. So before a stall is
+reported, `healer` tries other plausible timeouts. And if messages of unknown kinds may be fetches,
+the phase is repeated on the assumption that followers pull their entries; the stall must recur.
 
 This is a lucky order of timeouts, and an operator stops servers that were removed. So plain Raft is
 not reported for the livelocks that `model_check.liveness` finds. The phase ends once its `goals`,
 such as an elected leader and equal logs, are reached; or at its `limits`, with a *stall*. It is
 *undecided* if one of the `exemptions` applies. It has no random choices, so a replay repeats it.
-
-A *move* is one event at a server, or the delivery or loss of one message. A *step* is a server's
-reaction to a move.
 """
 
 from __future__ import annotations
@@ -68,14 +65,15 @@ def heal(
 ) -> Healing[MessageT]:
     """Heal a copy of ``run``, which must be able to take steps, and afterwards needs `Run.resume`.
 
-    The servers that are ``down`` stay cut off. No property or rule is checked meanwhile. A cycle
-    ends the phase early only for a core, or if it ``trusts_fingerprints``: these may omit a timer.
-    ``before_each`` is called before each move, and may raise an exception.
+    The servers that are ``down`` stay cut off. No property or rule is checked meanwhile. Recurring
+    states end the phase early only for a pure step function, or with ``trusts_fingerprints``: the
+    digest by which an adapter reports a state may omit a timer. ``before_each`` is called before
+    each move, and may raise an exception.
 
-    Without a ``workload``, each that applies is tried in a phase of its own. The result is the
-    first phase with a violation, or else one that cannot be judged, or else that of the workload
-    ``all``. A phase that heads for a stall which ``is_reported`` already ends early, with that
-    stall unconfirmed.
+    A ``workload`` names the requests that the recovered cluster must serve. By default, each that
+    applies is tried in a phase of its own. The result is the first phase with a violation, or else
+    one that cannot be judged, or else that of the workload ``all``. A phase that heads for a stall
+    which ``is_reported`` already ends early, with that stall unconfirmed.
     """
     if missing := lacking(run.servers):
         return Healing(run.copy(), 0, f"the adapter does not provide {', '.join(missing)}")

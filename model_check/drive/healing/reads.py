@@ -59,7 +59,7 @@ class ReadGoals:
         is_optional = False
         if isinstance(step.event, ReadRequest):
             waiting, latest = waiting | {step.event.id}, step.event.id
-            # A library need not offer reads at learners, but then it says so at once.
+            # A library's learner need not serve reads, if it refuses at once and sends no message.
             is_optional = not (reader[1] or self._run.servers.is_white_box or self._run.sent)
         for output in step.outputs:
             if isinstance(output, ReadReady | ReadLost) and output.id in waiting:
@@ -91,7 +91,8 @@ class ReadGoals:
             if reader != self.asked.reader:
                 self.asked = AskedReads(reader, served=self.asked.served)
             waiting = self.asked.waiting
-            # After a late answer, the server needs time or another read; it gets only the time.
+            # A server that has answered an earlier read late gets no further read while one waits.
+            # That would hide a bug in which each read is answered only when the next arrives.
             is_retried = len(waiting) < MOST_READS and not (waiting and self.asked.is_late)
             request = ReadRequest(0) if is_retried else None
             if waiting:

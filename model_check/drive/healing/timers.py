@@ -3,9 +3,9 @@
 Time passes in *periods*, each of which stands for an election timeout. In each, the servers that
 have heard from no leader (see `contacts`) lose contact, and one of them times out. They take turns,
 the most up-to-date log first. To lose contact is to get the event `ContactLost`: the minimum
-election timeout has passed. A pre-candidate gets it only just before its own timeout. That ends a
-leader's lease, but does not hide a bug in which each timeout renews the lease. Requests time out in
-every role.
+election timeout has passed. A pre-candidate gets it only just before its own timeout. Getting it
+earlier would hide a bug in which each timeout renews a server's trust in its old leader. Requests
+time out in every role.
 """
 
 from __future__ import annotations
@@ -105,9 +105,9 @@ class PhaseTimers(Generic[MessageT]):
             yield from self.heartbeats()
 
     def uncertain(self) -> list[NodeId]:
-        """Return the servers whose election timer `next_election` holds back, although it may run.
-        If the adapter has no event for quorum checks, a leader may check its quorum or resend on
-        that timer."""
+        """Return the servers whose election timer `next_election` holds back, although the timer
+        might fire in a real cluster: a library's adapter does not report its timers. If the adapter
+        has no event for quorum checks, a leader may check its quorum or resend on that timer."""
         run, leader = self._run, self._goals.leader()
         if run.servers.is_white_box:
             return []
@@ -143,12 +143,12 @@ class PhaseTimers(Generic[MessageT]):
             highest = min(max(map(goals.term, silent)), goals.term(node) + len(self._run.moves))
             tries = 0
             while tries < IN_A_ROW:
+                # Contact ends on each try: the last try may have elected a short-lived leader.
                 term = goals.term(node)
-                yield from self._end_contact(
-                    silent
-                )  # the last leader may have been deposed at once
+                yield from self._end_contact(silent)
                 yield from self._fire_election_timer(node)
-                if RequestTimeout in self._run.servers.events:  # a backoff may hold up its requests
+                # A backoff may hold up the candidate's vote requests until a request timeout.
+                if RequestTimeout in self._run.servers.events:
                     yield node, RequestTimeout()
                 if goals.leader() is not None or (
                     node in goals.leaders() and goals.term(node) > term
@@ -162,9 +162,10 @@ class PhaseTimers(Generic[MessageT]):
         goals = self._goals
         leader, leaders = goals.leader(), goals.leaders()
         silent = goals.up - self._contacts.heard - {leader}
-        if leader is not None:  # the others were removed, or are yet to be added
+        if leader is not None:  # Non-members stay quiet: they were removed, or are yet to be added.
             silent &= goals.members(leader).servers | self._observers()
-        if QuorumCheck in self._run.servers.events:  # otherwise, this may be their check
+        # Without an event for quorum checks, an old leader may check on its election timer instead.
+        if QuorumCheck in self._run.servers.events:
             silent = silent.difference(leaders)
         yield from self._end_contact(silent)
         if (late := next(filter(silent.__contains__, self.turns), None)) is not None:

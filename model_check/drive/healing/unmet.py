@@ -31,7 +31,7 @@ class UnmetGoal(NamedTuple):
     member: NodeId | None = None
     """The server that lags behind the leader, if the goal is about one."""
     promise: LibraryPromise | None = None
-    """The library's promise, if the goal is that a call ends."""
+    """The guarantee in the library's documentation, if the goal is that a call ends."""
 
 
 class GoalMissed(Exception):

@@ -45,7 +45,7 @@ class MembershipChooser(PartitionChooser[MessageT]):
         chance, leader = self._chance, (yield from self._new_leader())
         if leader is None:
             return
-        if chance.random() < 0.25:  # before it has committed an entry of its term
+        if chance.random() < 0.25:  # Ask before the leader has committed an entry of its term.
             yield from self._request_change(leader)
         connected = self._random_group(leader, 0.85)
         # A leader that appends no no-op needs a command to commit an entry of its term.

@@ -103,7 +103,7 @@ class PartitionChooser(Generic[MessageT]):
             )
 
         leader, *others = sorted(self._nodes, key=rank)
-        for _ in range(2):  # the first attempt may only bring it up to the current term
+        for _ in range(2):  # The first attempt may only bring the candidate up to the current term.
             if not self._leads(leader):
                 yield from self._hold_back_all()
                 voters = others if avoids_leader else chance.sample(others, count // 2)
@@ -126,7 +126,9 @@ class PartitionChooser(Generic[MessageT]):
     def _end_contacts(self, voters: Iterable[NodeId]) -> ChosenMoves[MessageT]:
         """The timers after which these servers listen to a candidate, if they have them."""
         for voter in voters:
-            for _ in range(2 if self._leads(voter) else 0):  # the first may still find a quorum
+            # A leader needs two quorum checks to step down, since the first may still find a
+            # quorum.
+            for _ in range(2 if self._leads(voter) else 0):
                 yield from self.run.moves_for(voter, QuorumCheck())
             yield from self.run.moves_for(voter, ContactLost())
 

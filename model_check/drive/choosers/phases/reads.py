@@ -55,7 +55,8 @@ class ReadChooser(PartitionChooser[MessageT]):
         for node in others:
             if self._leads(node) or chance.random() < 0.3:
                 yield from self._read(node, self._nodes if chance.random() < 0.5 else ())
-        # Many libraries announce each commit at once, which leaves the next leader no open entry.
+        # Leave an entry whose commit the next leader has not heard of. Many libraries announce each
+        # commit at once, so the exchange is cut short.
         if self._leads(leader) and chance.random() < 0.7:
             yield from self._hold_back_all()
             yield from self._propose(leader, 1)

@@ -32,6 +32,7 @@ class SnapshotChooser(PartitionChooser[MessageT]):
     phases = 4
 
     def _phase(self) -> ChosenMoves[MessageT]:
+        """Make a leader send a snapshot, let some servers compact, and deliver old messages."""
         chance = self._chance
         leader, others = yield from self._keep_or_elect_leader()
         if not self._leads(leader):
