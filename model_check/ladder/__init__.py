@@ -5,8 +5,8 @@ The system under test is the *subject* (`subject`): a Python step function (`cor
 implementation that is driven through an adapter (`foreign`, `foreign_searches`).
 
 - The plan. `rungs` defines a search, and `plan` selects and orders the searches. `runs` and `large`
-  list those that take random or scripted runs; `explorations`, `membership` and `features` list
-  small exhaustive searches.
+  list the searches that take random or scripted runs; `explorations`, `membership` and `features`
+  list small exhaustive searches.
 - Running it. `execution` spreads the searches over workers, and `guided` runs one random search.
   `results` has what a search returns, and `garbage` frees memory between searches.
 - The `verdict` is positive only if the whole plan was done, and every feature that the subject

@@ -3,7 +3,8 @@
 A term or index that wraps or saturates makes a comparison fail, much like the bugs in the catalogue
 of mutants. Random runs seldom meet a boundary and a rare order of events at once. So this search
 starts an *old* cluster, for example at term and index 2**32 - 2, and follows the recorded run of
-each catalogued bug as a `Guide`. The boundary is then crossed in the middle of the run.
+each catalogued bug as a `Guide`: a list of steps that is adapted to the servers under test. The
+boundary is then crossed in the middle of the run.
 """
 
 from __future__ import annotations
@@ -52,6 +53,7 @@ class OldClusterSearch(ContinuingSearch[MessageT]):
         self._guides = [(guide, run_bounds) for guide, run_bounds in guides if guide.shape == shape]
 
     def _runs(self, steps: int, strata: Sequence[Stratum] = ()) -> Iterator[Run[MessageT]]:
+        # This replaces the random runs of the base class, and ends once about `steps` are taken.
         for gap, (guide, bounds) in product(GAPS, self._guides):
             if (
                 self.coverage.steps >= steps
@@ -64,6 +66,7 @@ class OldClusterSearch(ContinuingSearch[MessageT]):
         """Return servers with the features of ``bounds`` that start ``gap`` below a boundary; None
         if they cannot. A high index needs an initial snapshot, so snapshots are turned on."""
         on = features_in(bounds) | {"snapshots"}
+        # These are the limits on batches and on unacknowledged entries, and the features.
         scale = Scale(bounds.max_entries, bounds.window or 2, on, ALL_FEATURES - on)
         servers = self._servers.scaled(scale)
         for boundary in BOUNDARIES:

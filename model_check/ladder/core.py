@@ -2,11 +2,16 @@
 
 The core is the reference, a *mutant* (the reference with a function replaced, from the catalogue of
 bugs or by the user), or the user's own. `CoreSubject` makes it the system under test of the fixed
-plan of searches. Each search, or *rung*, takes guided random runs or explores all states within
-small bounds. A violation that it finds is a `RungFinding`.
+plan of searches. Each search, or *rung*, takes coverage-guided random runs (if it has ``steps``) or
+explores all states within small bounds. A violation that it finds is a `RungFinding`.
 
 A *profile* lists the harmless deviations from the paper's rules that are allowed. A *fallback* is
 such a deviation that is allowed automatically once a run shows it.
+
+The optional Raft features, such as snapshots, are chosen in three stages. The *intended* features
+are those that the user declares or the mutant needs. `_features_to_check` adds the others that the
+core has, and removes those that the user or the profile excludes. Each random run then draws a
+subset of the result (`_swarm`); an exploration has the features of its bounds.
 """
 
 from __future__ import annotations
@@ -83,9 +88,11 @@ class CoreSubject(Subject[CheckResult]):
     def _features_to_check(self) -> frozenset[str]:
         """Return the features with which the core is checked.
 
-        With one function replaced by the user, the core still has all features. But asynchronous
-        disks stay off unless they are declared or the function is disk code: a correct function may
-        rely on a synchronous disk, as by keeping the commit index in a restart.
+        The reference has all features. A user's core or a catalogued mutant has the intended
+        features, and those that only affect sending (`WAYS_TO_SEND`). With one function replaced by
+        the user, the core still has all features. But asynchronous disks stay off unless they are
+        declared or the function is disk code: a correct function may rely on a synchronous disk, as
+        by keeping the commit index in a restart.
         """
         on = self._intended_features | WAYS_TO_SEND
         if self.is_reference:
@@ -104,8 +111,9 @@ class CoreSubject(Subject[CheckResult]):
 
     @property
     def _membership_variant(self) -> frozenset[str] | None:
-        """The membership features to which the profile limits the core; None if it sets no
-        limit."""
+        """The membership features to which the profile limits the core; None if it sets no limit.
+        Deviations may be known to be safe only for some *variants* of membership change, such as
+        joint consensus. The first variant that has the intended features is chosen."""
         profile = self.profile
         if profile.membership is None or all(map(profile.covers, (MEMBERSHIP, VARIANT_FEATURES))):
             return None
@@ -118,7 +126,9 @@ class CoreSubject(Subject[CheckResult]):
 
     @property
     def _swarm(self) -> Swarm:
-        """The features that random runs draw from, with those that are mostly or always on."""
+        """The features that random runs draw from, with those that are mostly on (``stressed``) or
+        always on (``required``). A core may rely on asynchronous disks, or on changes that take
+        effect when they are applied (`ON_APPLY`), so these stay on if intended."""
         required = set() if self.is_reference else self._intended_features & {ON_APPLY, ASYNC_DISK}
         required |= (self._membership_variant or set()) & {ON_APPLY}
         stressed = self._intended_features - WAYS_TO_SEND
@@ -293,8 +303,11 @@ def _confirmed(run: Run[Message]) -> RungFinding[CheckResult]:
     actions = cast("list[AnyDiskAction]", [move.action for move in run.moves])
     others = frozenset({*PROPERTY_NAMES, *RULES_BY_ID} - {name})
     setups = (replace(setup, ignored=ignored) for ignored in (setup.ignored - {TOTALITY}, others))
-    for setup in setups:  # in a shortened run, something else may be violated first
+    # The first replay has the search's checks, and reports crashes (TOTALITY). A shortened run may
+    # violate something else first, so the second replay checks only `name`.
+    for setup in setups:
         replayed = replay(setup.system(), actions)
+        # The model checker cannot see a stall (a lack of progress), so the run need only replay.
         if run.stall and replayed.violation is None and replayed.not_enabled is None:
             replayed = replace(replayed, violation=run.stall)
         if replayed.violation is not None and replayed.violation.property == name:

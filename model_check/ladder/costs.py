@@ -15,6 +15,10 @@ A cause is *open* while a worse consequence may still be found. Its *names* are 
 rules, numbered if two causes break the same rule. *Routine* rules are broken even in a fault-free
 run, so no search can avoid them. Idle workers run the coming searches ahead of time
 (*speculation*), so that a search which finds nothing need not be repeated here.
+
+A run is *unconvincing* if it violates a property with less than the usual harm, as a stale read
+that misses only a no-op does. Harm is *old* if the *base*, the build before the user's change, does
+it too. The *baseline* is the user's list of accepted bugs.
 """
 
 from __future__ import annotations
@@ -66,7 +70,7 @@ DIVERGENCE_DIVISOR = 5
 """The divisor of the steps for which a search goes on after two leaders of one term have committed
 different entries. That happens soon, and a lost commit would be the worse finding."""
 KNOWN_DIVISOR = 5
-"""The divisor of a search's steps if its cause is a documented bug; see `Subject.are_known`."""
+"""The divisor of a search's steps if its cause is a documented bug of the library (*known*)."""
 CUT_SHORT = "--depth quick cuts it short for a known bug"
 
 
@@ -89,8 +93,8 @@ def with_costs(
     analysis = _ConsequenceAnalysis(result, deadline, workers, withheld)
     try:
         with enforced(deadline), deadline.phase("looking for consequences"):
-            # A rung's finding hides later runs to the same harm, so a verdict that depends on the
-            # harm must keep it.
+            # The rungs report each violated property once, so an old finding may have hidden a new
+            # one. It is kept if --fail-on makes the verdict depend on the harm.
             if result.subject.base and fail_on == "any":
                 analysis.drop_old_harm()
             analysis.search_all(on_search)
@@ -177,6 +181,7 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
         ]
         failures = [*filter(is_failure, (finding.reported.labels[0] for finding in findings))]
         survived = [label.startswith(f"{TOTALITY}: {SURVIVED}") for label in failures]
+        # Reversed, so that each name keeps the harm of its first, worst finding.
         best = {finding.name: finding.lesser_harm for finding in reversed(findings)}
         return Cost(
             rules=tuple(name for name in cause.violated if name in RULES_BY_ID),
@@ -282,9 +287,12 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
         allowed = self._groups.routine | min(other_rules, key=len)
         shortest = min(findings, key=lambda finding: len(finding.guide.steps))
         worst_rank = min(rank(finding.name) for finding in findings)
+        # Runs end at the signature (violation and conditions) of an accepted bug or a rival, unless
+        # this cause's own shortest run has that signature.
         unavoidable = [signature for _, signature in shortest.reported.signatures.breaches]
         avoided = (*self._subject.baseline, *rivals)
         has_damage = any(finding.name in DATA_DAMAGE for finding in self._groups.findings)
+        # If the worst findings are all unconvincing, their property is searched for again.
         worst = [finding for finding in findings if rank(finding.name) == worst_rank]
         is_weak = all(finding.is_unconvincing for finding in worst)
         must_convince = frozenset([worst[0].name] if is_weak else [])

@@ -2,8 +2,9 @@
 
 The known bugs are mutants of the reference Raft. ``raft-ref mutants detection`` runs each search of
 the fixed plan (each *rung*) on them, and stores the results in the ``.ndjson`` files beside this
-module. `detection` looks up the rungs that a check has completed. The reference does not
-simulate, so the rungs of simulated runs count for no bug.
+module. `detection` looks up the rungs that a check has completed. Some rungs let an external
+implementation's adapter take random runs by itself. The reference cannot do that, so those rungs
+count for no bug.
 
 A *situation* is a class of steps, such as "a leader gets a vote request of a later term". A bug
 that shows only in a situation which the system under test never reached does not count as found.

@@ -39,8 +39,9 @@ POLL = 0.2
 """Seconds to wait for a worker before checking the deadline and the compiler again."""
 RUNGS_AFTER_HARMLESS = 3
 """With ``stop_at_first``, the number of random searches to complete, counted from a finding that
-risks no data. A worse bug may first show in such a harmless way. One simulation of three or
-more servers is enough."""
+risks no data. A worse bug may first show in such a harmless way. A single rung is enough if it
+*simulates* three or more servers: the adapter of an external implementation then takes many random
+runs by itself."""
 CONSEQUENCE_SHARE = 0.3
 """The last share of the time budget, which is reserved for finding the consequences of findings if
 the remaining rungs would not fit."""
@@ -85,8 +86,9 @@ def run_plan(
             while len(so_far.results) < len(rungs):
                 profile, result = subject.profile, queue.next_result(_labels_found(so_far))
                 if not subject.profile.extends(profile) and not so_far.rung_findings:
-                    # This rung has enabled an allowed deviation from the rules. Earlier rungs
-                    # have not checked its side conditions, so they run again.
+                    # This rung has added a deviation from the rules to the allowed set, the
+                    # profile. Earlier rungs have not checked its side conditions, so they run
+                    # again.
                     others = [rung for rung in rungs if rung != result.rung]
                     so_far = replace(so_far, planned=(result.rung, *others), results=())
                     queue.begin(others)
@@ -99,7 +101,8 @@ def run_plan(
                     reason = StopReason("time", f"{budget}, less the time for consequences")
                     return replace(so_far, stopped_by=reason)
         if not so_far.rung_findings and not so_far.unfinished_rungs:
-            with enforced(deadline), suppress(OutOfTime):  # the verdict does not depend on it
+            # The list of untested kinds of steps is optional: the verdict does not depend on it.
+            with enforced(deadline), suppress(OutOfTime):
                 so_far = replace(so_far, missed_situations=missed_situations(so_far, deadline))
     except KeyboardInterrupt as interrupt:
         for result in queue.results_at_hand(f"stopped by {deadline.interrupted(interrupt)}"):

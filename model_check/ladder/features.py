@@ -52,7 +52,8 @@ def bounds_for(features: frozenset[str]) -> Bounds:
         "timeout 2": not (changes and is_async),
         "writes": is_async,
     }
-    # With asynchronous disks, a change must leave two voters.
+    # `voters` is the target of a change: servers 1 and 2, or server 2 alone. With asynchronous
+    # disks, a change must leave two voters, since a sole voter may commit in memory.
     servers, voters = (3, "1+2") if changes and is_async else (2, "2")
     script = ", ".join(line for line in lines if lines[line])
     shape = following(script, servers=servers, disk="async" if is_async else "sync")

@@ -3,9 +3,10 @@
 The implementation is driven step by step through an *adapter* process. `foreign_searches` runs each
 search, or *rung*, of the fixed plan. `ForeignSubject` decides which of their violations to report.
 
-Two kinds of violations are not reported: the harmless deviations from the paper's rules that the
-*profile* allows, and the known bugs in the user's *baseline*. The baseline matches a violation by
-its *signature*: its name, with the conditions of its run.
+Three kinds are not reported: the harmless deviations from the paper's rules that the *profile*
+allows, the known bugs in the user's *baseline*, and *old* violations, which the *base* (the build
+before the user's change) shows too. The baseline matches a violation by its *signature*: its name,
+with the conditions of its run. A *breach* is a step that breaks a rule.
 """
 
 from __future__ import annotations
@@ -169,7 +170,7 @@ class ForeignSubject(Subject[Finding]):
     def search(
         self, rung: Rung, ignored: frozenset[str], deadline: Deadline, *, goes_on: bool = False
     ) -> RungResult[Finding]:
-        """Take or play the runs of ``rung``, or explore within its bounds."""
+        """Take the random or prepared runs of ``rung``, or explore within its bounds."""
         if self.failure is not None and rung.is_exploration:
             return RungResult.skipped(rung, "the adapter has failed")
         searches = self.searches
@@ -185,7 +186,7 @@ class ForeignSubject(Subject[Finding]):
             return RungResult(
                 rung=rung, findings=findings, incomplete=f"stopped by {NONDETERMINISM}"
             )
-        # The runs before the adapter's failure may have had findings.
+        # The adapter has failed, but a search that ends at its first finding may stop before that.
         if goes_on and not rung.is_exploration:
             first = self.search(rung, ignored, deadline)
             if first.findings:
@@ -195,17 +196,18 @@ class ForeignSubject(Subject[Finding]):
     def complete(
         self, rung: Rung, known: frozenset[str], deadline: Deadline, *, stop_at_first: bool
     ) -> RungResult[Finding]:
-        """Run ``rung``, and return its new findings, with counts of the violations that the *base*,
-        the build before a change, shows too."""
+        """Run ``rung``, and return its new findings, with counts of the old violations."""
         if self.base is None:
             return super().complete(rung, known, deadline, stop_at_first=stop_at_first)
         with closing(self.base):
             self.base.begin(deadline)
             result = super().complete(rung, known, deadline, stop_at_first=stop_at_first)
             result = replace(result, old=self.base.old)
-            if rung.is_exploration and result.old:  # it has ignored their other runs
+            # An exploration ignores a violation after its first run, so others are not compared.
+            if rung.is_exploration and result.old:
                 remarks = result.remark, "only one run to each old violation was compared"
                 result = replace(result, remark="; ".join(filter(None, remarks)))
+            # A crash (TOTALITY) in the self-test casts no doubt on a pass if the crash is old.
             if label := self.tested.failed_step:
                 crash = Signature(TOTALITY, failure_key(label.partition(": ")[2]))
                 self._has_old_crash_in_self_test |= crash in self.base.first_old
@@ -228,8 +230,7 @@ class ForeignSubject(Subject[Finding]):
         return replace(result, findings=tuple(marked))
 
     def observed(self, counterexample: Finding) -> ObservedRun:
-        """Return the run of ``counterexample`` with its steps, and a checker of the observable
-        rules."""
+        """Return the run and steps of ``counterexample``, and a checker of the observable rules."""
         steps = [*monitored_steps(counterexample.run)]
         return ObservedRun(counterexample.run, steps, self._checker_of(counterexample))
 
@@ -237,7 +238,7 @@ class ForeignSubject(Subject[Finding]):
         return self.setup.checker_of(finding.run, self.tested.hidden)
 
     def shortest(self, finding: RungFinding[Finding], deadline: Deadline) -> RungFinding[Finding]:
-        """Return ``finding`` with the simplest settings, if it has the adapter's fixed ones."""
+        """Return ``finding`` with the simplest library settings, if its run has drawn none."""
         found = finding.counterexample
         settings = found.run.initial[0].settings
         if settings is None or settings.chosen or self.accepts(finding):
@@ -281,8 +282,8 @@ class ForeignSubject(Subject[Finding]):
     def is_shown_by(
         self, other: BaseComparison, finding: RungFinding[Finding], *, with_breaches: bool = False
     ) -> bool:
-        """Whether an ``other`` build shows ``finding``, in its run or near it; ``with_breaches``,
-        also every breach of a rule on the way."""
+        """Whether an ``other`` build shows ``finding``, in its run or a variation of it;
+        ``with_breaches``, also every breach on the way."""
         is_old, old_breaches = self._compared(other, finding.counterexample, is_thorough=True)
         lacks_one = len(old_breaches) < len(finding.signatures.breaches)
         return is_old and not (with_breaches and lacks_one)
@@ -374,8 +375,7 @@ class ForeignSubject(Subject[Finding]):
 
 
 def _has_new_breach(finding: RungFinding[Finding]) -> bool:
-    """Whether the run of ``finding`` breaks a rule in a way that is neither in the baseline nor
-    old."""
+    """Whether the run of ``finding`` has a breach that is neither in the baseline nor old."""
     return len(finding.accepted_breaches) < len(finding.signatures.breaches)
 
 

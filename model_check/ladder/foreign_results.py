@@ -33,12 +33,13 @@ def rung_result(
     """Return the result of ``rung``. If it ended by itself but has a *shortfall*, such as that no
     leader was ever elected, it has tested too little and counts as skipped."""
     unconfirmed = checked.unconfirmed
-    # In the known runs of five servers, only a server with the bug commits anything.
+    # The recorded runs of bugs ("mutants") with more than three servers need not commit anything on
+    # a correct implementation.
     needs_commit = rung.plan is None or rung.plan.kinds != ("mutants",) or rung.bounds.servers == 3
     lacking = "; ".join(
         str(shortfall)
         for shortfall in checked.shortfalls
-        # Contested elections are left to the guided runs.
+        # A lack of contested elections is tolerated, since the plan's random searches have them.
         if shortfall != UNCONTESTED and (needs_commit or shortfall.lack != NO_COMMIT)
     )
     skipped = f"skipped: {lacking}" if lacking else None
@@ -62,6 +63,8 @@ def rung_finding(finding: Finding, *, is_shortened: bool = True) -> RungFinding[
     rule."""
     label, *rules = finding.labels
     names = finding.violation.property, *rules
+    # A crash, a broken promise of the library's documentation, or a stall (no progress) also gets a
+    # label that tells it from others of its kind.
     failure = label if finding.is_failure or is_promise(label) else None
     if isinstance(finding.violation, Stall):
         failure = finding.violation.label

@@ -1,8 +1,13 @@
 """Runs one search of ``raft-ref conform`` on an external Raft implementation.
 
 The implementation is driven step by step through an *adapter* process. Each search, or *rung*, is
-of one of three kinds: it takes guided random runs, *plays* prepared schedules, or explores all
-states within small bounds. Its cluster and bounds are first adjusted to what the adapter supports.
+of one of three kinds: it takes coverage-guided random runs (if it has ``steps``), *plays* prepared
+schedules (if it has a ``plan``), or explores all states within small bounds. Its cluster and bounds
+are first adjusted to what the adapter supports.
+
+In some random rungs the adapter *simulates*: it takes many runs by itself, and the checker replays
+the unusual ones. In others, each of the ``strata`` grows one quantity, such as the log, very large.
+The subject's *base* is the build before the user's change, whose violations must not end a search.
 """
 
 from __future__ import annotations
@@ -105,8 +110,8 @@ class AdapterSearches:
         self, rung: Rung, before_each: Callable[[], None]
     ) -> Iterator[tuple[ContinuingSearch[ForeignMessage], int, Sequence[Stratum]]]:
         """Provide the unstarted search of a random ``rung``, its number of steps, and the
-        descriptions of its large runs. A benchmark can so take the runs of `search` without
-        shortening findings."""
+        descriptions of its large runs. With these, a benchmark can take the runs of `search`
+        without shortening findings."""
         servers, _, _ = self._servers_for(rung, frozenset(), shortcuts=not self._is_exact(rung))
         with closing(servers):
             if self.subject.base:
@@ -140,7 +145,8 @@ class AdapterSearches:
             ASYNC_DISK in self.subject.features and SOLE_VOTER_WAITS not in self.init.provided
         )
         if needs_two and len(setup.adapter.initial_voters) == 1:
-            setup = usual  # one voter alone may commit in memory
+            # With an asynchronous disk, a sole voter may commit entries that a crash then loses.
+            setup = usual
         try:
             servers = AdapterServers(setup, shortcuts=shortcuts)
         except AdapterFailed:
@@ -208,7 +214,8 @@ class AdapterSearches:
         """Play all schedules and collect all findings. With ``shortcuts``, steps are cached."""
         finding_of = partial(_confirmed_finding, setup)
         with closing(player_for(setup, CachingServers if shortcuts else AdapterServers)) as player:
-            if player.initial_violation:  # a PlayedSearch checks only steps
+            # A PlayedSearch checks only steps, so it would miss a violation in the initial state.
+            if player.initial_violation:
                 return played_result(rung, run_campaign(setup, plan, deadline=deadline))
             runs = GuidedRung(
                 self.subject, rung, player.servers, finding_of, deadline, self.confirmed
@@ -216,7 +223,8 @@ class AdapterSearches:
             search = PlayedSearch(player, plan, deadline, runs.before_each)
             found = runs.result_of(search, goes_on=True)
         result = played_result(rung, search.campaign())
-        if search.witnesses or found.incomplete:  # then missing coverage is no reason to skip
+        # Violations or an early stop explain low coverage, so the rung does not count as skipped.
+        if search.witnesses or found.incomplete:
             result = replace(result, incomplete=found.incomplete, is_skipped=False)
         return replace(
             result,
@@ -244,6 +252,8 @@ class AdapterSearches:
         cut = _describe_cut(rung, found.stopped_by)
         result = rung_result(rung, explored, deadline.ended if cut else found.stopped_by)
         result = replace(result, remark=cut)
+        # A step of one server breaks these rules, but no run of the cluster to it was found. That
+        # is only a remark if the rung's own limits have ended the search for such a run.
         open_rules = [unresolved.potential_violation.rule.id for unresolved in explored.unresolved]
         if names := ", ".join((*open_rules, *explored.suspected)):
             why = f"{names} may be broken, and the search for such a run was not completed"

@@ -96,7 +96,8 @@ class PresumedCause(Generic[CounterexampleT]):
     @property
     def is_open(self) -> bool:
         """Whether a search may find a worse consequence. That is not so once damage to data is
-        shown, or if the cause is a crash or a stall without a broken rule."""
+        shown, or if the cause is a crash, a stall or a broken promise of the library without a
+        broken rule."""
         is_final = all(
             is_failure(name) or is_stall(name) or is_promise(name) for name in self.violated
         )
@@ -186,6 +187,7 @@ class FindingGroups(Generic[CounterexampleT]):
         in_order = (*(signature for _, signature in signatures.breaches), *signatures.of_finding)
         # If a rule is broken several times, the breach nearest to the violation names the cause.
         latest = {signature.violates: signature for signature in in_order}
+        # A stall's signature is named PROGRESS, but is looked up by the stall's label below.
         if PROGRESS in latest:
             latest[finding.reported.labels[0]] = latest[PROGRESS]
         names: list[str] = []
@@ -200,7 +202,8 @@ class FindingGroups(Generic[CounterexampleT]):
         only VOTE-ONCE, it alone is blamed: the other breach may be a harmless deviation.
         """
         if is_promise(finding.name) and not finding.follows_harm:
-            return ()  # the rules say nothing about it
+            # A promise is a guarantee in the library's documentation, which no rule of Raft covers.
+            return ()
         # If another run reaches the same violation without a breach, that clears the suspects. But
         # a stall may only seem to have no breach, since a fault-free phase checks no rule.
         broken_in_other_runs: Sequence[frozenset[str]] = ()

@@ -3,6 +3,10 @@
 The search is one *rung* of the fixed plan that checks a system under test, the *subject*. For each
 *label* (the name of a violation), the search keeps its simplest run as the *witness*. Each witness
 is then shortened, and confirmed by an independent replay, which gives a `RungFinding`.
+
+Some violations are not reported. A harmless *deviation* from the paper's rules becomes allowed when
+a run first shows it (`Subject.takes_fallback`). The user's *baseline* lists accepted bugs. A
+violation is *old* if the *base*, the build before the user's change, shows it too.
 """
 
 from __future__ import annotations
@@ -66,9 +70,11 @@ class GuidedRung(Generic[CounterexampleT, MessageT]):
     def result(self, *, goes_on: bool) -> RungResult[CounterexampleT]:
         """Run the search, and return all findings if it ``goes_on``, or else the first finding."""
         given = self._servers, self.seed, self.before_each
+        # An aged rung follows the runs of known bugs at terms and indexes near an overflow.
         if self._rung.is_aged:
             return self.result_of(OldClusterSearch(*given, self._subject.features), goes_on=goes_on)
-        if goes_on or self._subject.baseline or self._subject.base:  # old bugs must not end it
+        # Accepted and old violations must not end the search.
+        if goes_on or self._subject.baseline or self._subject.base:
             return self.result_of(ContinuingSearch(*given), goes_on=goes_on)
         return self._result_of_first_violation()
 
@@ -124,12 +130,13 @@ class GuidedRung(Generic[CounterexampleT, MessageT]):
         return False
 
     def _old_deviations(self) -> Iterator[Run[MessageT]]:
-        """Yield, once each, the old violations that may be allowed deviations. If they are, their
-        side conditions must be checked."""
+        """Yield, once each, the old violations that may be allowed deviations. A deviation is safe
+        only under side conditions, which are checked once it is allowed."""
         for kind, old in [*self._subject.base.first_old.items()] if self._subject.base else ():
             if kind not in self._offered and self._subject.may_clear(kind.violates):
                 self._offered.add(kind)
-                run = Run(old.servers)  # confirming it takes its moves on a new process
+                # The moves are only listed here. Confirming the run takes them on a new process.
+                run = Run(old.servers)
                 run.moves, run.violated = [*old.moves], kind.violates
                 yield run
 
@@ -160,6 +167,7 @@ class GuidedRung(Generic[CounterexampleT, MessageT]):
         if (base := self._subject.base) and shortens and run.label in base.new_runs:
             shortest, is_minimal = base.new_runs[run.label]  # the run that was shown to be new
         elif shortens:
+            # A documented bug of the library gets only a quick shortening.
             if are_known := self._subject.are_known:
                 found = self._finished(*shortened_within(run, self._deadline, is_hasty=True))
                 if self._deadline.ended or are_known([self._subject.with_signatures(found)]):

@@ -34,6 +34,7 @@ _other_variants = partial(
     Stratum, on=ALL_FEATURES - {"read_index", "single_server_changes", "noop"}
 )
 _drawn_settings = partial(Stratum, is_unlimited=False)
+"""A stratum with random features, and random limits on batches and windows."""
 
 _Batch = tuple[Bounds, Sequence[Stratum]]
 """The cluster and the strata of one rung."""
@@ -117,7 +118,7 @@ SMALLER_SIZE, FEWER_STEPS = 270, 1_200
 
 def smaller(rung: Rung) -> Rung:
     """Return ``rung`` with capped sizes and steps, for an external implementation whose adapter
-    sends the whole log with each reply."""
+    cannot raise the limits on batches and windows to thousands of entries."""
     strata = (
         stratum._replace(
             size=min(stratum.size, SMALLER_SIZE), steps=min(stratum.steps, FEWER_STEPS)

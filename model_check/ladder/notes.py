@@ -99,6 +99,7 @@ def notes_on_uncombined(
 
 def implementation_notes(result: PlanResult[Finding], subject: ForeignSubject) -> Iterator[Note]:
     """Yield the notes on the plan, and on what the adapter or the network kept it from testing."""
+    # A fingerprint is the adapter's digest of a server's state, by which states are merged.
     for warning in subject.tested.endless_fingerprints:
         brief = "a fingerprint keeps changing, so an exploration may never end"
         yield Note(str(warning), "warning", caveat=("warning", warning.problem, brief))
@@ -118,6 +119,7 @@ def implementation_notes(result: PlanResult[Finding], subject: ForeignSubject) -
             f"to be repeated or overtaken may not show on {space.network}",
             caveat=("limits", f"{risk} that need repeated or reordered messages", risk),
         )
+    # A check is vacuous if no run got far enough for it to be able to fail.
     vacuous = judged_vacuously(space, subject.tested.hidden, result.reached)
     yield from describe_vacuous(vacuous, "these rungs")
     yield from notes_on_unsent(rules_without_messages(space, result.sent), vacuous, result.unjudged)

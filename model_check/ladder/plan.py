@@ -3,6 +3,10 @@
 The plan is called the *ladder*, and each search in it a *rung*. There is one plan for a *core*
 (Raft as a Python step function), and one for an external implementation behind an *adapter*. A plan
 does not depend on the clock, so a pass means the same on every machine.
+
+A rung takes coverage-guided random runs (if it has ``steps``), *plays* prepared schedules (if it
+has a ``plan``), or explores all states within its bounds. Some adapters can *simulate*: take random
+runs by themselves, which is much faster. In their plan, simulations replace most other random runs.
 """
 
 from __future__ import annotations
@@ -83,7 +87,8 @@ def _limited(rung: Rung) -> Rung:
         return rung
     bounds = rung.bounds
     if bounds.servers == 1:
-        # The term does not bound pre-votes, and each may queue a message of the server to itself.
+        # Pre-votes do not raise the term, so its bound does not limit timeouts. Each timeout may
+        # queue another message from the server to itself.
         bounds = replace(bounds, max_election_timeouts=2 * bounds.max_term)
     steps = _MOST_ADAPTER_STEPS if rung.depth == "deep" else None
     return replace(
@@ -98,7 +103,8 @@ def _beside_simulations(rung: Rung) -> Rung:
         return replace(rung, plan=replace(rung.plan, walks=walks))
     if rung.max_adapter_steps is None:
         return rung
-    factor = 3 if rung.bounds.servers == 1 else 1  # one server has few states, so it may complete
+    # One server has few states, so a higher limit may let its exploration finish.
+    factor = 3 if rung.bounds.servers == 1 else 1
     return replace(rung, max_adapter_steps=factor * _MOST_ADAPTER_STEPS_BESIDE_SIMULATIONS)
 
 

@@ -1,4 +1,11 @@
-"""The table of the searches (*rungs*) in the default plan of ``check`` or ``conform``."""
+"""The table of the searches (*rungs*) in the default plan of ``check`` or ``conform``.
+
+The plan is for a *core* (Raft as a Python step function), or for an external implementation behind
+an *adapter*. A rung takes random runs (if it has ``steps``), plays prepared schedules (if it has a
+``plan``), or explores all states within its bounds. Some adapters can *simulate*: they take random
+runs by themselves, at a speed that they declare, and the checker replays the unusual ones. For
+these adapters, simulations replace or shorten some rungs.
+"""
 
 from __future__ import annotations
 
@@ -17,9 +24,10 @@ from model_check.raft.check import Setup
 
 def rungs_table(kind: SubjectKind, depth: Depth) -> Table:
     """Return the table of ``raft-ref check rungs``: each search with its bounds, and the number of
-    known bugs that the plan has found by the end of that search. For adapters, it merges the plans
-    with and without simulations."""
+    known bugs (mutants of the reference Raft) that the plan has found by the end of that search.
+    For adapters, it merges the plans with and without simulations."""
     table = Table("rung", "from depth", "looks for", "within", f"of {len(KNOWN_BUGS)} bugs")
+    # The rungs up to the current row. The values would name the checks that a rung had to omit.
     so_far: dict[str, tuple[str, ...]] = {}
     usual = ladder(kind, depth, ALL_FEATURES)
     simulating = ladder(kind, depth, ALL_FEATURES, simulates=kind == "adapter")
@@ -43,6 +51,7 @@ def _describe_rung_bounds(kind: SubjectKind, rung: Rung) -> str:
     servers = count(rung.bounds.servers, "server")
     if rung.steps:
         voters = f", {count(rung.bounds.voters, 'voter')} at first" if rung.bounds.voters else ""
+        # Each stratum grows one quantity, such as the log, to its size.
         largest = max((stratum.size for stratum in rung.strata), default=None)
         sizes = "" if largest is None else f", sizes up to {largest:,}"
         if rung.simulation_seconds:

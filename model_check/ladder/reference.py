@@ -39,6 +39,8 @@ def missed_situations(
     setup = Setup(
         bounds=Bounds(), properties=(), ignored=frozenset(RULES_BY_ID), network=subject.network
     )
+    # An external implementation is compared with runs that have all its features. For a Python step
+    # function, each run draws some of them.
     required = subject.features if subject.kind == "adapter" else frozenset()
     servers = CoreServers(setup, Swarm(features=subject.features, required=required))
     search = GuidedSearch(servers, str(subject.seed), deadline.check)

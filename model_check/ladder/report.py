@@ -7,7 +7,8 @@ the consequences that were found for it.
 
 The docstrings of the classes and their fields become the descriptions in the JSON schemas.
 
-A *healing phase* is the fault-free end of a run, in which the cluster must recover.
+In them, *guided* runs are coverage-guided random runs, and *played* runs follow prepared schedules.
+*Simulated* runs are those that an implementation's adapter takes by itself.
 """
 
 from __future__ import annotations

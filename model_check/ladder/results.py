@@ -41,7 +41,8 @@ class RungFinding(Generic[CounterexampleT]):
     cost: Cost | None = None
     """The consequences of the bug behind it, which are searched for after the last rung."""
     failure: str | None = None
-    """The label of a stall, or of a failed step if its kind is known."""
+    """The label that tells it from others of the same name, if it is a failed step (a crash or a
+    hang), a lack of progress, or a broken promise of the library's documentation."""
     signatures: RunSignatures = field(default_factory=RunSignatures)
     """The signatures of the violations in its run, which `Subject.with_signatures` adds."""
     is_old: bool = False
@@ -95,10 +96,10 @@ class RungResult(Generic[CounterexampleT]):
     old: OldViolations = field(default_factory=Counter)
     """The violations that the subject's base shows too."""
     deferred: frozenset[str] = frozenset()
-    """The labels of the violations that it has left to an earlier rung; see `FindingClaims`."""
+    """The labels of the violations that it has left to an earlier rung on another worker."""
     seconds: float = 0.0
     source: CheckResult | Campaign | None = None
-    """The exploration of a core, or the batch of played runs, that these figures are from."""
+    """The origin of these figures: an exploration of Python code, or a batch of prepared runs."""
 
     @classmethod
     def skipped(cls, rung: Rung, why: str) -> Self:

@@ -62,8 +62,8 @@ class Rung:
     is_aged: bool = False
     """Whether it follows the runs of known bugs at terms and indexes that are about to overflow."""
     simulation_seconds: float = 0
-    """The nominal duration of an adapter's own random runs. Multiplied by its declared speed, it
-    gives their steps. `steps` then limits the replays of these runs."""
+    """If not 0, the adapter takes random runs by itself, for this many seconds at the speed that it
+    declares. The checker replays the unusual runs, and `steps` limits these replays."""
     max_adapter_steps: int | None = None
     """The number of an adapter's steps, including repeated ones, after which an exploration learns
     no more, and counts as done."""

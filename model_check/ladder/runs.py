@@ -3,6 +3,9 @@
 Each search is one `Rung` of the fixed plan, with a name, the bugs that it looks for, its kind and
 its cluster. There are three servers unless the bounds say otherwise. The *catalogue* is the list of
 known bugs, which are mutants of the reference Raft with a recorded run each.
+
+A rung *plays* prepared schedules, takes coverage-*guided* random runs, or *simulates*: the adapter
+of an external implementation takes random runs by itself, and the checker replays the unusual ones.
 """
 
 from __future__ import annotations
@@ -75,7 +78,9 @@ PLAYS = (
         for number in range(2, 11)
     ),
 )
-"""The rungs that play recorded or generated schedules on an external implementation."""
+"""The rungs that play recorded or generated schedules on an external implementation. The kind
+``mutants`` is the catalogue's runs, and ``cover`` takes each local step of the reference. The bug
+of 2015 is that of the dissertation's single-server membership changes."""
 
 AGED = tuple(
     Rung(
@@ -140,10 +145,11 @@ _FIRST_SIMULATIONS: Sequence[tuple[tuple[Depth, float, int], tuple[int, int | No
     (("quick", 0.5, 500), (1, None)),
     (("quick", 2, 2_500), (2, 1)),
 )
-"""Brief searches on tiny clusters. They meet most bugs in runs that are cheap to shorten."""
+"""Brief searches on tiny clusters. Each is ((depth, seconds, replayed steps), (servers, voters)).
+They meet most bugs in runs that are cheap to shorten."""
 _GUIDED_BESIDE_SIMULATIONS = 1, 3, 5, 7, 8, 9, 10, 12, 16, 17, 18, 20
 """The numbers of the guided searches that simulations do not replace. These check every step, have
-bursts, and keep each size of a cluster in the plan."""
+bursts of repeated actions, and keep each size of a cluster in the plan."""
 
 
 def is_replaced_by_simulations(rung: Rung) -> bool:

@@ -41,7 +41,8 @@ class PlannedSearch(Generic[CounterexampleT]):
     unwanted: frozenset[str]
     """The violations that are no worse than the bug's known consequences."""
     must_convince: frozenset[str]
-    """The violations whose known runs show nothing that a user would notice."""
+    """The violations that count only with their full harm, since their runs so far show nothing
+    that a user would notice."""
     takes_any_damage: bool
     """Whether damage to data is reported even if its run breaks no `bug_rules` rule."""
     avoided: Baseline
@@ -115,7 +116,8 @@ class SpeculativeSearches(Generic[CounterexampleT]):
                 with leaving_interrupts_to_the_parent():
                     self._begun[search] = workers.pool.submit(_steps_if_fruitless, work, end)
             except (BrokenExecutor, pickle.PicklingError, AttributeError, TypeError):
-                self._workers = None  # lost, or the values have classes of a user's file
+                # A worker has died, or the classes of a user's file cannot be pickled.
+                self._workers = None
 
     def steps_if_fruitless(self, search: PlannedSearch[CounterexampleT]) -> int | None:
         """Wait for the worker that runs ``search``, and return its steps if it found nothing. None
@@ -126,7 +128,7 @@ class SpeculativeSearches(Generic[CounterexampleT]):
             self._deadline.check()
             self.keep_busy(reserved=0)
             wait([future], POLL)
-        # Whatever has failed there fails here again, where it can be reported.
+        # A search that has failed on a worker is repeated in this process, which reports the error.
         return None if future.cancelled() or future.exception() else future.result()
 
 

@@ -26,8 +26,9 @@ def repeats_whole_runs(rung: Rung) -> bool:
     """Whether ``rung``, one search of the fixed plan, must take no shortcuts.
 
     Shortcuts lose whatever fingerprints omit, such as a count of stale messages. To find bugs in
-    such state, large runs take none, nor do searches on three servers beyond ``--depth quick``.
-    The replays of simulated runs restore no state.
+    such state, large runs (``strata``) take none, nor do searches on three servers beyond
+    ``--depth quick``. A rung that replays the adapter's own random runs (``simulation_seconds``)
+    restores no state.
     """
     return bool(rung.strata or rung.simulation_seconds) or (
         rung.depth != "quick" and rung.bounds.servers == 3
@@ -62,6 +63,7 @@ def with_shortcuts(search: Callable[..., RungResult[Finding]]) -> RungResult[Fin
     else:
         if again.findings or again.incomplete or not again.size:
             return again
+    # The same shortcuts have not failed in the same way, so only nondeterminism explains it.
     if isinstance(first_failure, NotRepeated):
         raise replace(first_failure, is_certain=True)
     raise first_failure

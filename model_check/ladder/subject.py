@@ -3,13 +3,14 @@
 Each search of the plan is a *rung*. `Subject.complete` runs a rung and returns a `RungResult`, with
 a `RungFinding` for each violation. Subclasses supply the search itself, for Raft as a Python step
 function (a *core*) or for an external implementation. This module repeats searches so that one
-finding hides no other, and filters out two kinds of findings:
+finding hides no other, and filters out three kinds of findings:
 
 - Harmless deviations from the paper's rules. The *profile* is the set of deviations that are
   allowed now. The *fallbacks* are deviations that are added to it automatically when a run shows
   them, which *clears* the finding.
 - Known bugs, which the user lists in a *baseline*. They are matched by *signature*: the name of the
   violation, with the conditions of its run.
+- *Old* violations, which the *base*, the build before the user's change, shows too.
 """
 
 from __future__ import annotations
@@ -222,8 +223,8 @@ class Subject(ABC, Generic[CounterexampleT]):
         """Return the finding of a run on `servers_like`, after an independent replay."""
 
     def is_accepted_harm(self, finding: RungFinding[CounterexampleT], deadline: Deadline) -> bool:
-        """Whether a part of the run of ``finding`` does the same harm without its new breaches,
-        and is a finding that the subject `accepts`."""
+        """Whether a part of the run of ``finding`` does the same harm without its new breaches of
+        rules, and is a finding that the subject `accepts`."""
         return False
 
     # --- running a rung ------------------------------------------------------------------------
@@ -233,6 +234,7 @@ class Subject(ABC, Generic[CounterexampleT]):
     ) -> RungResult[CounterexampleT]:
         """Return the result of `search` without the findings that fallbacks clear. Those fallbacks
         stay in force, and if no other finding is left, the search is repeated under them."""
+        # After a violation such as two leaders, wrong answers to clients are no separate finding.
         ignored = ignored if ignored.isdisjoint(SPOILS_ANSWERS) else ignored | {CLIENT_ANSWERS}
         while True:
             profile, result = self.profile, self.search(rung, ignored, deadline, goes_on=goes_on)
@@ -264,7 +266,8 @@ class Subject(ABC, Generic[CounterexampleT]):
         return whether there is such a profile. If only the combination fails, note it in
         `uncombined`."""
         if not (self.may_clear(finding.names[0]) or finding.names[0] in self.profile.weakened):
-            return False  # or else all choices for the earlier findings would be tried
+            # No deviation concerns this violation, so the search for a profile is skipped.
+            return False
         start, findings = self._initial_profile or self.profile, (*self.tolerated, finding)
         violations = [
             Accusation(shown.names[0], partial(self.obeys, shown.counterexample))
@@ -276,7 +279,8 @@ class Subject(ABC, Generic[CounterexampleT]):
         name = finding.names[0]
         is_unexplained = found is None and self.tolerated and name not in dict(self.uncombined)
         alone = clearing(start, self.fallbacks, violations[-1:]) if is_unexplained else None
-        if alone is not None and alone != start:  # or else it breaks only a side condition
+        # If the initial profile allows the finding, it breaks only a side condition of a fallback.
+        if alone is not None and alone != start:
             self.uncombined += ((name, alone),)
         return found is not None
 
@@ -316,7 +320,7 @@ class Subject(ABC, Generic[CounterexampleT]):
             is_failure = last.findings[0].names[0] == TOTALITY
             why = "a server failed on a step" if is_failure else "stopped at the first finding"
             last = replace(last, incomplete=why)
-        # Explorations cannot pass over a known finding as runs do.
+        # Random runs pass over accepted violations, but explorations report them: drop them here.
         return replace(
             last,
             findings=tuple(finding for finding in findings if not self.accepts(finding)),

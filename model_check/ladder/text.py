@@ -8,6 +8,9 @@ the progress lines, the one-screen default output and the ``--verbose`` text.
 A *finding* is a violating run that a search found. Findings with one defect form a *cause*, whose
 `Cost` is its worst consequence. The *profile* is the set of allowed deviations (*departures*) from
 Raft's rules. *Detection* is how many bugs of the built-in catalogue the same searches find.
+
+Some adapters also *simulate*: they take random runs by themselves, at a speed that they declare,
+and the checker replays the unusual ones.
 """
 
 from __future__ import annotations
@@ -185,7 +188,7 @@ def _name_of_cause(result: PlanResult[CounterexampleT], cost: Cost) -> str:
 
 def _rung_names(rungs: Iterable[Rung]) -> str:
     """Return the names of ``rungs``. Three or more consecutive batches of random runs are
-    abbreviated, as in "guided-1 to guided-9"."""
+    abbreviated, as in "random-1 to random-9"."""
 
     def series(indexed: tuple[int, Rung]) -> tuple[str, int] | None:
         """Return a key that consecutively numbered batches share; None for other searches."""
@@ -328,7 +331,7 @@ def _simulates_slowly(result: PlanResult[CounterexampleT]) -> bool:
     if not isinstance(subject, ForeignSubject) or choice_of(subject.setup.adapter):
         return False
     seconds = sum(search.seconds for search in result.results if search.rung.simulation_seconds)
-    # A request that was stopped has counted no steps.
+    # The steps of one more request are added, since a stopped request has counted none.
     expected = (result.simulated_steps + REQUEST_STEPS) / max(subject.init.simulation_speed, 1)
     return not result.rung_findings and seconds > MOST_SLOWDOWN * max(expected, 1)
 

@@ -82,8 +82,9 @@ def other_variants(
 
 
 def _cause_of(signature: Signature) -> Signature:
-    """Return the signature of the variants that a finding makes redundant. Another clause of its
-    rule is never redundant: a known bug would hide a new bug there."""
+    """Return the signature of the variants that a finding makes redundant. It keeps only the
+    conditions that tell bugs apart, and the ``key``, which names the broken clause of the rule.
+    Another clause is never redundant: a known bug would hide a new bug there."""
     cause = signature.of_cause
     return replace(cause, key=cause.key or signature.key)
 
@@ -91,8 +92,9 @@ def _cause_of(signature: Signature) -> Signature:
 def _may_have_own_cause(variant: VariantRun) -> bool:
     """Whether ``variant`` may show a separate bug.
 
-    A crash does not, since crashes are already told apart by their text. Nor does a run that broke
-    a safety rule earlier, which probably explains it, unless the run has an unusual condition.
+    A crash (`TOTALITY`) does not, since crashes are already told apart by their text. Nor does a
+    run that broke a safety rule earlier, which probably explains it, unless the run has a condition
+    that few bugs need, such as a duplicate ReadIndex.
     """
     signature = variant.signature
     is_unexplained = are_liveness_rules(variant.earlier) or bool(unusual(signature.needs))

@@ -7,7 +7,8 @@ an effect. Otherwise it is *inconclusive*, and the result says why.
 
 A *milestone* is a notable event that shows such an effect, such as a compaction.
 
-A *healing phase* is the fault-free end of a run, in which the cluster must recover.
+*Guided* runs are the checker's coverage-guided random runs. *Simulated* runs are those that the
+adapter of an external implementation takes by itself; the checker replays the unusual ones.
 """
 
 from __future__ import annotations
@@ -89,7 +90,7 @@ class PlanResult(Generic[CounterexampleT]):
 
     @property
     def old(self) -> OldViolations:
-        """The violations that the base of ``--against`` shows too."""
+        """The violations that the build before the user's change (``--against``) shows too."""
         return sum((result.old for result in self.results), Counter())
 
     @property
@@ -112,6 +113,7 @@ class PlanResult(Generic[CounterexampleT]):
     def reached(self) -> dict[str, int]:
         """The milestones, each with the fewest actions that a rung took to it."""
         found = (item for result in self.results for item in result.reached.items())
+        # The least number comes last, and so overwrites the others.
         return dict(sorted(found, key=lambda item: -item[1]))
 
     @cached_property
@@ -236,6 +238,7 @@ class PlanResult(Generic[CounterexampleT]):
         for result in self.results:
             if result.inconclusive_reason is not None:
                 return f"rung {result.rung.name}: {result.inconclusive_reason}"
+        # A run without progress that could not be judged counts only if the user can remedy that.
         stalls = (
             f"a run stalled, and cannot be judged: {why} ({REMEDIES[why]})"
             for why in self.healed.undecided
@@ -321,6 +324,7 @@ def _usual_pace(timed: Sequence[tuple[float, float]]) -> float:
     total, done = sum(work for _, work in timed), 0.0
     for pace, share in sorted((seconds / work, work / total) for seconds, work in timed):
         done += share
+        # This is the median of the paces, weighted by work.
         if done >= 0.5:
             most = MOST_OVER_MEDIAN * pace
             return sum(min(seconds, most * work) for seconds, work in timed) / total

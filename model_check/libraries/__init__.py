@@ -6,8 +6,9 @@ event at a time. Each library has a folder here, with its adapter's sources and 
 of its language (`go`, `cargo` or `maven`), against a release or a user's `checkout`, and keeps the
 result in the `cache`. `known_bugs` has the named bugs of its releases, with their saved runs.
 `release` gets the sources of a release, and `base` those that ``--against`` names.
-A build has `probes`, by which `locating` names the functions behind a finding. `coverage` measures
-the code that a check runs. `transfer` copies a build to the nodes of a Ray cluster.
+A build has `probes`, which record the code that runs. By these, `locating` names the functions
+behind a finding. `coverage` measures the code that a check runs. `transfer` copies a build to the
+nodes of a Ray cluster.
 
 To add a library:
 

@@ -58,8 +58,9 @@ def choose_base(text: str, checked: LibraryChoice, scratch: Path) -> ChosenBase:
             )
         return ChosenBase(choose(checked.name, Path(text)), text)
     if source and commit:
+        # A build may need the workspace around the package, which is copied if Git has it.
         root = TOOLCHAINS[checked.library.language].root_of(source, source)
-        root = root if _commit_of(commit, root) else source  # a workspace outside the repository
+        root = root if _commit_of(commit, root) else source
         _copy_revision(commit, root, scratch)
         if not (copy := scratch / source.relative_to(root)).is_dir():
             raise LibraryError(f"revision {commit[:10]} has no files in {source}: {_OTHER_BASES}")
@@ -68,7 +69,7 @@ def choose_base(text: str, checked: LibraryChoice, scratch: Path) -> ChosenBase:
     if re.fullmatch(r"v?\d+(\.\d+)+([-+].*)?", text):
         try:
             release = choose(f"{checked.name}@{text}")
-        except LibraryError:  # its remedy is for --library
+        except LibraryError:  # that error would advise on --library, not on --against
             raise LibraryError(
                 f"--against {text} is neither a revision nor the full number of a release: write "
                 f"one such as {checked.library.versions[0]}"
@@ -140,9 +141,11 @@ def _copy_revision(commit: str, root: Path, target: Path) -> None:
     if not blobs:
         raise LibraryError(f"revision {commit[:10]} has no files in {root}: {_OTHER_BASES}")
     for blob in blobs:
+        # Git prints a header line, the contents and a newline for each file.
         contents.readline()
         (links if blob.is_link else files)[blob.path] = contents.read(blob.size + 1)[:-1]
-    mirror(files | links, target)  # links come last, so that nothing is written through one
+    # Links are first written as plain files, so that no file is written through a link.
+    mirror(files | links, target)
     for path, destination in links.items():
         (target / path).unlink()
         (target / path).symlink_to(os.fsdecode(destination))

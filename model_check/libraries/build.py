@@ -4,6 +4,9 @@ An adapter is a small program that links a Raft library, and lets the checker fe
 event at a time. It is compiled against a release of the library, or against the user's checkout. If
 the library's API differs between versions, the adapter has a variant for each API, and the first
 that compiles is used: that of the declared version, or else the newest.
+
+By default the library is compiled with *probes*: added statements that record which blocks of code
+run, so that a finding can be located in the source. If they do not compile, they are left out.
 """
 
 from __future__ import annotations
@@ -105,6 +108,7 @@ def adapter_variants(library: Library, version: str | None = None) -> list[Files
     )
 
     def layers(name: str) -> list[Path]:
+        # These are the folders whose names begin the version `name`, the most general first.
         return [api for api in reversed(apis) if f"{name}.".startswith(f"{api.name}.")]
 
     own = layers(version or library.versions[0])[-1:]
@@ -118,8 +122,9 @@ def adapter_variants(library: Library, version: str | None = None) -> list[Files
 def unreleased_files(library: Library, checkout: Checkout) -> Files:
     """Return the adapter's files for the unreleased additions to the API that ``checkout`` has.
 
-    Each file is named after an addition, and is chosen alone. Otherwise a commit that adds one
-    setting would switch on another, whose old bugs ``--against`` would then report as new.
+    Each file is named after an identifier, and is used if the checkout's sources have that name. If
+    the files were chosen together, a commit that adds one setting would switch on another. A
+    comparison with the previous commit (``--against``) would report that setting's old bugs as new.
     """
     return {
         path.name: path.read_bytes()

@@ -1,7 +1,9 @@
 """Says why the adapter for a Raft library does not build: broken sources, or another API.
 
-An adapter has a variant for each API of its library, so a build that fails has one error per
-variant.
+An *adapter* is the program that connects the library to the checker. It has a variant for each API
+of the library, so a build that fails has one error per variant. One error is reported: preferably
+one in the adapter's code, which means that the library compiles but has another API; else one in
+the library's code. ``choice.source`` is the user's checkout, or None for a release.
 """
 
 from __future__ import annotations
@@ -47,6 +49,7 @@ def build_error(failures: Sequence[CompileError], toolchain: Toolchain) -> Libra
     )
     log.write_text(nearest.output, "utf-8")
     message = str(nearest)
+    # A library with `generated` classes is one module of a larger Java project.
     if choice.source is not None and broken and not mismatches and choice.library.generated:
         package = toolchain.find_package(choice.library, Path(choice.source).resolve())
         message = (

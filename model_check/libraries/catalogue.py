@@ -78,7 +78,8 @@ class Library(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=T
     """The common events that the harness notes in a run, each with its meaning. A user's list of
     known findings can accept a finding only after such an event."""
     unusual_conditions: dict[str, str] = {}
-    """The rare events that the harness notes, by which `model_check.findings.races` tells races."""
+    """The rare events that the harness notes, each with its meaning. A known race is recognized by
+    the event that it needs, since it can show as almost any violation."""
     limits: str = ""
     """The parts of the library that the harness leaves out, as a passing verdict names them."""
     protocol_code: ProtocolCode = ProtocolCode()
@@ -184,7 +185,8 @@ class LibraryAdapter(Adapter):
 
     @property
     def reuses_processes(self) -> bool:
-        """Whether it runs on a JVM. A native program is at full speed within milliseconds."""
+        """Whether searches share its processes, which pays only on a JVM. A native program is at
+        full speed within milliseconds."""
         return self.choice.library.language == "java"
 
 

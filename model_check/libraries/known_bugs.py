@@ -3,6 +3,9 @@
 Each library's folder declares them in ``findings/known.toml``, with one ``[[bug]]`` table for each
 `KnownBug`. A schedule is a text file with the steps of one run. ``raft-ref conform replay NAME
 --library LIBRARY`` plays the file ``findings/NAME.txt``.
+
+A finding is recognized by its *signatures*: each is a violation with the conditions of its run
+(``needs``), such as a restart. An entry of a bug matches if the run has at least its conditions.
 """
 
 from __future__ import annotations
@@ -52,7 +55,7 @@ class KnownBug(msgspec.Struct, kw_only=True, forbid_unknown_fields=True, dict=Tr
     """Whether its breach of a rule leaves wrong entries or members behind, on which correct code
     fails in many ways. It must not be set for a breach that ordinary runs make in passing."""
     finding: Annotated[list[dict[str, object]], msgspec.Meta(min_length=1)]
-    """The violations that it causes, as entries of a baseline with optional `step` and `needs`."""
+    """The violations that it causes, each as a signature with optional `step` and `needs`."""
 
     @cached_property
     def signatures(self) -> list[Signature]:
@@ -84,6 +87,7 @@ def known_bugs_of(library: Library) -> list[KnownBug]:
         return []
     try:
         bugs = msgspec.toml.decode(path.read_bytes(), type=_KnownBugsFile).bug
+        # Reading `signatures` validates the entries; the list is never empty.
         names = Counter(bug.name for bug in bugs if bug.signatures)
     except msgspec.DecodeError as error:
         raise LibraryError(f"{path}: {error}; correct it") from None
@@ -97,9 +101,10 @@ def matching_bugs(
     findings: Iterable[tuple[Signature, Sequence[SettingValue]]],
     unusual: frozenset[str] = frozenset(),
 ) -> list[KnownBug]:
-    """Return the ``bugs`` that explain the signatures of a cause, each with the settings of its
-    run; none if any signature is left over. Of several entries that fit, the narrowest counts.
-    For ``unusual`` conditions, see `model_check.findings.races`."""
+    """Return the ``bugs`` that explain the signatures of some ``findings``, each with the settings
+    of its run; none if any signature is left over. Of several entries that fit, the narrowest
+    counts. An entry with an ``unusual`` condition, the rare event behind a race, also fits other
+    violations after that event, unless they are more severe."""
     matches = {}
     for found, settings in findings:
         fitting = [
@@ -130,6 +135,7 @@ def without_consequences(
         if any(bug.corrupts_state for bug in matching_bugs(bugs, [(signature, settings)])):
             early = [found for breach, found in run.breaches if breach.action <= origin.action]
             breaches, after = {found for _, found in run.breaches}, AFTER + signature.violates
+            # A violation that is no broken rule stays, unless it is marked as following that bug.
             others = (
                 found
                 for found in run.of_finding

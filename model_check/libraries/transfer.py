@@ -1,7 +1,8 @@
 """Copies a built adapter to the other machines of a Ray cluster.
 
-A machine gets the compiled files, so it needs no compiler, registry or checkout, and all workers
-check the same program. It keeps them in its own cache of builds.
+An *adapter* is the program that connects a Raft library to the checker. A machine gets the compiled
+files, so it needs no compiler, registry or checkout, and all workers check the same program. It
+keeps them in its own cache of builds.
 """
 
 from __future__ import annotations
@@ -28,6 +29,7 @@ def installer_of(choice: LibraryChoice, command: tuple[str, ...]) -> Callable[[]
     files = {
         path.relative_to(build).as_posix(): path.read_bytes()
         for path in build.rglob("*")
+        # The JVM's archive of loaded classes fits only the JVM and directory that made it.
         if path.is_file() and path.name != CLASS_ARCHIVE
     }
     return _PackedBuild(choice, command, build.name, _platform(), files).register

@@ -1,4 +1,9 @@
-"""Measures the code coverage of a Go library, as a cover profile for ``go tool cover``."""
+"""Measures the code coverage of a Go library, as a cover profile for ``go tool cover``.
+
+A *probe* is a statement added to a block of code. When the block runs, probe ``n`` sets byte ``n``
+of the file that the environment `VARIABLE` names. Only *protocol code* counts: the library's
+manifest leaves out generated code, transports and the like.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Measures the code coverage of a Java library with JaCoCo, as its XML report."""
+"""Measures the code coverage of a Java library with JaCoCo, as its XML report.
+
+The *adapter* is the program through which the checker runs the library. Only *protocol code*
+counts: the library's manifest leaves out generated code, transports and the like.
+"""
 
 from __future__ import annotations
 
@@ -40,6 +44,7 @@ class JacocoMeter(CoverageMeter):
                 self._restrict_file(report, package, source)
             if package.find("sourcefile") is None:
                 report.remove(package)
+        # The attribute "ci" is the number of covered instructions.
         hits = [line.get("ci") != "0" for line in report.iter("line")]
         text = xml[: xml.index("<report")] + ElementTree.tostring(report, "unicode")
         return CoverageFile(f"{text}\n", sum(hits), len(hits))

@@ -1,4 +1,8 @@
-"""Measures the code coverage of a Rust library with ``-C instrument-coverage``, as LCOV."""
+"""Measures the code coverage of a Rust library with ``-C instrument-coverage``, as LCOV.
+
+Only *protocol code* counts: the library's manifest leaves out generated code, transports and the
+like. The meter's ``table`` has the library's source files and their functions.
+"""
 
 from __future__ import annotations
 
@@ -95,7 +99,8 @@ class LlvmMeter(CoverageMeter):
 
 
 def _printed(*command: str) -> str:
-    # Not in the current directory, whose rust-toolchain file the build ignores too.
+    # Run in /, since a rust-toolchain file in the current directory could select another compiler
+    # than the build has used.
     return run_tool(command, Path("/"), os.environ)[1]
 
 

@@ -49,7 +49,8 @@ class CoverageFile(NamedTuple):
 
 @dataclass(frozen=True)
 class CoverageMeter(ABC):
-    """One measurement, over all processes of a library's adapter or harness."""
+    """One measurement, over all processes of the program that runs the library for the checker: its
+    *adapter*, or its *harness* if the library has threads of its own."""
 
     choice: LibraryChoice
     command: tuple[str, ...]
@@ -92,7 +93,8 @@ class CoverageMeter(ABC):
 
     @cached_property
     def table(self) -> ProbeTable:
-        """The library's source files in the measured build, with any probes in them."""
+        """The library's source files in the measured build, with the blocks that it counts, if
+        any."""
         if (table := read_probe_table(self.build)) is None:
             raise LibraryError(
                 f"{self.choice} does not compile with counters: leave out --coverage"

@@ -1,4 +1,7 @@
-"""Finds the functions in which a library's sources differ from those of a base."""
+"""Finds the functions in which a library's sources differ from those of a base.
+
+The *base* is the library before the user's change. Both are given as texts by their file names.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +17,8 @@ def changed_lines(
 ) -> dict[SourceFunction, list[int]]:
     """Return each new or changed function, with the first line of each change in it.
 
-    Comments, layout and moves to another file are no changes. A deletion has the line after it.
+    Comments, layout and moves to another file are no changes. A deletion is reported at the line
+    after it. Of several old functions with the same name, the most similar is compared.
     """
     old = defaultdict[str, list[list[str]]](list)
     for function, lines in _functions(base, sources):

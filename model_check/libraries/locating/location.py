@@ -1,4 +1,8 @@
-"""The places in a library's source that a report names for one cause of findings."""
+"""The places in a library's source that a report names for one cause of findings.
+
+A *cause* is one presumed bug, shown by a run whose *actions* are numbered from 1. The *base* of
+``--against`` is the library before the user's change.
+"""
 
 from __future__ import annotations
 

@@ -2,7 +2,11 @@
 
 *Probes* in the build record the blocks of code that each step executes: the step's *spectrum*.
 Functions rank high if the finding's run executes them, and passing runs seldom do. Given a *base*,
-the build before the user's change, changed functions come first.
+the build before the user's change, changed functions come first, led by those that run in the first
+step on which the two builds differ.
+
+A *cause* is one presumed bug, a *breach* is a step that breaks a rule of Raft, and `TOTALITY` is
+the property that a crash violates.
 """
 
 from __future__ import annotations

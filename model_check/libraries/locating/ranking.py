@@ -52,7 +52,9 @@ def step_weights(run: ForeignReplay, decisive: int) -> list[float]:
     """Return the weight of the servers' start, and of each action, given the number of the
     ``decisive`` action.
 
-    In a stall, all steps that repeat are decisive. So is a crash, also after a broken rule.
+    In a *stall*, a run that ends without progress, all steps of its final cycle are decisive, or
+    else all steps after the faults have ended. A crash (`TOTALITY`) is decisive even if an earlier
+    step has broken a rule.
     """
     if isinstance(stall := run.violation, Stall):
         first = stall.begins if stall.cycle is None else stall.cycle
@@ -127,6 +129,7 @@ def _stems(text: str) -> set[str]:
 def _code_of_blocks(table: ProbeTable) -> defaultdict[int, list[str]]:
     """Return the lines of each block, without those of inner blocks and those of mere brackets."""
     owners: dict[tuple[str, int], int] = {}
+    # Each probe spans one block. The longest come first, so inner blocks take over their lines.
     for block, probe in sorted(
         enumerate(table.probes), key=lambda numbered: numbered[1].line - numbered[1].last_line
     ):

@@ -1,6 +1,8 @@
 """Takes runs on a library's adapter, and records the blocks of code that each step executes.
 
-A block is known by the number of its probe; see `model_check.libraries.probes`.
+The *adapter* is the program through which the checker drives the library. Its build has a *probe*
+in each block: probe ``n`` sets byte ``n`` of a shared file, which is cleared before each step and
+read after it. Comparing a finding's run with passing steps then shows where the bug may be.
 """
 
 from __future__ import annotations
@@ -28,6 +30,7 @@ from raft_ref import NodeId
 PASSING_STEPS = 800
 """The number of random steps with which findings are compared."""
 _WITH_STACKS = 'export RAFT_REF_STACKS=1; exec "$@" 2>>"$0"'
+"""A shell script that asks the adapter for stacks, and appends its standard error to ``$0``."""
 
 
 StepSpectrum: TypeAlias = frozenset[int]
@@ -84,7 +87,7 @@ class _PassingSearch(GuidedSearch[ForeignMessage]):
         self._probed = servers
 
     def take_runs(self) -> None:
-        """Take `PASSING_STEPS` steps, or fewer if failing servers waste as much time."""
+        """Take `PASSING_STEPS` steps, but stop once crashes and hangs have cost as much time."""
         for run in self._runs(PASSING_STEPS):
             if run.violated is not None:
                 self._probed.spectra.pop()

@@ -2,7 +2,8 @@
 
 A schedule is a text file that scripts one run of a Raft implementation: each line is an event, a
 delivery, or an expectation on the state of a server. The report says how far the run got, and
-whether it violated anything (the *finding*).
+whether it violated anything (the *finding*). It also lists the user's accepted findings (the
+*baseline*), and the *locations* in a library's source at which to look for the bug.
 """
 
 from __future__ import annotations

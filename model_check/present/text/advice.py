@@ -15,7 +15,7 @@ _ADVICE_BY_LIMIT: Mapping[StopLimit | None, str] = {
 def advice_after_stop(stopped_by: str | None, otherwise: str) -> str:
     """Return the advice for a check that ran out of time or was interrupted, else ``otherwise``.
 
-    ``stopped_by`` is the reason as the search or its deadline gave it. A sentence that only quotes
-    the reason does not carry its limit.
+    ``stopped_by`` must be the search's own `StopReason`: a string that also records which limit was
+    reached. A plain string with the same words gives ``otherwise``.
     """
     return _ADVICE_BY_LIMIT.get(limit_of(stopped_by), otherwise)

@@ -1,6 +1,7 @@
 """Adds to a verdict how it compares with the *base* of ``--against``: the build before a change.
 
-A violation that the base shows too is *old*.
+A violation that the base shows too is *old*, and does not fail the check. To save time, some
+occurrences are only *presumed* old, since they resemble an old one.
 """
 
 from __future__ import annotations
@@ -30,7 +31,8 @@ def against_rows(against: AgainstPart | None) -> Iterator[AnswerRow]:
 
 
 def against_caveats(against: AgainstPart | None) -> Iterator[Caveat]:
-    """Yield the rows of the default output on the old violations."""
+    """Yield the rows of the default output on the old violations. Each row is a label, a text, and
+    briefer wordings of that text."""
     if against is None:
         return
     names = dict.fromkeys(

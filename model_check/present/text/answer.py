@@ -25,7 +25,8 @@ For example: ``("limits", "3 kinds of step never occurred", "3 kinds not reached
 """
 
 STILL_PASSES = ", so the check passes"
-"""Ends the headline of the verdict "violates" if all violations are old, or in the baseline."""
+"""Ends the headline of the verdict "violates" if no violation is new: each occurs before the user's
+change too, or is in the user's list of accepted findings."""
 
 FIRST_ONLY: AnswerRow = "limits", "this check ends at its first finding, so there may be worse ones"
 """The caveat of a check that stops as soon as it finds a violation."""

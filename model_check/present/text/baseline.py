@@ -22,8 +22,8 @@ def baseline_rows(
 ) -> Iterator[tuple[str, str]]:
     """Yield a row that counts the entries whose indexes are in ``seen``.
 
-    If the search ``is_complete``, each other entry gets a row too. After a partial search, its
-    absence means nothing; nor after a single run, for which it is None.
+    If the search ``is_complete``, each other entry gets a row too. An entry that is not seen means
+    nothing after a partial search (False) or a single run (None).
     """
     unseen = [entry for index, entry in enumerate(baseline) if index not in seen]
     if baseline:
@@ -49,7 +49,7 @@ def _entries_caveat(label: str, entries: Mapping[int, Signature]) -> Caveat:
 def with_baseline(
     text: VerdictText, seen: Collection[int], before: Baseline, *, is_complete: bool | None
 ) -> VerdictText:
-    """Return ``text`` with rows on its baseline, which was ``before`` when the command began.
+    """Return ``text`` with rows on its baseline, whose entries were ``before`` at the start.
 
     If only known findings were seen, the verdict becomes "violates: nothing new": the check passes,
     but the implementation does not conform.

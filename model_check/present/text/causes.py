@@ -1,9 +1,10 @@
 """Explains a violating run for the default output: its harm, the rule to blame, and the key steps.
 
 A run may break several *rules* (conditions on one step of one server) before it does *harm*: it
-violates a safety property, crashes a server (`TOTALITY`), or stops making progress (`Stall`). A
-step that breaks a rule is a *breach*. A *cause* is one defect of the implementation, and its `Cost`
-records the rules that it breaks and the worst consequences that a further search found.
+violates a safety property, crashes a server (`TOTALITY`), stops making progress (`Stall`), or
+breaks a *promise* of the library's documentation. A step that breaks a rule is a *breach*. A
+*cause* is one defect of the implementation, and its `Cost` records the rules that it breaks and the
+worst consequences that a further search found.
 
 A replayed run has one *moment* for each *action* (an event, a delivery or a loss): the action with
 its server's state and reaction. Actions are numbered from 1.
@@ -140,6 +141,7 @@ class ExplainedRun:
 
     @cached_property
     def _lesser_harm(self) -> LesserHarm | None:
+        """The harm that the run shows, if that is less than its violated property suggests."""
         run: Any = self.run
         is_foreign = isinstance(run.initial[0], ObservedState)
         return lesser_harm(
@@ -167,6 +169,8 @@ class ExplainedRun:
         """Return the cause in words: in full for the worst cause, and as a summary for others. The
         ``briefer`` summaries are used when the screen is full."""
         names = [self._violation.property] if self.harm else self._rules
+        # A correct server can win alone and crash before it stores its term. That may violate a
+        # property of leaders, but is minor if nobody saw this leader and no rule is broken.
         is_unseen = self._violation.property in OF_LEADERS and self._lesser_harm and not self._rules
         is_harmless = is_unseen and (self.cost is None or self.cost.kind != "safety")
         severity = "minor" if is_harmless else severity_of(names, self.harmful)

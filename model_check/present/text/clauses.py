@@ -146,6 +146,7 @@ def _message_noun(message: AnyMessage) -> StepClause:
 
 
 def _pulling_noun(message: PullMessage) -> StepClause:
+    """Return the noun for a message of a Raft whose followers fetch entries, as in Kafka."""
     match message:
         case Fetch(last_log_index=index):
             start = f"after entry {index}" if index else "from the start"
@@ -168,6 +169,7 @@ def _pulling_noun(message: PullMessage) -> StepClause:
 
 
 def _pushing_noun(message: AnyMessage) -> StepClause:
+    """Return the noun for any other message. `understood` translates an implementation's own."""
     match known := understood(message) if isinstance(message, ForeignMessage) else message:
         case RequestVote() | PreVote() | InstallSnapshot() | TimeoutNow():
             noun = _NOUNS[type(known)]
@@ -194,7 +196,9 @@ def _pushing_noun(message: AnyMessage) -> StepClause:
 def _event_clause(event: AnyEvent) -> StepClause:
     """Return the clause for a local event, such as a timeout or a client's request."""
     text = event_predicate(event)
-    if as_custom(event):  # a shortened run keeps it only if no standard event will do
+    # An event that is specific to a library weighs much: shortening a run keeps such an event only
+    # if no standard event has the same effect.
+    if as_custom(event):
         return StepClause(text, 2 * MAJOR, is_of_read=isinstance(event, ReadRequest))
     match event:
         case ClientRequest():

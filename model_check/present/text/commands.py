@@ -59,6 +59,7 @@ def chosen_properties(setup: ForeignSetup) -> tuple[str, ...]:
     """
     names = setup.space.properties
     replaced = setup.profile.replaced_properties if setup.space.rules else ()
+    # Rebuild the default set. It omits the properties that are checked as rules on single steps.
     default = set(WITHOUT_REDIRECTS).difference(JUDGED_AS_RULES, replaced)
     default.update(checked.name for checked in RUN_PROPERTIES)
     return () if set(names) - setup.profile.needed_properties == default else names

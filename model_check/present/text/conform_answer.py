@@ -5,6 +5,9 @@ from the same defect form one *cause*, and only the worst finding of each cause 
 saved for replay. *Caveats* are the rows that weaken the verdict, such as rules that could not be
 checked. A `Cost` is the worst consequence found for a cause; a *breach* is a step that breaks a
 rule.
+
+The verdict "violates" can still pass. It has no findings if each violation is in the user's list of
+accepted findings (``text.known``), or also occurs before the user's change (``text.against``).
 """
 
 from __future__ import annotations
@@ -52,6 +55,7 @@ def conform_answer(text: VerdictText) -> ShortAnswer:
     options = ", ".join(map("=".join, setup.adapter.options))
     name = f"{choice_of(setup.adapter) or text.name}{options and f' ({options})'}"
     advice = text.advice if is_pass else text.advice_if_undecided
+    # Unlike `text.known`, these are the library's documented bugs, which are only labelled.
     known = [run.cost.known if run.cost else () for run in explained]
     causes = [*map(marked_cause, explained)]
     if worst:
@@ -141,6 +145,8 @@ def _caveats(text: VerdictText) -> Iterator[Caveat]:
         name: describe_undecidable(lacking, text.hidden) for name, lacking in text.unjudged.items()
     }
     yield from unjudged_rows(reasons)
+    # These rules were not checked because of messages of unknown kinds. An adapter can declare such
+    # kinds harmless, but the rule on adopting later terms still needs their term.
     unread = {
         name for name, lacking in text.unjudged.items() if unknown_kinds(lacking, text.hidden)
     }

@@ -40,6 +40,7 @@ from raft_ref.files.text import abridged, listed
 
 _PROPERTY = "Each operation takes effect at one moment between its call and its answer (§8)."
 _PAIRS = "; a call and its answer count as one"
+"""Explains the count of operations for Jepsen's histories, which have two events for each."""
 _STOPPED = "the check stopped at this wrong answer, so there may be others"
 
 

@@ -1,4 +1,10 @@
-"""The places of a finding in a library's source, as rows of text and as GitHub annotations."""
+"""The places of a finding in a library's source, as rows of text and as GitHub annotations.
+
+A `CauseLocation` belongs to one *cause*, or presumed bug; cause 1 is the worst. It has the stack of
+a crash, and the *suspicious* functions, which the failing run executes and passing runs seldom do.
+If the check compares with a *base*, the library before the user's change, it also says which
+functions were changed, and at which action of the run the base first behaves differently.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +19,7 @@ BRIEF_FRAMES = 4
 
 
 def location_rows(location: CauseLocation | None, *, is_brief: bool = False) -> list[AnswerRow]:
-    """Return the rows with the stack of a crash, and with the suspicious functions."""
+    """Return a label and a text for the stack, the functions and the base. Texts may be empty."""
     if location is None:
         return []
     frames = [place.brief if is_brief else str(place) for place in location.stack]
@@ -31,8 +37,8 @@ def location_rows(location: CauseLocation | None, *, is_brief: bool = False) -> 
 def location_annotations(location: CauseLocation, summary: str) -> Iterator[str]:
     """Yield a warning at the line of a crash, and at each suspicious line.
 
-    GitHub shows only ten warnings of a step. So if some of the functions were changed, the others
-    are left out. Each cause but the worst gets only its first function.
+    GitHub shows only ten warnings of a workflow step. So if some of the functions were changed, the
+    others are left out. Each cause but the worst gets only its first function.
     """
     suspects = [place for place in location.functions if place.changed] or location.functions
     remarks = [(place, "fails here") for place in location.stack[:1]]

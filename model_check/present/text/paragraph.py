@@ -72,6 +72,8 @@ class Paragraph:
         self.reworded(most)
         text, half = self.briefest, most * (WIDTH - self._indent) // 2
         total = f" ({len(self.items):,} in all: see details)" if len(self.items) > 1 else ""
+        # Keep `half` characters at each end, fewer in each round. If the start must be longer to
+        # include the `kept` words, the end gives up as much.
         needed = text.find(self._kept) + len(self._kept) + 1
         while len(self.lines) > most and (half := half - 2 * most) > 0:
             head = needed if half < needed < 2 * half else half

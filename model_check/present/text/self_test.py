@@ -59,7 +59,8 @@ def _rows(result: SelfTest) -> Iterator[tuple[str, str]]:
 
 
 def _simulation_rows(result: SelfTest, declared: int) -> Iterator[tuple[str, str]]:
-    """Yield whether the adapter simulates, and advice if it is far below its ``declared`` speed."""
+    """Yield whether the adapter simulates, and advice if it is far below its ``declared`` speed. To
+    *simulate* is to take random runs by itself, which the checker can replay."""
     if not declared:
         text = "not declared (optional); new skeletons in Go, Rust and Java have this faster search"
     elif not result.replayed_steps:

@@ -1,5 +1,9 @@
 """Describes a *stall*, a run that makes no progress although its faults have ended: what is stuck,
-which steps repeat, and who leads in the end."""
+which steps repeat, and who leads in the end.
+
+The run's *moments* are its steps. ``stall.begins`` is the number of steps before the faults end,
+and ``stall.cycle`` the number before the steps begin to repeat, if they do.
+"""
 
 from __future__ import annotations
 
@@ -44,7 +48,8 @@ def stall_rows(run: AnyReplay, stall: Stall) -> Iterator[AnswerRow]:
     yield "stuck", stall.obstacle
     if stall.cycle is not None:
         yield "repeats", _describe_cycle(run.moments[stall.cycle :])
-    elif stall.timeouts >= PERIODS:  # it has lasted, but its steps have no fixed order
+    elif stall.timeouts >= PERIODS:
+        # The stall has lasted many election timeouts without a cycle: show its second half.
         yield "last steps", _describe_cycle(run.moments[(stall.begins + len(run.moments)) // 2 :])
     yield "evidence", stall.evidence or stall.explanation
     yield "at the end", _describe_final_leader(run, stall)

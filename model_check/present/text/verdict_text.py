@@ -6,6 +6,9 @@ and as GitHub annotations; the one-screen default output and the HTML page are m
 The *adapter* is the program through which the checker drives the implementation. A *finding* is a
 run that violates a property, breaks a rule, or crashes a server; its `Cost` is the worst
 consequence that a further search found, such as a lost commit. A *schedule* is a saved run.
+
+The verdict "violates" passes if it has no findings: each violation is then in the user's list of
+accepted findings (``known``), or also occurs before the user's change (``against``).
 """
 
 from __future__ import annotations
@@ -189,7 +192,7 @@ def show_findings(text: VerdictText, rendering: Rendering) -> None:
             if is_first:
                 click.echo()
             show_table(as_table(finding.run, None if is_first else MOST_ACTIONS))
-        elif rendering == "mermaid":  # a file holds one diagram: the others are beside it
+        elif rendering == "mermaid":  # a file holds one diagram, so the others go to stderr
             click.echo(as_mermaid(finding.run), nl=False, err=not is_first)
     if rendering == "pytest" and text.findings:
         click.echo(_as_pytest(text.setup, text.findings), nl=False)
@@ -252,7 +255,8 @@ def annotate(text: VerdictText, *, err: bool) -> None:
     for finding, cost in text.costed:
         title, details = verdict_on_finding(finding), _finding_details(finding, cost)
         click.echo(annotation(title, details, is_error=cost is None or cost.fails), err=err)
-    if (choice := choice_of(text.setup.adapter)) and choice.source:  # a release has no files there
+    # Only a checkout has files in the user's repository that GitHub could annotate.
+    if (choice := choice_of(text.setup.adapter)) and choice.source:
         for index, location in text.located.items():
             for line in location_annotations(location, _finding_details(*text.costed[index])):
                 click.echo(line, err=err)
