@@ -198,6 +198,7 @@ class GoalDriver(Generic[MessageT]):
                     asked = self.now if sent.link[1] == other else None
                     yield delivery_of(sent)
             answers = (sent for sent in self.run.pending if sent.link == (other, node))
+            # An answer that is still in flight is of an excluded kind, so no write is owed for it.
             if asked is not None and any(sent.origin >= asked for sent in answers):
                 return
             is_due = asked is not None or self._has_waiting(other, node)
@@ -276,6 +277,8 @@ class GoalDriver(Generic[MessageT]):
                 is_standing = partial(has_left, before)
                 self.gather(candidate, voters, is_standing, is_patient=is_patient, is_hasty=True)
             is_follower = isinstance(self.state(candidate).role, Follower)
+            # Stop if the term did not rise, as after a lost pre-vote, or if the goal is reached.
+            # From term 1, a candidacy in term 4 takes three timeouts.
             if not has_left(before) or (has_left(term - 1) and not is_follower):
                 return
 

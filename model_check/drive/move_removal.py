@@ -164,6 +164,9 @@ class MoveRemoval(Generic[MessageT]):
         This is a backward slice. A move is relevant if it sent a relevant message, changed a server
         with a later relevant move, or cleared a FIFO link for a relevant message. ``run`` must be
         the run that was returned last.
+
+        For example, the last move delivers S1's RequestVote to S2, and ``nodes`` is empty. S1's
+        timeout is relevant, but the delivery of its other request to S3 is not.
         """
         found, origins, links, observed = set(), set(), set(), {*nodes}
         states = self._last.states

@@ -335,6 +335,7 @@ class Run(Generic[MessageT]):
                 return ReadRequest(self.servers.free_read(state))
             case LeaseExpired(number):
                 reads = self.servers.reads(state)
+                # If round 2 has expired and round 4 is the latest, only 3 and 4 can expire.
                 is_running = reads.expired < (number := min(number, reads.round))
                 if not isinstance(state.role, Leader):
                     return event if self.servers.takes_any_event else None

@@ -311,12 +311,17 @@ class _Shortener(Generic[MessageT]):
             piece = parts[max(start, 0) : start + size]
             if self._leave_out(range(piece[0].start, piece[-1].positions.stop), **how):
                 parts = self._units
+            # Pairs are tried at every position; larger pieces do not overlap.
             start = min(start, len(parts) - 1) - (size if size > 2 else 1)
         return self._shortening.length < before
 
     def _remove_growing_pieces(self) -> None:
         """Go backwards through the run once, and double the piece while removals succeed. All that
-        follows a piece is then needed, so an attempt replays little, and soon shows its failure."""
+        follows a piece is then needed, so an attempt replays little, and soon shows its failure.
+
+        The sizes are 1, 1, 2, 4, 8 and so on. A failure starts again at 1, and a single move that
+        cannot be removed is passed over.
+        """
         end, successes = self._shortening.length - 1, 0
         while end > 0:
             start = max(0, end - 2 ** max(0, successes - 1))

@@ -1,4 +1,4 @@
-"""Runs a simulated cluster until it is quiet: no message, disk write or entry to apply is left.
+"""Runs a simulated cluster until it is quiet: its deliveries, disk writes and applies are done.
 
 A *move* is one event at a server, or the delivery or loss of one message. `stabilizing` yields the
 moves that finish pending work, `take_moves` executes any moves up to a goal or a limit, and
@@ -23,7 +23,9 @@ class Stabilized(Enum):
     """Why no further move was taken."""
 
     QUIET = auto()
-    """No move is left."""
+    """No move is left to take. Messages may still be in flight: fetches and answers that only
+    repeat themselves, messages that the caller's filter or choice of servers excludes, and those
+    behind them on a link that keeps the order."""
     REACHED = auto()
     """The caller's goal is reached."""
     LIMIT = auto()
@@ -51,7 +53,7 @@ def stabilize(
     only: Callable[[SentMessage[MessageT]], bool] = any_message,
     take: Callable[[RunMove[MessageT]], object] | None = None,
 ) -> Stabilized:
-    """Complete writes, apply entries and deliver messages among these servers until none is left.
+    """Complete writes, apply entries and deliver messages among these servers until they are quiet.
 
     No timer fires. Messages that ``only`` rejects stay in flight. `take_moves` explains the rest.
     """

@@ -149,11 +149,11 @@ class BaselineMonitor:
         return all(entries)
 
     def accepts_breach(self, rule: Rule, mismatch: Mismatch) -> bool:
-        """Return whether the baseline covers this breach by the last step."""
+        """Return whether the baseline covers this breach by the last step, or the base shows it."""
         return self.may_accept and self.accepts(self.of_breach(rule, mismatch))
 
     def accepts_promise(self, promise: LibraryPromise) -> bool:
-        """Return whether the baseline covers that the last step has broken ``promise``."""
+        """Return whether the baseline covers this broken ``promise``, or the base shows it."""
         return self.may_accept and self.accepts(self.of_promise(promise))
 
     @property

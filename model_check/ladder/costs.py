@@ -18,7 +18,9 @@ run, so no search can avoid them. Idle workers run the coming searches ahead of 
 
 A run is *unconvincing* if it violates a property with less than the usual harm, as a stale read
 that misses only a no-op does. Harm is *old* if the *base*, the build before the user's change, does
-it too. The *baseline* is the user's list of accepted bugs.
+it too. Old bugs and those in the user's *baseline* are *accepted*: they are not reported. A *known*
+bug is another thing: raft-ref documents it for this release of the library. It is reported, but
+``--depth quick`` may give it a shorter search.
 """
 
 from __future__ import annotations
@@ -58,7 +60,8 @@ from spec.rules import RULES_BY_ID
 STEPS: Mapping[Depth, int] = {"quick": 10_000, "standard": 30_000, "deep": 300_000}
 """The number of steps of one search for consequences, by the ``--depth`` of the check."""
 MOST_SEARCHES = 4
-"""The number of causes that get a full search. More causes share the same total of steps."""
+"""The number of causes that get a full search. More causes share the same total of steps: at
+``quick``, eight causes get 5,000 steps each."""
 LIVENESS_DIVISOR = 5
 """The divisor of a search's steps if its cause breaks only rules that safety does not need."""
 SHORTENING_STEPS = 3_000
@@ -139,16 +142,19 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
 
     def _is_searched(self, cause: PresumedCause[CounterexampleT]) -> bool:
         """Whether every part of ``cause`` has had its search. A new finding may have merged a cause
-        that was searched with a cause that still waits, or shown a known bug to do unknown harm."""
+        that was searched with a cause that still waits, or shown undocumented harm of a known
+        bug, which then needs a full search."""
         names = {*cause.names}
         if names & self._cut_short and not self._is_known(cause):
             return False
+        # A rule that only a search for consequences has added to the cause needs no further search.
         of_rungs = {
             name for name in names if self._groups.found_by_rungs.issuperset(violated_by([name]))
         }
         return self._done >= (of_rungs or names)
 
     def _is_known(self, cause: PresumedCause[CounterexampleT]) -> bool:
+        """Whether ``cause`` is a documented bug, and this check gives such bugs less time."""
         are_known = self._subject.are_known
         return are_known is not None and are_known([found.reported for found in cause.findings])
 
@@ -219,7 +225,11 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
 
     def drop_old_harm(self) -> None:
         """Drop each finding whose harm is old or in the baseline, if the rules that its run breaks
-        have findings of their own."""
+        have findings of their own.
+
+        For example, a run breaks a new rule and then loses a commit, but the base loses that commit
+        without the breach. Only the finding of the rule stays.
+        """
         findings = self._groups.findings
         reported = {finding.name for finding in findings}
         self._groups.findings = [
@@ -232,6 +242,7 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
     def search_all(self, on_search: Callable[[str], None]) -> None:
         """Search each open cause alone, and then together those that are still open."""
         with_breaches = [finding for finding in self._groups.findings if finding.breaches]
+        # Finding the routine rules costs a run. They serve only to group findings or plan a search.
         needs_routine_rules = with_breaches and (
             len(self._groups.findings) > 1 or self._groups.open_causes(single_causes)
         )
@@ -267,7 +278,12 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
             self._search(cause)
 
     def _plan_search(self, cause: PresumedCause[CounterexampleT]) -> PlannedSearch[CounterexampleT]:
-        """Return the search for one cause: the rules that it may break, and what it must avoid."""
+        """Return the search for one cause: the rules that it may break, and what it must avoid.
+
+        For example, three causes break the rules A, B and C. The first has two findings, whose runs
+        break A and B, and A, B and C. Its search allows B, and forbids C. If it has already shown
+        two leaders, only worse consequences (of a lower `rank`) are wanted.
+        """
         findings, rivals = cause.findings, self._groups.cause_names.rivals(cause.names)
         # A rival is another cause that breaks the same rule. This cause may share its other rules.
         bug_rules = frozenset(cause.violated).union(rival.violates for rival in rivals)
@@ -303,6 +319,8 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
             unwanted=frozenset(name for name in CONSEQUENCES if rank(name) >= worst_rank)
             - must_convince,
             must_convince=must_convince,
+            # Damage without a breach of `bug_rules` counts only if no avoided bug, earlier damage
+            # or base could account for it.
             takes_any_damage=not (avoided or has_damage or self._subject.base),
             avoided=tuple(
                 signature
@@ -375,7 +393,7 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
                     has_consequence |= self._add_finding(waiting[name], searched_names)
 
     def _add_finding(self, run: Run[Any], searched_names: frozenset[str]) -> bool:
-        """Shorten and confirm ``run``, and add its finding unless it is a known bug. Return whether
+        """Shorten and confirm ``run``, and add its finding unless it is accepted. Return whether
         it was added and is blamed on no other cause than ``searched_names``."""
         shortest, is_minimal = shortened_within(run, self._deadline)
         with self._deadline.finishing():

@@ -128,7 +128,8 @@ class FindingGroups(Generic[CounterexampleT]):
             for signature in reported.signatures.of_finding
         )
         self.routine = frozenset[str]()
-        """The rules that the subject breaks even in a fault-free run; set by the caller."""
+        """The rules that the subject breaks even in a fault-free run; set by the caller. Nearly
+        every run breaks them, so they are blamed only as a last resort."""
         self._earlier_violations = EarlierViolations.of_all(
             rung_result.coverage.earlier_violations
             for rung_result in result.results
@@ -149,13 +150,14 @@ class FindingGroups(Generic[CounterexampleT]):
     def _analyse(
         self, reported: RungFinding[CounterexampleT], *, is_found_by_rung: bool
     ) -> AnalysedFinding[CounterexampleT]:
-        """Find the breaches in the run of ``reported``, except those of bugs listed as known."""
+        """Find the breaches in the run of ``reported``, except those of accepted bugs."""
         run, steps, checker = self._subject.observed(reported.counterexample)
         breaches = [
             breach
             for breach in rule_violations(run.initial, steps, checker)
             if breach not in reported.accepted_breaches
         ]
+        # `names[0]` is what the last step violates. Some SAFETY_VIOLATIONS are rules.
         violates_property = (
             reported.names[0] in SAFETY_VIOLATIONS and reported.names[0] not in RULES_BY_ID
         )
@@ -163,6 +165,7 @@ class FindingGroups(Generic[CounterexampleT]):
             not violates_property and earlier_harm(run.initial, steps, checker) is not None
         )
         # A vote that is sent before it is on disk, say, has an effect only if the voter restarts.
+        # The rule that the finding itself reports is a suspect in any case.
         effective = effective_breaches(breaches, steps)
         suspects = [
             breach
@@ -182,7 +185,13 @@ class FindingGroups(Generic[CounterexampleT]):
 
     def blame(self, finding: AnalysedFinding[CounterexampleT]) -> Blame:
         """Return the names of the causes that ``finding`` is blamed on. If no rule explains it, its
-        cause is named by its *label*: the name of its violation, with the kind of a crash."""
+        cause is named by its *label*: the name of its violation, with the kind of a crash.
+
+        For example, a lost commit follows a breach of COMMIT-QUORUM in a run with a restart. If the
+        second cause of that rule is the one that needs a restart, the name is like ``COMMIT-QUORUM
+        #1``. A crash without any breach is blamed on ``Totality:`` and the first words of its
+        message.
+        """
         signatures = finding.reported.signatures
         in_order = (*(signature for _, signature in signatures.breaches), *signatures.of_finding)
         # If a rule is broken several times, the breach nearest to the violation names the cause.
@@ -204,8 +213,9 @@ class FindingGroups(Generic[CounterexampleT]):
         if is_promise(finding.name) and not finding.follows_harm:
             # A promise is a guarantee in the library's documentation, which no rule of Raft covers.
             return ()
-        # If another run reaches the same violation without a breach, that clears the suspects. But
-        # a stall may only seem to have no breach, since a fault-free phase checks no rule.
+        # Other runs can clear a suspect: if this crash follows a second vote, but also occurs in a
+        # run without a breach, VOTE-ONCE is not blamed. They do not clear an explained stall:
+        # their own breaches may have gone unseen, since a fault-free phase checks no rule.
         broken_in_other_runs: Sequence[frozenset[str]] = ()
         if not finding.is_explained_stall:
             broken_in_other_runs = self._earlier_violations.sets.get(finding.reported.labels[0], ())
@@ -220,7 +230,8 @@ class FindingGroups(Generic[CounterexampleT]):
         if rules or finding.name not in SAFETY_VIOLATIONS:
             return rules
         # Safety is violated, but no preferred suspect explains it, so all breaches count.
-        # A reported liveness rule is blamed, too, if it may be an early sign of the same bug.
+        # A reported liveness rule is blamed, too, if it may be an early sign of the same bug. For
+        # example, a server first only reports the wrong members, and later counts a wrong quorum.
         early_signs = (
             rule
             for rule in earlier_liveness_rules(finding.breaches, self.routine)
@@ -260,7 +271,10 @@ class FindingGroups(Generic[CounterexampleT]):
     def ranked(self, cause: PresumedCause[CounterexampleT]) -> PresumedCause[CounterexampleT]:
         """Return ``cause`` with its worst finding first; in a tie, a finding that needs no other
         cause. A finding that no rung made is dropped if it repeats an earlier finding's
-        violation."""
+        violation.
+
+        For example, a lost commit comes before two leaders, and those before the second vote.
+        """
 
         def order(finding: AnalysedFinding[CounterexampleT]) -> tuple[int, bool, bool]:
             is_shared = not {*cause.names}.issuperset(self.blame(finding).blamed_on)

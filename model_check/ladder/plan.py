@@ -7,6 +7,17 @@ does not depend on the clock, so a pass means the same on every machine.
 A rung takes coverage-guided random runs (if it has ``steps``), *plays* prepared schedules (if it
 has a ``plan``), or explores all states within its bounds. Some adapters can *simulate*: take random
 runs by themselves, which is much faster. In their plan, simulations replace most other random runs.
+
+Each depth adds to the one before. For example, ``quick`` gives a core four small explorations, six
+batches of guided runs and one batch of large runs. An adapter plays the recorded runs of catalogued
+bugs in place of the explorations. The rungs come from these tables:
+
+- `EXPLORATIONS` and ``OF_...``: explorations of small clusters, each aimed at one kind of bug.
+- `covering` (cores only): explorations of the features, and pairs of them, that those leave out.
+- `PLAYS` (adapters only): the runs of catalogued bugs, partitions, and random schedules (*walks*).
+- `AGED`: the runs of catalogued bugs, at terms and indexes that are about to overflow.
+- `guided`: random runs on one to seven servers.
+- `large`: runs that pass size limits, such as a batch of over 1,024 entries.
 """
 
 from __future__ import annotations
@@ -43,6 +54,7 @@ def _ordered(*rungs: Rung) -> tuple[Rung, ...]:
     )
 
 
+# The strings list the names of rungs. A rung that is not listed runs only at `deep`.
 _FOR_CORES = _with_depths(
     {
         "quick": "restarts terms votes one-server",
@@ -158,6 +170,7 @@ def estimated_seconds(kind: SubjectKind, rungs: Iterable[Rung]) -> float:
 
 
 def _seconds_of(kind: SubjectKind, rung: Rung) -> float:
+    """Estimate the time of one rung. For example, 10,000 guided steps of an adapter take 4 s."""
     if rung.steps:
         return rung.steps / STEPS_A_SECOND[kind] + rung.simulation_seconds
     if rung.max_adapter_steps:

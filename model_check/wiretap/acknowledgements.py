@@ -191,6 +191,7 @@ class AcknowledgementChecks:
         state, is_known = self.servers[request.receiver], self._tree.is_of_leader(request)
         if not is_stale:
             activity = state.terms[request.term]
+            # Only the term's first such request, and its first from an unknown log, are kept.
             if not (activity.leader_request_line and is_known) and self._may_replace(request):
                 activity.leader_request_line = activity.leader_request_line or call.line
                 if not is_known:
@@ -217,6 +218,7 @@ class AcknowledgementChecks:
         state, end, term = self.servers[request.receiver], request.end, request.end_term
         if reply.success:
             state.accepted = reply
+        # A reply says nothing of the log if the request is outdated, or names no entry.
         if reply.term > request.term or end <= origins.empty or origins.names_no_entry(request):
             return False
         if not reply.success:
@@ -250,6 +252,8 @@ class AcknowledgementChecks:
     def acknowledges(self, ack: TappedRequest) -> None:
         """Record a one-way acknowledgement. The entry's term is looked up in the leader's log."""
         log, found = self._tree.leaders.get(ack.term), self._tree.term_at(ack.term, ack.index)
+        # The entry must be in the tree, unless it may predate the recording. An answer to a second
+        # leader of the term is about another log, and is ignored.
         if (found or self._late_start) and (log is None or log.first.sender == ack.receiver):
             acknowledged = ack.index, found[0] if found else NO_TERM, 0, ack.line
             self._keep_highest(self.servers[ack.sender], ack.term, acknowledged, has_entries=True)
@@ -381,5 +385,6 @@ class AcknowledgementChecks:
         # A server may refuse requests below its snapshot. The snapshot has only committed entries,
         # and `told` is the highest commit index that the server has heard of.
         is_uncommitted = request.index > self._knowledge.known[request.receiver].told
+        # For example, it had acknowledged index 7 before this call, and now rejects prevLogIndex=6.
         if best and is_uncommitted and request.index <= best[0] and best[3] < reply.call.line:
             self.refused_again = self.refused_again or (best[3], request.line, reply.line)

@@ -208,6 +208,8 @@ class AllChecks:
         only if it is binding: made before any crash, and certainly the reply to this call."""
         request = reply.call.request
         if reply.is_binding:
+            # Note the server's term: a success shows the request's term, and a refusal its own,
+            # unless that is unset. A snapshot's reply may count as a success without any flag.
             if self.late_start and (reply.success or reply.term > 0) and request.kind != "snapshot":
                 self.late_start.saw(request.receiver, request.term if reply.success else reply.term)
             acknowledges = request.kind == "append" and self._acks.handled(reply)

@@ -130,6 +130,8 @@ class CommitChecks:
                 (line, "another command"),
                 key="applied-command",
             )
+        # A server that is not committing by itself must stay within at least one bound. The method
+        # `confirmed` also counts the requests that it is still handling.
         known, index = self._known[server], applied.index + self._origins.apply.least
         if index > known.told and known.led >= terms.shown[0] > NO_TERM:
             # A sole voter may lead a later term, without any message.
@@ -213,6 +215,8 @@ class CommitChecks:
             return True
         log, found = self._tree.leaders.get(term), self._tree.term_at(term, index)
         matches = self._progress[log.first.sender, term].matches if log else {}
+        # Other voters could excuse a missing quorum: two of four suffice if an unsent entry removes
+        # a third. Such an entry is no excuse for committing an entry of an earlier term.
         is_own_term, lacks_quorum = (
             bool(found and found[0] == term),
             self._quorum_index(term, matches) < index,
@@ -238,6 +242,7 @@ class CommitChecks:
             return True
         if late_start is None:
             return False
+        # The violation stands if even all possible unrecorded acknowledgements give no quorum.
         if log and is_own_term:
             best_matches = self.knowledge.highest_possible_matches(log.first.sender, term)
             if self._quorum_index(term, best_matches) < index:

@@ -187,6 +187,7 @@ class ElectionChecks:
         key = response.receiver, term, is_grant
         if (is_grant or acknowledges) and (stale := terms.stale.get(key)):
             timely = terms.timely.get(key)
+            # If timely requests reached index 4 and commits 5, only an index above 5 is beyond.
             is_beyond = timely is None or (acknowledges and response.index > max(timely, committed))
             is_recorded = self._late_start is None or self._late_start.was_seen_below(server, term)
             if is_beyond and is_recorded:
@@ -365,10 +366,12 @@ class ElectionChecks:
             return True
         if (campaign := self.campaigns.get((server, term))) is None:
             return False
+        # The recording opens with this election, and the previous entry is of an older term.
         if campaign.line == late_start.first_campaign and request.index_term < term:
             return True
         voters = self._members.of_candidate(campaign, term).everyone
         unseen = {voter for voter in voters if not late_start.was_seen_below(voter, term)}
+        # The win is recent if it needs a voter that was recorded in an earlier term.
         return not self._members.elects(unseen, campaign, term)
 
     def _may_have_won_earlier(self, late_start: LateStart, request: TappedRequest) -> bool:

@@ -2,7 +2,8 @@
 
 Each record is a JSON object whose field ``e`` names an event. Other lines, such as an application's
 log output, are skipped; but an object with neither ``e`` nor a logger's field makes the verdict
-``inconclusive``. Invalid input gives the verdict ``malformed`` rather than an exception.
+``inconclusive`` and discards all findings, since it may be a mistyped record that would explain
+them. Invalid input gives the verdict ``malformed`` rather than an exception.
 """
 
 from __future__ import annotations

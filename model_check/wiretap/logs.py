@@ -150,6 +150,7 @@ class EntryTree:
                 index, term = self._starts[term].first - 1, self._starts[term].parent
             if term == run_term:
                 return min(index, high), term
+        # No term is common. That is certain only if one log was followed back to its start.
         is_whole = run_term in self._starts and self._starts[run_term].parent == NO_TERM
         return (NO_TERM, NO_TERM) if term == NO_TERM or is_whole else None
 
@@ -342,7 +343,11 @@ class EntryTree:
         self._findings.add("LogMatching", max(line, other_line), summary, *citations, key=key)
 
     def _show(self, log: ShownLog, request: TappedRequest, index: int, term: int) -> bool:
-        """Note that a leader has this entry, and return whether that is possible."""
+        """Note that a leader has this entry, and return whether that is possible.
+
+        For example, term 2 is known at indexes 4 to 6. Term 2 at index 8 extends that run. At index
+        3 it does too, but violates Log Matching if a request has shown that term 2 begins at 4.
+        """
         run, line = log.runs.get(term), request.line
         if run and run.low <= index:
             if index <= run.high:

@@ -178,6 +178,7 @@ class Membership:
         if any(voters.include(votes) for voters in self._usable_voters(request, term)):
             return True
         # An entry that has never been sent may be the next configuration.
+        # For example, two votes of four win if that entry removes one of the other two voters.
         may_hide = self._may_have_unsent_change and self._has_unsent_tail(request)
         return may_hide and Voters(self.of_candidate(request, term).incoming).include(votes, HALF)
 
@@ -188,6 +189,9 @@ class Membership:
         On apply, the previous voters may also commit in that range, since the leader may lag behind
         its log. On append, the following voters may, since the leader may already have appended the
         next change.
+
+        For example, entry 5 of this term adds d to a, b and c, and only a and b hold entries 5 and
+        6. The result is 6 on apply, and 5 on append.
         """
         if not self._changes:
             return self._first.quorum_index(matches, share)
@@ -253,6 +257,9 @@ class Membership:
         first_steps = dict(reversed([step for entry in entries for step in entry.change.steps]))
         for name, becomes in first_steps.items():
             if (server := self._names.get(name)) is not None:
+                # Judge by the server's first change. One that becomes a voter was none before. One
+                # that becomes a learner is new if it appears after the first request; otherwise it
+                # is taken for a demoted voter.
                 is_late = first is not None and roster.named[server] > first.line
                 if becomes == "voter" or (becomes == "learner" and is_late):
                     voters.discard(server)

@@ -166,6 +166,8 @@ class MessageReader:
             "entries" in names for (_, kind), names in reading.items() if kind == "append"
         )
         for (method, kind), names in reading.items():
+            # Entries may be absent from a separate heartbeat method, if another method has them,
+            # and from one-way messages, whose field names are fixed.
             is_heartbeat = has_entries and "beat" in method.lower() and kind == "append"
             is_known = kind == "append" and self.is_one_way and one_way_kind(method)
             if kind in needed and needed[kind] not in names and not (is_heartbeat or is_known):

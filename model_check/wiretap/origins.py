@@ -12,6 +12,8 @@ the server.
 
 `OriginEvidence` sees each request, and `OriginEvidence.origins` then decides. Origins are expected
 between -1 and 1, which is why the code compares indexes with 1. ``1 << 62`` stands for infinity.
+A request's ``index`` and ``index_term`` are its prevLogIndex and prevLogTerm, or in a RequestVote
+its lastLogIndex and lastLogTerm. Its ``runs`` are its entries, which go up to the index ``end``.
 """
 
 from __future__ import annotations
@@ -94,13 +96,17 @@ class OriginEvidence:
         self._placeholders, self._placeholder_term = 0, 1
         self._first_command: Any = None
         self._first_real = 1 << 62
-        """The lowest previous index that has a real term, if it is near the origin."""
+        """1 once a request has prevLogIndex=1 with a real term, so that no placeholder is there."""
         self._lowest_commit: int | None = None
         self._highest_commit = self._highest_index = NO_TERM
 
     @property
     def begins_empty(self) -> bool:
-        """Whether the wire begins with a candidate whose log is empty."""
+        """Whether the wire begins with a candidate whose log is empty.
+
+        A lastLogIndex of -1 or 0 counts as empty. So does 1 if lastLogTerm is at most 0, or if the
+        election is for term 1 or 2 and nothing shows that the cluster is older.
+        """
         first = self.first
         if first is None or first.kind != "vote" or self.has_entries:
             return first is None
@@ -148,7 +154,12 @@ class OriginEvidence:
 
     def entries(self, request: TappedRequest, entries: Iterable[TappedItem]) -> None:
         """Record the placeholders that begin an AppendEntries, and the position of its first real
-        entry if that may be the first of the log."""
+        entry if that may be the first of the log.
+
+        For example, the first election is for term 1, and a request has prevLogIndex=0,
+        prevLogTerm=0 and entries of the terms 0 and 1. That is one placeholder, and the first real
+        entry follows index 1, unless `origins` finds that the placeholder takes no index.
+        """
         assert self.first is not None
         for placeholders, entry in enumerate(entries):
             if entry.term < self.first_term:
@@ -157,6 +168,8 @@ class OriginEvidence:
                 continue
             self.has_plain_entries |= not placeholders
             before = request.index + placeholders
+            # The request starts the log if its prevLogTerm is no real term, or is the lastLogTerm
+            # that the first candidate gave for its empty log. The lowest such position is kept.
             has_no_term = request.index_term < self.first_term
             is_at_start = has_no_term or request.index_term == self.first.index_term
             if (
@@ -179,11 +192,14 @@ class OriginEvidence:
             return self._assumed_origins(given)
         last, prev = self.first.index if self.first else 0, self._before_first_entry
         if prev is not None and (self._first_real <= prev or prev - self._placeholders == last):
-            # These placeholders are sent, but take no index in the log.
+            # These placeholders are sent, but take no index in the log. For example, one is sent
+            # after prevLogIndex=0, but index 1 has a real term elsewhere, or the empty log had
+            # lastLogIndex=0. The origin is then 0, not 1.
             prev -= self._placeholders
         empty = given.get("prev", last if prev is None else prev)
         if self.first and self.predates_recording:
             return self._assumed_origins({"prev": empty, "last": last, **given})
+        # The lowest leaderCommit, kept within -1 to 1, may be the value for "nothing committed".
         commit = empty if self._lowest_commit is None else max(-1, min(self._lowest_commit, 1))
         first, apply = self.first_applied, max(empty, 0)
         if first and first.command == self._first_command and 0 <= first.index <= 2:

@@ -350,6 +350,8 @@ class WireRecording:
         except NotUnderstood as problem:
             self.note_unread("an applied value", line, problem)
             return
+        # Keep only commands that are applied before the server's crash. `is_command` is None if the
+        # value has no such flag.
         if is_command is not False and not is_snapshot and self.servers[server] == record.life:
             if index > MOST:
                 raise out_of_range(line)

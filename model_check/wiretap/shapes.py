@@ -321,7 +321,11 @@ def _require_roles(
 
 
 def _note_others(shape: ValueShape, others: Mapping[str, Any]) -> None:
-    """Classify the fields without a role by how they may change the meaning of the value."""
+    """Classify the fields without a role by how they may change the meaning of the value.
+
+    For example, an unknown flag in a RequestVote may mark a pre-vote, so it must be false. An
+    unknown list in an AppendEntries must be empty, unless another field has the entries.
+    """
     is_request = shape.kind in ("vote", "append", "heartbeat", "snapshot")
     for name, value in others.items():
         if type(value) in _QUALIFIER_TYPES.get(shape.kind, ()):

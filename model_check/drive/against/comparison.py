@@ -151,7 +151,11 @@ class BaseComparison:
     def _evidence(
         self, occurrence: Occurrence, run: RunComparison, *, follows_old: bool
     ) -> OldEvidence | None:
-        """Return why ``occurrence`` is old; None if it is new."""
+        """Return why ``occurrence`` is old; None if it is new.
+
+        For example, the first double vote after a restart is replayed as a whole run. If it is old,
+        later ones after a restart try step 1 first. One without a restart is again replayed first.
+        """
         signature = occurrence.signature
         trusts_inputs = (
             signature.violates != TOTALITY
@@ -186,6 +190,7 @@ class BaseComparison:
         if self._presumes and follows_old and not replay.is_literal:
             return "presumed"
         kind = kind_of(occurrence.signature)
+        # Step 3 is not worth its time for a violation that is already reported, or is ignored.
         is_reported = (
             kind in self._new_kinds or occurrence.checked in occurrence.servers.setup.ignored
         )

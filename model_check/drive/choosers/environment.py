@@ -238,6 +238,7 @@ class Environment(NetworkChooser[MessageT]):
         if after.commit_index > before.commit_index:
             yield "committed"
         due = self.run.servers.due
+        # The server was "asked" if it has a new due event, a read or a transfer to finish.
         owes_more = self._due_rate and len(due(after)) > len(due(before))
         if owes_more or type(step.event) in (ReadRequest, TransferRequest):
             yield "asked"
@@ -278,6 +279,8 @@ class Environment(NetworkChooser[MessageT]):
             return None
         kind = chance.choice(self._kinds[name])
         if node is None:
+            # An event meant for a leader is aimed at one 9 times in 10. Any other event, and a read
+            # that followers can serve too, is aimed at one 1 time in 4.
             is_for_leader = name not in ("compact", "timeout", "restart") and kind not in (
                 ContactLost,
                 RequestTimeout,
@@ -304,6 +307,7 @@ class Environment(NetworkChooser[MessageT]):
         moves = [delivery_of(sent) for sent in self._deliverable() if sent.origin == last]
         moves += filter(None, (self._draw_event(name, node) for name in names))
         old = [sent for sent in (*run.delivered, *run.delayed) if sent.link[1] == node]
+        # Draw three of all old messages, and three more of the last twelve.
         for pool in (old, old[-12:]) if old else ():
             moves += map(delivery_of, chance.choices(pool, k=3))
         if not leads and (others := [other for other in run.nodes if other != node]):

@@ -207,7 +207,11 @@ class ScriptedEnvironment(Environment[MessageT]):
         return self.run.moves_for(node, Compact(index))
 
     def _change_members(self, node: NodeId) -> ChosenMoves[MessageT]:
-        """Ask ``node`` to make the last lagging server a learner, or to promote or remove it."""
+        """Ask ``node`` to make the last lagging server a learner, or to promote or remove it.
+
+        A voter or a non-member becomes a learner. A learner is promoted if ``node`` reaches it, and
+        is otherwise removed.
+        """
         log, changed = self.run.states[node - 1].log, frozenset(self.parts.lagging[-1:])
         old = last_members(log)
         is_promoted = changed <= old.learners.intersection(self._reached_by(node))

@@ -9,9 +9,17 @@ run ``needs``, such as a restart or a snapshot.
 - If two rules on reads are both broken only with a duplicated ReadIndex, a condition that is
   `unusual`, there is probably one cause. Each finding gets both names, so callers group them.
 
-A cause is stored as a widened signature (``of_cause``). It *covers* the findings that break its
-rule and have at least its conditions. A lack of progress counts as the rule `PROGRESS`, with its
-symptom as the ``key``.
+A cause is stored as a signature with only the rule and the conditions that tell bugs apart
+(``of_cause``): "R at a leader, with a restart and a learner" becomes "R with a restart". It
+*covers* the findings that break its rule and have at least its conditions; `widest` drops the
+causes that another covers. A lack of progress counts as the rule `PROGRESS`, with its symptom as
+the ``key``.
+
+The examples below have these three causes. The number in a name is the position in this list.
+
+0. ``READ-INDEX`` needs a restart.
+1. ``READ-INDEX #1`` needs a duplicated ReadIndex.
+2. ``READ-CONFIRMED`` needs a duplicated ReadIndex, so it is probably the same bug as cause 1.
 """
 
 from __future__ import annotations
@@ -44,7 +52,11 @@ class CauseNames:
 
     def add(self, signature: Signature) -> None:
         """Record a later finding. It is a further cause of a known rule if no cause of that rule
-        covers it or has the same unusual conditions. Names that were given stay valid."""
+        covers it or has the same unusual conditions. Names that were given stay valid.
+
+        For example, READ-INDEX with only a transfer adds no cause: like cause 0, it has no unusual
+        condition. READ-INDEX with a leader without a vote, which is unusual, becomes cause 3.
+        """
         same_rule = self._alike(signature)
         rare = unusual(signature.needs)
         if (same_rule or signature.violates == PROGRESS) and not any(
@@ -54,14 +66,21 @@ class CauseNames:
 
     def of(self, signature: Signature) -> tuple[str, ...]:
         """Return the name of the cause that best fits ``signature``, followed by the names that
-        this cause has under related rules."""
+        this cause has under related rules.
+
+        For example, READ-INDEX with a restart gets the name of cause 0. With a duplicated ReadIndex
+        instead, it gets the names of causes 1 and 2. A name may be repeated.
+        """
         name, needs = signature.violates, signature.needs
         same_rule = self._alike(signature)
+        # Take the first cause whose conditions the run all has; otherwise the cause of this rule of
+        # whose conditions it lacks the fewest.
         fitting = [known for known in (*same_rule, *self._related(name)) if known.needs <= needs]
         cause = min(fitting or same_rule, key=lambda known: len(known.needs - needs), default=None)
         if cause is None:
             return (name,)
-        # A run with two unusual conditions mostly needs just one, and must not join two causes.
+        # Add only the related causes with one set of conditions, the smallest. A run with two
+        # unusual conditions mostly needs just one, and must not join the causes of both.
         shared = (known.needs for known in self._related(name) if known.needs <= cause.needs)
         fewest_needs = min(shared, key=len, default=None)
         alike = (known for known in self._related(name) if known.needs == fewest_needs)
@@ -69,7 +88,11 @@ class CauseNames:
 
     def rivals(self, cause_names: Collection[str]) -> list[Signature]:
         """Return the signatures of the other causes that break a rule of ``cause_names``, for every
-        rule that those causes break."""
+        rule that those causes break.
+
+        A search for one bug's consequences avoids these. For example, the rivals of cause 0 are
+        cause 1, which breaks the same rule, and cause 2, which is cause 1 under another rule.
+        """
         rules = violated_by(cause_names)
         by_name = {self._name(cause.violates, cause): cause for cause in self._causes}
         rivals = (

@@ -1,6 +1,6 @@
-"""The randomized search for runs in which a known bug leads to a violated safety property.
+"""The randomized search for runs in which a given bug leads to a violated safety property.
 
-The bug is known by the *rules* that it breaks: conditions on a single step of one server. Each
+The bug is identified by the *rules* that it breaks: conditions on a single step of one server. Each
 attempt of the search has three parts:
 
 - It follows a *guide*, a recorded run that breaks those rules, or it resumes a kept run.
@@ -236,7 +236,11 @@ class ConsequenceSearch(Generic[MessageT]):
 
     def _check_recovery(self, driver: GoalDriver[MessageT]) -> bool:
         """End the run with a fault-free phase, if it has shown the bug but violated no property,
-        and the allowance of steps permits. Returns whether a phase ran."""
+        and the allowance of steps permits. Returns whether a phase ran.
+
+        `RunHealer.offer` keeps the phases to a share of the steps that it is told of. No phase runs
+        after one has had a finding, or if a lack of progress (`PROGRESS`) is unwanted.
+        """
         checker = cast(ConsequenceChecker, driver.run.checker)
         healer, before = self._healer, self._healed.steps
         if (
@@ -258,10 +262,16 @@ class ConsequenceSearch(Generic[MessageT]):
     def _take(self, driver: GoalDriver[MessageT], move: RunMove[MessageT]) -> None:
         """Take one move, and record the run if it violates something that is still wanted.
 
+        For example, the bug breaks VOTE-ONCE, and COMMIT-QUORUM is forbidden. A second vote is only
+        counted, in ``checker.breaches``. Two leaders after it are recorded, and the run goes on
+        towards worse harm. A lost commit is recorded and ends the run. A step that breaks only
+        COMMIT-QUORUM ends the run without a record.
+
         Raises:
             RunEnded: at a limit, another bug, a crash, or damage to data that was wanted.
         """
         run, checker = driver.run, cast(ConsequenceChecker, driver.run.checker)
+        # Three servers get 150 moves. A guide of 100 steps, 40 above LONG_GUIDE, adds 80.
         is_long = len(run.moves) - 2 * self._extra_length >= MAX_MOVES_PER_SERVER * max(
             3, len(run.nodes)
         )
@@ -273,6 +283,7 @@ class ConsequenceSearch(Generic[MessageT]):
         self._taken += 1
         # `waste` is the time lost to crashed or hung servers, counted in steps.
         self.charged_steps += run.servers.waste - waste if run.violated else 0
+        # The run has met another bug: an `avoided` one, or one that an earlier build has too.
         if checker.known.has_accepted or run.is_known():
             raise RunEnded
         if checker.breaches > breaches:
@@ -281,15 +292,21 @@ class ConsequenceSearch(Generic[MessageT]):
             return
         is_wanted = name not in self._forbidden and name not in self.unwanted
         is_wanted = is_wanted and not (name in self.must_convince and run.is_unconvincing)
+        # Harm counts only once the run has shown the bug, except under `takes_any_damage`.
         if is_wanted and (checker.breaches or (name in DATA_DAMAGE and self.takes_any_damage)):
             self._found.append(run.copy())
+        # TOTALITY is a crashed or hung server, which cannot go on.
         if name == TOTALITY or name in self._forbidden or (name in DATA_DAMAGE and is_wanted):
             raise RunEnded
         run.violated = None
 
     def _keep(self, driver: GoalDriver[MessageT]) -> None:
         """Store a copy of the run in its bucket, and update the bucket's weight. In a full bucket
-        it replaces a random run, unless it is clearly longer than that run."""
+        it replaces a random run, unless it is clearly longer than that run.
+
+        For example, a bucket whose shortest run has 10 moves weighs four times as much as an
+        equally close one with 30. A run never replaces one that is 10 or more moves shorter.
+        """
         risk_scores, run = RiskEstimator(driver.run).risk_scores(), driver.run
         key = len(run.nodes), risk_scores
         bucket = self._buckets.setdefault(key, _Bucket())

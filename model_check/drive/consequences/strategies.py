@@ -243,6 +243,8 @@ class Strategies(Generic[MessageT]):
         if (leader := leader or self._draw_leader()) is None:
             return
         state = self._state(leader)
+        # An old last entry mostly gets a new one after it (§5.4.2). The other 3 times in 10 test
+        # whether the leader wrongly commits the old entry alone.
         is_old = state.log.last_term < state.current_term
         if state.commit_index >= state.log.last_index or (is_old and self._happens(0.7)):
             self._cause_event(leader, ClientRequest)

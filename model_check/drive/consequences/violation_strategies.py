@@ -67,6 +67,7 @@ class ViolationStrategies(Strategies[MessageT]):
             self._elect_again_in_term,
         )
         yield election_weight, self._elect_two_candidates
+        # A repeated term means two leaders in one term, which can now commit different entries.
         yield 40 if len({*terms}) < len(terms) else max(1, len(terms)), self._commit_everywhere
         yield 6 * self._weight(ReadRequest), self._read_when_deposed
 
@@ -95,6 +96,7 @@ class ViolationStrategies(Strategies[MessageT]):
             is_in_memory = not estimator.lacks_commit(state.log)
             forgets = is_in_memory and estimator.lacks_commit(durable(state).log)
             if forgets or self._happens(0.3 * self._weight(Restart)):
+                # Aim at the same term again, so that votes for the longer log can still count.
                 if server == node and state.voted_for == node:
                     term = state.current_term
                 driver.occur(server, Restart())
@@ -190,7 +192,11 @@ class ViolationStrategies(Strategies[MessageT]):
         driver.ask(pair[-1], self.order(pair[-1]))
 
     def _make_voters_forget(self, term: Term) -> None:
-        """Try to make the voters of ``term`` forget their votes, by the bug or by restarts."""
+        """Try to make the voters of ``term`` forget their votes, by the bug or by restarts.
+
+        A voter that would lose its vote in a crash is restarted; a leader only half of the time. A
+        voter with a stored vote is restarted less often, in case the bug is in the restart itself.
+        """
         driver, estimator = self._driver, self._estimator
         if self._happens(0.3):
             self._trigger_bug()

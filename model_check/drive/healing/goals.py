@@ -193,6 +193,8 @@ class Goals(RunningCluster, Generic[MessageT]):
         # Without an entry of its term, a leader commits nothing (§5.4.2).
         has_entry = log.last_index and log.last_term == state.current_term
         if not has_entry and "noop" not in self._checker.features:
+            # Followers must catch up before that command, unless a library's heartbeats cannot
+            # reveal a lag, as with prevLogIndex=0 and no entries.
             if is_core or self._asked.compares_logs:
                 yield from self._lagging(leader)
             yield command

@@ -178,6 +178,7 @@ class PhaseHealer(Generic[MessageT]):
             self._period()
             ends.append(self._period_end())
             is_cycle = any(earlier.state == ends[-1].state for earlier in ends[:-1])
+            # After a cycle or about three periods without progress, ask if Raft may be stuck here.
             if (is_cycle or len(ends) > 3) and self._applies_exemption():
                 self._restart_time_limit()
             elif is_cycle and ends_at_cycle:
@@ -345,6 +346,7 @@ class PhaseHealer(Generic[MessageT]):
     def _stabilize(self) -> None:
         """Let disks and threads finish, and deliver all messages."""
         run, start, end = self._run, -1, Stabilized.LIMIT
+        # The limit on moves is renewed as long as some server makes progress within it.
         while end is Stabilized.LIMIT and self._last_progress > start:
             start = len(run.moves)
             met = defaultdict[MessageT, deque[NodeState]](lambda: deque(maxlen=LONGEST_CIRCLE))

@@ -185,6 +185,7 @@ class LabPlan:
         For example, a Raft that persists nothing yet is not restarted in later runs.
         """
         run = self._make_run(RunSpec(seed=self._options.seed, is_calm=True))
+        # The Raft works, but its wire was not fully checked: replies may have a status and no flag.
         if run.wire.reasons and not run.problems and "stall" not in run.ended.notes:
             run = self._reread_with_statuses(run)
         notes, wire = run.ended.notes, run.wire

@@ -91,6 +91,8 @@ class NodeDialect:
         if method not in self._methods and any(map(_names_reply, names)):
             return reply
         request = self.as_request(method, fields)
+        # With success=false, it is a reply if this method was also seen without the flag, or if it
+        # cannot be read as a request with a term.
         if reply.success is None:
             self._unflagged.add(method)
         elif reply.success or method in self._unflagged or not request or request.term is None:
@@ -180,6 +182,7 @@ def _unwrapped(body: Mapping[str, Any]) -> tuple[list[str], dict[str, Any]]:
     for _ in range(_MOST_WRAPPERS):
         inner = [name for name, value in fields.items() if _has_raft_field(value, _MOST_WRAPPERS)]
         outer = [plain(name) for name in fields if name not in inner]
+        # A wrapper has exactly one object with Raft's fields, and none of its own except a term.
         if len(inner) != 1 or any(RAFT_FIELD.search(name) and name != "term" for name in outer):
             break
         wrapped = fields[inner[0]]

@@ -113,6 +113,7 @@ def check_nodes(
         run, run_history, run_kind = current.run_and_check(faults)
         runs.append(run)
         has_found = run.verdict not in ("conforms", "inconclusive")
+        # Show the run with a violation or failure; else the first inconclusive run; else the last.
         if has_found or not number or runs[shown].verdict == "conforms":
             shown, history, inconclusive_kind = number, run_history, run_kind
         if has_found or not current.is_worth_repeating:

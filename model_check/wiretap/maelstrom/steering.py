@@ -71,6 +71,8 @@ class FaultSteering:
             name, is_first = next(faults), not self.reached
             has_reached = yield from FAULTS[name](self, leader)
             self.reached[name] += has_reached
+            # Retry a fault that ran out of time in the next run, unless it was this run's first: it
+            # would get no more time there.
             if not (has_reached or is_first) and self._now() >= self._end:
                 faults.put_back(name)
             self._heal()
@@ -140,6 +142,7 @@ class FaultSteering:
             if flight.target == follower and meaning.is_of_leader and meaning.entries:
                 if not network.held:
                     return HELD
+                # Count the requests that go beyond the held one, or whose fields are unreadable.
                 later += meaning.end > network.held[0].meaning.end or meaning.term is None
             elif flight.source == follower and meaning.is_reply and meaning.success is not False:
                 is_acknowledged = later >= 2
