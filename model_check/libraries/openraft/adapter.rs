@@ -45,6 +45,12 @@ use settings::Settings;
 use std::{future::Future, io, mem};
 use types::{index, members};
 
+/// The failure of a main task that waits for ever. Baselines know it by its first line.
+const BLOCKED: &str = concat!(
+    "RaftCore answers",
+    "\nopenraft's main task is deadlocked: it answers no call, and no other task can run"
+);
+
 fn main() -> io::Result<()> {
     protocol::serve::<Node>()
 }
@@ -189,7 +195,7 @@ impl Node {
             .expect("Raft::new returns")
             .unwrap_or_else(|error| panic!("Raft::new fails: {error}"));
         let is_running = paused.is_none();
-        let core = paused.or_else(|| read_core(&mut executor, &raft)).expect("RaftCore answers");
+        let core = paused.or_else(|| read_core(&mut executor, &raft)).expect(BLOCKED);
         let mut node = Self {
             raft,
             executor,
@@ -303,7 +309,7 @@ impl Node {
         let core = read_core(&mut self.executor, &self.raft).unwrap_or_else(|| {
             self.catch_up(); // a full queue of the state machine blocks the main task
             self.run();
-            read_core(&mut self.executor, &self.raft).expect("RaftCore answers")
+            read_core(&mut self.executor, &self.raft).expect(BLOCKED)
         });
         if core == self.core {
             return;

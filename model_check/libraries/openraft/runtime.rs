@@ -4,12 +4,12 @@
 
 use futures::channel::oneshot::{self, Receiver};
 use futures::executor::{LocalPool, LocalSpawner};
-use futures::future::{FutureExt, LocalBoxFuture};
+use futures::future::{poll_fn, FutureExt, LocalBoxFuture};
 use futures::task::LocalSpawnExt;
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
 use std::ops::{Add, AddAssign, Sub, SubAssign};
-use std::task::{Context, Poll};
+use std::task::{Context, Poll, Waker};
 use std::{fmt, future::Future, pin::Pin, rc::Rc, time::Duration};
 
 /// A time that exceeds every timeout and lease of the default `Config`.
@@ -30,6 +30,8 @@ struct Scheduler {
     timers: RefCell<Vec<(Instant, oneshot::Sender<()>)>>,
     /// The deadline of the last sleep that has ended early.
     skipped: Cell<Option<Instant>>,
+    /// The tasks that have waited in `sleep_or_skip`.
+    sleepers: RefCell<Vec<Waker>>,
     /// The tasks that wait in `idle`.
     yielded: RefCell<VecDeque<oneshot::Sender<()>>>,
 }
@@ -51,6 +53,7 @@ impl Executor {
             now: Cell::new(Instant(LONG_TIME)), // openraft subtracts timeouts from it
             timers: RefCell::default(),
             skipped: Cell::default(),
+            sleepers: RefCell::default(),
             yielded: RefCell::default(),
         });
         Self { pool, scheduler }
@@ -139,11 +142,25 @@ pub fn sleep_until(deadline: Instant) -> Sleep {
     receiver.map(drop).boxed_local()
 }
 
-/// Records that a sleep ends before `deadline`, and returns whether the last such sleep had it too.
+/// Sleeps until `deadline`, but skips a short pause, such as the one that collects completed writes.
+///
+/// A skip does not move the clock, so a ticker would tick too often. Hence a task waits if it asks for
+/// the skipped deadline again, or if it has waited before.
 #[allow(dead_code, reason = "only 0.10 skips sleeps by their deadline")]
-pub fn is_skipped_again(deadline: Instant) -> bool {
+pub async fn sleep_or_skip(now: Instant, deadline: Instant) {
+    if deadline <= now {
+        return;
+    }
+    let task = poll_fn(|context| Poll::Ready(context.waker().clone())).await;
     let scheduler = current();
-    deadline > scheduler.now.get() && scheduler.skipped.replace(Some(deadline)) == Some(deadline)
+    if !scheduler.sleepers.borrow().iter().any(|it| it.data() == task.data()) {
+        let is_short = deadline - now <= SHORT_TIME;
+        if is_short && scheduler.skipped.replace(Some(deadline)) != Some(deadline) {
+            return;
+        }
+        scheduler.sleepers.borrow_mut().push(task);
+    }
+    sleep_until(deadline).await;
 }
 
 pub fn timeout_at<F>(deadline: Instant, future: F) -> Timeout<F> {

@@ -43,7 +43,7 @@ impl Node {
         // The end of a transfer starts an election, so it needs an event of its own.
         self.is_transfer_overdue = self.knows_of_transfer();
         let interval = Duration::from_millis(self.raft.config().heartbeat_interval);
-        // The ticker of the pre-releases has a period of 1.5 intervals.
+        // The ticker of the pre-releases has a period of at most 1.5 intervals.
         self.pass_time(if self.is_transfer_overdue { Duration::ZERO } else { interval * 8 / 5 })
     }
 

@@ -103,6 +103,7 @@ def test_a_saved_run_still_finds_the_reply_of_term_0() -> None:
         "pipeline-out-of-order",
         "removed-server-wins-late",
         "restored-leader-reuses-an-index",
+        "old-ack-confirms-a-read",
     ],
 )
 def test_a_correct_run_of_the_newer_api_is_not_reported(name: str) -> None:

@@ -11,14 +11,6 @@ use tokio::sync::{mpsc, Mutex, MutexGuard};
 /// The time that passes whenever openraft reads the clock. It orders reads and heartbeats by time.
 pub const CLOCK_STEP: Duration = Duration::from_nanos(1);
 
-/// Ends a short sleep at once, such as the pause that collects completed writes. The clock stays, so
-/// a ticker would then compute the same deadline for ever: its second sleep really waits.
-async fn skip_pause(deadline: Instant) {
-    if runtime::is_skipped_again(deadline) {
-        runtime::sleep_until(deadline).await;
-    }
-}
-
 #[derive(Debug)]
 pub struct SteppedRuntime;
 
@@ -31,10 +23,7 @@ impl AsyncRuntime for SteppedRuntime {
     type Mutex<T: 'static> = Own<Mutex<T>>;
 
     fn sleep_until(deadline: Instant) -> Sleep {
-        if deadline - Instant::now() <= runtime::SHORT_TIME {
-            return skip_pause(deadline).boxed_local();
-        }
-        runtime::sleep_until(deadline)
+        runtime::sleep_or_skip(Instant::now(), deadline).boxed_local()
     }
 
     /// Skips the pause in which the main task collects requests: none arrives before the next event.
