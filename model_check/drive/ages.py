@@ -12,8 +12,8 @@ step function also 53, 63 and 64, and powers of ten. Term and index each begin 1
 and the search prefers steps that are new at a boundary. A counterexample is simplified by trying a
 new cluster, and then the boundaries from the lowest up. A number below `OLD` counts as *small*.
 
-At the depth ``standard``, two searches also replay the runs of known bugs across 2**32, or across
-2**16 if the adapter refuses that, in about 6,000 steps.
+`model_check.ladder.aged` uses ages, too: it replays the runs of known bugs across 2**32, or across
+2**16 if the implementation refuses that.
 """
 
 from __future__ import annotations

@@ -13,7 +13,7 @@ is never sent again:
 2. Pending reads are answered or refused.
 
 Any request may repair what blocks another. So the further goals depend on the phase's *workload*,
-and each kind of request meets the idle cluster in one of them:
+which says what the idle cluster is asked first. An `UnmetGoal` names the request to send for it.
 
 - ``none``: there are no further goals.
 - ``command``: every member applies a new command.
