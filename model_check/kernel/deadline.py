@@ -9,6 +9,7 @@ which is a `KeyboardInterrupt`: code that handles Ctrl-C also handles a deadline
 from __future__ import annotations
 
 import signal
+import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from math import inf
@@ -165,6 +166,13 @@ def enforced(deadline: Deadline | None) -> Iterator[None]:
         deadline.check()
         signal.setitimer(signal.ITIMER_REAL, RECHECK)
 
+    def on_unraisable(lost: sys.UnraisableHookArgs) -> None:
+        # A signal during a garbage collection is handled in a destructor. Python would print the
+        # traceback, although nothing is wrong: the signal is repeated.
+        if not isinstance(lost.exc_value, OutOfTime):
+            print_unraisable(lost)
+
+    print_unraisable, sys.unraisablehook = sys.unraisablehook, on_unraisable
     handler = signal.signal(signal.SIGALRM, on_alarm)
     signal.setitimer(signal.ITIMER_REAL, left + GRACE)
     try:
@@ -172,6 +180,7 @@ def enforced(deadline: Deadline | None) -> Iterator[None]:
     finally:
         signal.setitimer(signal.ITIMER_REAL, 0)
         signal.signal(signal.SIGALRM, handler)
+        sys.unraisablehook = print_unraisable
 
 
 @contextmanager

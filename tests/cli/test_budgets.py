@@ -367,3 +367,25 @@ def test_spared_seconds_are_left_to_later_work() -> None:
     with pytest.raises(OutOfTime), deadline.sparing(3):
         deadline.check()
     deadline.check()
+
+
+def test_a_signal_that_is_lost_in_a_destructor_is_repeated_without_a_traceback(monkeypatch):
+    class Interrupted:
+        def __del__(self):
+            signal.raise_signal(signal.SIGALRM)
+
+    class Faulty:
+        def __del__(self):
+            raise ValueError
+
+    def work():
+        Interrupted()
+        Faulty()
+        time.sleep(60)
+
+    printed = []
+    monkeypatch.setattr("sys.unraisablehook", lambda lost: printed.append(lost.exc_type))
+    monkeypatch.setattr("model_check.kernel.deadline.REPEAT", 0.5)
+    with pytest.raises(OutOfTime), enforced(Deadline(1e-9)):
+        work()
+    assert printed == [ValueError]

@@ -174,6 +174,7 @@ class AdapterProcess:
     def close(self) -> None:
         """Kill the process and free its resources."""
         _close(self._process)
+        self._guard.finalizer.detach()
 
     def _write(self, text: bytes) -> None:
         """Write as much as the pipe accepts now; the rest follows while waiting for replies."""
@@ -295,7 +296,8 @@ class _ProcessGuard:
     """Closes a process once nothing refers to the guard. Copies of its owner share the guard."""
 
     def __init__(self, process: subprocess.Popen[bytes]) -> None:
-        weakref.finalize(self, _close, process).atexit = False
+        self.finalizer = weakref.finalize(self, _close, process)
+        self.finalizer.atexit = False
 
 
 def _kill(process: subprocess.Popen[bytes]) -> None:
