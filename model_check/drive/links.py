@@ -53,7 +53,8 @@ class RunLinks(Generic[MessageT]):
         """The delivered messages, which may arrive again. Empty unless the network is
         replayable."""
         self.overflows: list[tuple[NodeId, NodeId]] = []
-        """For each message that was lost because its link was full, that link."""
+        """The link of each message that was lost because the link was full. The check of progress
+        does not blame the servers while their links overflow."""
         # A message gets the next rank as it joins a list, so bisection finds it there.
         self._last_rank = 0
         self._pending_ranks: dict[SentMessage[MessageT], int] = {}
@@ -127,7 +128,8 @@ class RunLinks(Generic[MessageT]):
             self.delivered.append(sent)
 
     def discard(self, messages: Iterable[SentMessage[MessageT]]) -> None:
-        """Forget messages that will never arrive. If links keep the order, a loss needs a move."""
+        """Forget messages that will never arrive, without a move. To lose a single message on a
+        FIFO link, take a move instead: a replay would otherwise find it blocking the link."""
         for sent in [*messages]:
             self._remove(sent)
 

@@ -303,15 +303,16 @@ class Run(Generic[MessageT]):
                 yield standard
 
     def due_move(self, node: NodeId) -> RunMove[MessageT] | None:
-        """The next move towards the first possible event that the application owes a server."""
+        """The next move towards the first possible *due* event: a call that a library awaits from
+        its application, such as completing a fetch from storage."""
         for event in self.servers.due(self.states[node - 1]):
             if move := next(self.moves_for(node, event), None):
                 return move
         return None
 
     def work_left(self, nodes: Iterable[NodeId]) -> Iterator[RunMove[MessageT]]:
-        """The next move of each busy disk and apply thread at these servers, and of the work that
-        their applications owe."""
+        """The next move of each busy disk and apply thread at these servers, and each server's
+        `due_move`."""
         for node in nodes:
             if self._is_writing(node):
                 yield RunMove(node, WriteCompleted())

@@ -194,7 +194,7 @@ class Servers(ABC, Generic[MessageT]):
         return 0
 
     def due(self, state: NodeState) -> Sequence[EnvironmentEvent]:
-        """The custom events that the application owes a server, the most urgent first."""
+        """The calls that a server awaits from its application, the most urgent first."""
         return ()
 
     def offered(self, state: NodeState) -> Sequence[tuple[EventDeclaration, int | None]]:

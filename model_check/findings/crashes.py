@@ -2,7 +2,8 @@
 
 If the implementation reports the failure, its own first words are the key, since nothing else tells
 two panics apart. If its process just stops answering, the checker describes the failure with one of
-the phrases below. Each phrase has a fixed key, so rewording a phrase changes no baseline.
+the phrases below. Each phrase has a fixed key, so rewording a phrase does not invalidate a user's
+file of accepted findings.
 """
 
 from __future__ import annotations

@@ -1,8 +1,9 @@
 """A library's own promises: what its documentation guarantees beyond Raft, such as a limit.
 
 The adapter or harness, the program that wraps the library for tests, declares and checks them. A
-broken promise violates one of three properties, by its harm, and has the promise's name as its
-stable key. Its *label* joins the two, and tells it from all other findings.
+promise's ``harm`` is the damage that any breach is sure to do, not the worst that might follow. It
+selects which of three properties a breach violates. A finding's *label*, which identifies it, is
+that property followed by the promise's name.
 
 >>> limit = LibraryPromise(name="window", text="Two at most.", source="Config", harm="minor")
 >>> limit.label, promise_label_in("MinorPromise: window: S1: three are in flight")
@@ -77,7 +78,9 @@ class BrokenPromise:
 
 
 class OpenCall(NamedTuple):
-    """A call or future that has not ended yet, although a promise says that it must."""
+    """A call or future that has not ended yet, although a promise says that it must. If it outlasts
+    the fault-free phase at the end of a run, it violates ``Progress``, whatever the promise's
+    harm."""
 
     promise: LibraryPromise
     call: str

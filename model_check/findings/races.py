@@ -5,12 +5,14 @@ run must have met.
 
 One race can show as almost any violation, so the violated rule does not identify such a bug. The
 library's test harness therefore notes *unusual conditions*: rare events that known races need, such
-as a heartbeat that is handled while the main loop is at work. The library's manifest lists them.
+as a heartbeat that is handled while the main loop is at work. The library's ``library.toml`` lists
+them.
 
 An entry with an unusual condition accepts every finding that follows the condition, unless the
 finding is more severe than the entry. For example, an entry for a falling term after a concurrent
-heartbeat also accepts two leaders after such a heartbeat, but an entry for a stall does not. Most
-runs never meet a given unusual condition, so these runs still show the bugs that the entry hides.
+heartbeat also accepts two leaders after such a heartbeat, but an entry for a lack of progress does
+not. Most runs never meet a given unusual condition, so these runs still show the bugs that the
+entry hides.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """The settings of a library in the run of a finding, and their description in a report.
 
-The description says how the run was configured. It does not say that the bug needs these settings:
-trying the defaults has shown only that this one run needs them.
+The description says how the run was configured. `model_check.drive.settings_reduction` resets the
+settings that this run does not need, but another run may show the bug without the rest.
 """
 
 from __future__ import annotations

@@ -165,7 +165,8 @@ class Signature:
         the role and no event. The more samples there are, the more fields are trusted.
         """
         max_values = {"role": MOST_VALUES, "event": MOST_VALUES}
-        # Each extension of a run draws other custom events, which makes it no new sample.
+        # Violations that differ only in library-specific events count as one sample: they may come
+        # from extensions of one run, each of which draws other such events.
         drawn = {need for other in similar for need in other.needs if need.startswith(CUSTOM)}
         is_frequent = len({other.needs - {OLD_CLUSTER} - drawn for other in similar}) >= MIN_SAMPLES
         if unusual(self.needs) or (self.violates == TOTALITY and essential(self.needs)):

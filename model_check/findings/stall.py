@@ -96,7 +96,7 @@ class Stall(Violation):
     obstacle: str = ""
     """The symptom in words: what is refused, repeated or left undone."""
     promise: LibraryPromise | None = None
-    """The library's promise, if the missed goal is that a call ends."""
+    """The library's documented guarantee, if the missed goal is that a call ends."""
 
     @property
     def label(self) -> str:

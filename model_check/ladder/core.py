@@ -196,7 +196,7 @@ class CoreSubject(Subject[CheckResult]):
         self, rung: Rung, ignored: frozenset[str], deadline: Deadline, *, goes_on: bool = False
     ) -> RungResult[CheckResult]:
         """Take the guided runs of ``rung``, or explore within its bounds."""
-        self.features = self._features_to_check()  # the profile may have changed
+        self.features = self._features_to_check()  # the allowed deviations may have changed
         setup = self._setup_for(rung.bounds, ignored)
         CALLED.discard(self.mutant or "")
         try:

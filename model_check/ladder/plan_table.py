@@ -27,7 +27,7 @@ def rungs_table(kind: SubjectKind, depth: Depth) -> Table:
     known bugs (mutants of the reference Raft) that the plan has found by the end of that search.
     For adapters, it merges the plans with and without simulations."""
     table = Table("rung", "from depth", "looks for", "within", f"of {len(KNOWN_BUGS)} bugs")
-    # The rungs up to the current row. The values would name the checks that a rung had to omit.
+    # The rungs up to the current row, each with its omitted checks: none, in this table.
     so_far: dict[str, tuple[str, ...]] = {}
     usual = ladder(kind, depth, ALL_FEATURES)
     simulating = ladder(kind, depth, ALL_FEATURES, simulates=kind == "adapter")

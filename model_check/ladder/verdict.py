@@ -198,7 +198,8 @@ class PlanResult(Generic[CounterexampleT]):
 
     def _work_in(self, result: RungResult[CounterexampleT]) -> float:
         """Return the work that a rung has done, in `estimated_seconds`."""
-        if result.rung.simulation_seconds:  # its replays may take more or fewer steps than planned
+        # A simulating rung may replay more or fewer steps than planned, and still be complete.
+        if result.rung.simulation_seconds:
             share = min(result.size / result.rung.steps, 1) if result.incomplete else 1
         elif result.rung.steps:
             share = result.size / result.rung.steps

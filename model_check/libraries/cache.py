@@ -56,7 +56,7 @@ class BuildCache:
         except FileNotFoundError:
             return None
         _flock(descriptor, "LOCK_SH")
-        with suppress(FileNotFoundError):  # it was removed before the lock was granted
+        with suppress(FileNotFoundError):  # the build was removed before the lock was granted
             if os.path.samestat(os.fstat(descriptor), path.stat()) and (path / program).exists():
                 with suppress(OSError):  # a read-only cache
                     os.utime(path)
@@ -107,7 +107,7 @@ class BuildCache:
 
 def _flock(descriptor: int, operation: str, *, waits: bool = True) -> bool:
     """Apply the ``flock`` operation of this name, and return whether it was granted."""
-    import fcntl  # Windows has none, and imports this module for its help texts
+    import fcntl  # Windows lacks fcntl, but imports this module for its help texts
 
     try:
         fcntl.flock(descriptor, getattr(fcntl, operation) | (0 if waits else fcntl.LOCK_NB))

@@ -40,5 +40,6 @@ def run_tool(
 
 def kill_group(leader: subprocess.Popen[bytes]) -> None:
     """Kill the process group of ``leader``, unless all its processes have ended."""
-    with suppress(ProcessLookupError, PermissionError):  # macOS gives the latter
+    # macOS raises PermissionError if only zombies are left.
+    with suppress(ProcessLookupError, PermissionError):
         os.killpg(leader.pid, signal.SIGKILL)

@@ -2,13 +2,18 @@
 log.
 
 An acknowledgement makes an entry *required*: the server must keep it (§5.3, §5.4.1). A vote, a
-pre-vote request or a rejection is a *claim* about how far its log goes. `losses` compares the two.
-One rule is checked here, FOLLOWER-PREV-MATCH: for example, a follower accepts entries after entry 6
-of term 2, although requests have brought it that term only up to index 4.
+pre-vote request or a rejection is a *claim* about how far its log goes. The module `losses`
+compares the two at the end: a server that acknowledges entry 7, and then asks for votes with
+lastLogIndex=5, has lost entries, unless a newer leader may have replaced them.
 
-The *tree* has the leaders' logs as their requests show them. A request is from an *unknown log* if
-the tree has no log of its sender for that term. ``origins.empty`` is the index at which an empty
-log ends, and ``late_start`` is set if the cluster may be older than the recording. In a *one-way*
+One rule is checked here, FOLLOWER-PREV-MATCH. Each delivery records which entries were *offered* to
+its receiver. A follower breaks the rule if, say, it accepts entries after entry 6 of term 2,
+although it was offered that term only up to index 4.
+
+A leader's request has the entries ``runs``, which follow ``index`` and reach up to ``end``. The
+*tree* has the leaders' logs as their requests show them. A request is from an *unknown log* if the
+tree has no log of its sender for that term. ``origins.empty`` is the index at which an empty log
+ends, and ``late_start`` is set if the cluster may be older than the recording. In a *one-way*
 protocol such as etcd's, a response does not name its request. A *life* numbers one run of a server,
 from a start to a crash. A line number of 0 means that there is no such line in the recording.
 """
@@ -49,7 +54,8 @@ class RequiredEntry(NamedTuple):
 
 class LogClaim(NamedTuple):
     """A vote, a pre-vote request or a one-way rejection, in ``line``. The fields from ``started``
-    to ``newest_term`` are those of its server's `ServerActivity` at that moment."""
+    to ``newest_term`` are those of its server's `ServerActivity` at that moment. They tell `losses`
+    which entries were required, and whether to blame a restart, a snapshot or a truncation."""
 
     request: TappedRequest
     line: int
@@ -191,7 +197,8 @@ class AcknowledgementChecks:
         state, is_known = self.servers[request.receiver], self._tree.is_of_leader(request)
         if not is_stale:
             activity = state.terms[request.term]
-            # Only the term's first such request, and its first from an unknown log, are kept.
+            # Keep the term's first request that may replace entries, and the first that may do so
+            # from an unknown log.
             if not (activity.leader_request_line and is_known) and self._may_replace(request):
                 activity.leader_request_line = activity.leader_request_line or call.line
                 if not is_known:
@@ -340,7 +347,7 @@ class AcknowledgementChecks:
         """Return whether a server that accepts a request can have its previous entry.
 
         It may have received the entry, created it as leader, or had it before the recording began.
-        Otherwise this is a violation, or for a heartbeat only a hint.
+        Otherwise this is a violation, but for a heartbeat only a remark in the report.
         """
         request, late_start = call.request, self._late_start
         server, index, term = request.receiver, request.index, request.index_term
@@ -377,8 +384,8 @@ class AcknowledgementChecks:
         return False
 
     def _note_rejection(self, reply: TappedReply) -> None:
-        """Record whether a rejection is of a heartbeat, or of an entry already acknowledged in this
-        term."""
+        """Record a rejected heartbeat, which shows that followers check heartbeats. Also record,
+        for a remark in the report, the rejection of an entry already acknowledged in this term."""
         request = reply.call.request
         self._checks_heartbeats |= not request.runs
         best = self.servers[request.receiver].terms[request.term].acknowledged.get(True)

@@ -123,9 +123,9 @@ class WireFindings:
     ) -> None:
         """Record a violation at ``line``, unless the same rule is violated earlier.
 
-        ``key`` is the stable name of this way to break the rule; baselines store it, so it never
-        changes. Citations that are None or have line 0 are dropped. A line that is cited twice
-        keeps its first remark.
+        ``key`` is the stable name of this way to break the rule; users' files of accepted findings
+        store it, so it never changes. Citations that are None or have line 0 are dropped. A line
+        that is cited twice keeps its first remark.
         """
         if rule not in self.violations or line < self.violations[rule].line:
             by_line = dict(citation for citation in reversed(citations) if citation and citation[0])

@@ -8,9 +8,10 @@ A server's term is known only as its messages have *shown* it. With threads, a r
 its sender once was in a term, not that it still is. A handler takes effect at some moment of its
 call, so it is compared with the terms shown before the call began.
 
-In a *one-way* protocol such as etcd's, a response does not name its request. A *life* numbers one
-run of a server, from a start to a crash. ``late_start`` is set if the cluster may be older than the
-recording, so that votes may be missing, except those of a server that ``was_seen_below`` their
+In a *one-way* protocol such as etcd's, a response does not name its request. A request is *timely*
+if it arrives before its receiver has shown a later term, and otherwise *stale*. A *life* numbers
+one run of a server, from a start to a crash. ``late_start`` is set if the cluster may be older than
+the recording, so that votes may be missing, except those of a server that ``was_seen_below`` their
 term. To *withhold* a violation that cannot be proved makes the verdict inconclusive.
 """
 
@@ -187,7 +188,8 @@ class ElectionChecks:
         key = response.receiver, term, is_grant
         if (is_grant or acknowledges) and (stale := terms.stale.get(key)):
             timely = terms.timely.get(key)
-            # If timely requests reached index 4 and commits 5, only an index above 5 is beyond.
+            # A timely request may be answered with its last index or the server's commit index. If
+            # these are 4 and 5, only acknowledging 6 or more proves a stale request was accepted.
             is_beyond = timely is None or (acknowledges and response.index > max(timely, committed))
             is_recorded = self._late_start is None or self._late_start.was_seen_below(server, term)
             if is_beyond and is_recorded:
@@ -340,7 +342,8 @@ class ElectionChecks:
         )
 
     def _check_election(self, request: TappedRequest) -> None:
-        """Check that a quorum of votes has reached a leader before its first request of a term."""
+        """Check that a quorum of votes has reached a leader before its first request of a term.
+        Also tell ``late_start`` if the leader took office after the recording began."""
         server, term, late_start = request.sender, request.term, self._late_start
         has_won = self._has_won(server, term)
         if late_start and not has_won and self._may_have_won_earlier(late_start, request):
@@ -382,6 +385,7 @@ class ElectionChecks:
         if late_start.was_seen_below(server, term):
             return False
         if campaign is None:
+            # The report notes that this term's election was not checked.
             late_start.unelected[term] = None
             return True
         voters = self._members.of_candidate(campaign, term).everyone

@@ -10,6 +10,7 @@ The bounds favour the server. A request counts from its delivery, while its call
 since its effect may show before its reply. A reply counts from its arrival. Adding
 ``origins.FIELD.most`` converts an index to the highest prevLogIndex that it can mean. In a
 *one-way* protocol such as etcd's, responses are separate messages that do not name their requests.
+``late_start`` is set if the cluster may be older than the recording.
 
 Code that runs for every line compares with ``if``, since `max` and `min` took a tenth of the time.
 """

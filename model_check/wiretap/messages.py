@@ -77,6 +77,7 @@ class MessageReader:
         if (named := one_way_kind(method)) and (form := one_way_shape(named, tuple(value))):
             return self._parse_one_way(line, record, sender, form)
         shape = self.shapes.shape(method, "", value)
+        # Numbers may be quoted, as in protobuf's JSON.
         if shape.problem or self.shapes.is_quoted:
             shape, value = self.shapes.unquoted(method, "", value)
         if (kind := shape.kind) != "append":
@@ -131,7 +132,8 @@ class MessageReader:
             stated = max(number for number in (match, next_index, commit) if number is not None)
         if shape.numbers and success:
             stated = max(stated, *map(value.__getitem__, shape.numbers))
-        # A success is plain if no further flag or number may restrict it to a part of the request.
+        # A success is plain if no further flag or number may restrict it to some of the request's
+        # entries (`runs`).
         is_plain = not shape.flags or all(value[name] == usual for name, usual in shape.flags)
         if shape.limits and request.runs and success and is_plain:
             is_plain = not shape.may_be_partial(value, request.index, request.end)

@@ -161,7 +161,8 @@ class PreVoteChecks:
         by_term, voters = self._rounds[server], members.of_candidate(request, term).everyone
         refusals = {voter: line for round_ in rounds for voter, line in round_.refusals.items()}
         if by_term[term].grants and members.elects({server, *by_term[term].grants}, request, term):
-            self.proposes_terms = True  # grants for the election's own term show the convention
+            # A quorum has granted the election's own term, so pre-votes name the next term.
+            self.proposes_terms = True
         votes = {server, *by_term[term].current_grants(), *by_term[asked[0].term].current_grants()}
         if self._late_start and not self._late_start.was_seen_below(server, term - 1):
             votes |= voters - refusals.keys()  # they may have granted before the recording began

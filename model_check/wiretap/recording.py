@@ -6,7 +6,8 @@ of Raft. Everything that grows with the recording is kept in collections that sp
 ``table[number >> BLOCK_BITS]`` is the block of such a table that has ``number``.
 
 A *life* numbers one run of a server, from a start to a crash. The *origins* say where the
-implementation's indexes begin. A *placeholder* is the dummy entry with which some logs begin.
+implementation's indexes begin. A *placeholder* is the dummy entry with which some logs begin. A
+request's ``runs`` are its entries, as ranges of the numbers under which they are stored.
 """
 
 from __future__ import annotations
@@ -210,7 +211,8 @@ class WireRecording:
         return request
 
     def _read(self, records: NumberedRecords) -> None:
-        """Pass each record to the method for its type."""
+        """Pass each record to the method for its type. `after_starts` holds back a server's records
+        until its ``up``, which may have been written late."""
         readers: dict[type, Callable[[int, Any], None]] = {
             UpRecord: self._up,
             DownRecord: self._down,
@@ -343,6 +345,7 @@ class WireRecording:
     def _apply(self, line: int, record: ApplyRecord) -> None:
         server, value = self.owners[record.life], record.v
         shape = self.shapes.shape("", "apply", value)
+        # A shape says which field has which meaning. Numbers may be quoted, as in protobuf's JSON.
         if shape.problem or self.shapes.is_quoted:
             shape, value = self.shapes.unquoted("", "apply", value)
         try:

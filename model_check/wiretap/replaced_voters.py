@@ -74,7 +74,8 @@ class ReplacedVoterChecks:
         if request.commit is not None:
             index = request.commit + origins.commit.least
             self._switch(server, term, index, (line, "it has committed the change"))
-        if applied := self._applied.get(server):  # perhaps before it was elected
+        # The leader may have applied its last command before it was elected.
+        if applied := self._applied.get(server):
             self.apply(applied, term)
 
     def apply(self, applied: TappedApply, term: int) -> None:

@@ -9,7 +9,7 @@ resumed term violates ELECT-CANDIDATE. If it is absent, and entries are at risk,
 inconclusive. In every case, the server must hold those entries from then on.
 
 A *life* numbers one run of a server, from a start to a crash. ``late_start`` is set if the cluster
-may be older than the recording.
+may be older than the recording. A request's ``runs`` are its entries.
 """
 
 from __future__ import annotations

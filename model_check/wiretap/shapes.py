@@ -171,7 +171,8 @@ class ShapeTable:
             if len(shapes) > _MOST_SHAPES:
                 shapes.clear()
         whole = key
-        # The cache that wires share must also tell apart the fields of nested objects.
+        # `_earlier` is shared between recordings, so it must also tell apart the fields of nested
+        # objects.
         if dict in key:
             whole = (*key, *((path, type(content)) for path, content in leaf_fields(value)))
         found = self._earlier.get(whole)

@@ -42,6 +42,7 @@ class SnapshotReplies:
         self._starts: dict[ServerLabel, TappedStart] = {}
         self._highest: dict[ServerLabel, dict[bool, AnsweredSnapshot]] = defaultdict(dict)
         """The highest snapshots by server, and then by whether their installation is proved."""
+        # `reading` has the recognised fields of each method and kind of message.
         self._methods_with_success = {
             method
             for (method, kind), roles in wire.shapes.reading.items()

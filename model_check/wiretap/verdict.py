@@ -7,7 +7,9 @@ message. Two leaders of one term remain a violation. Without such a violation, t
 ``inconclusive``.
 
 A possible violation is *withheld* if a check lacks the evidence to prove it, which is inconclusive
-too. The *origin* of an index field is its value for an empty log, such as 0 or -1.
+too. The *origin* of an index field is its value for an empty log, such as 0 or -1. The *reading*
+says which fields were taken for which of Raft's. *Hints* are guesses, such as why nothing commits;
+they never affect the verdict.
 """
 
 from __future__ import annotations
@@ -140,6 +142,7 @@ def _parsing_problems(wire: WireRecording) -> Iterator[str]:
     if first is None:
         if not (wire.unread or others):
             yield "it has no RequestVote and no AppendEntries"
+    # The start is unusual if numbering differs from the paper's, as with leaderCommit=-1.
     elif wire.origin_evidence.has_unusual_start and not (_has_origins(wire) or wire.unread):
         yield (
             f"its first request, in line {first.line}, is no RequestVote of an empty log, and it "

@@ -63,8 +63,8 @@ RETRY_CHANCE = 0.6
 POLL_CHANCE = 0.3
 """The probability that servers without a leader go on fetching from each other."""
 DUE_RATES = 0.02, 0.1, 0.5
-"""The probabilities that a *due* event, a call that the application owes its library, comes next. A
-run draws one of them. With the lowest, the call stays open through elections."""
+"""The probabilities that a *due* event, a call for which the library waits, comes next. A run draws
+one of them. With the lowest, the call stays open through elections."""
 
 _LEADER_EVENTS = "heartbeat", "read", "compact", "change", "transfer"
 """The kinds of events among which a rare step of a leader is sought."""

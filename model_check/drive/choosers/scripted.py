@@ -101,7 +101,8 @@ class ScriptedEnvironment(Environment[MessageT]):
         return iter(())
 
     def notice(self, step: MonitoredStep, count: float) -> None:
-        """Perhaps plan a fault in response to ``step``, but only once the script has ended."""
+        """Perhaps plan a fault in response to ``step``, but only once the script has ended.
+        ``count`` is the number of earlier steps of the same class."""
         if self._script is None:
             super().notice(step, count)
 
@@ -132,6 +133,7 @@ class ScriptedEnvironment(Environment[MessageT]):
             case Do.PROPOSE:
                 yield from run.moves_for(node, NEW_COMMAND)
             case Do.ENQUEUE:
+                # As PROPOSE, but a write also completes if the disk's queue is long.
                 yield from queued(run, node, NEW_COMMAND)
             case Do.BURST:
                 yield from self._burst(node)
@@ -291,8 +293,8 @@ class ScriptedEnvironment(Environment[MessageT]):
         return sent.link not in self._cut
 
     def _is_unpaused_write(self, move: RunMove[MessageT]) -> bool:
-        """Whether ``move`` is a write or a call that the application owes, at a server that is not
-        paused."""
+        """Whether ``move`` is a write, or a call for which the library waits (such as completing a
+        fetch from storage), at a server that is not paused."""
         if as_custom(move.event):
             return move.node != self._paused_server
         return isinstance(move.event, WriteCompleted) and self._can_work(move)

@@ -220,7 +220,8 @@ class ConsequenceSearch(Generic[MessageT]):
         driver: GoalDriver[MessageT] = GoalDriver(
             kept.resume(), lambda move: self._take(driver, move), slow
         )
-        driver.run.checker.known.baseline = self.avoided  # it may have grown since the run was kept
+        # More bugs may have become `avoided` since the run was kept.
+        driver.run.checker.known.baseline = self.avoided
         return driver, ViolationStrategies(driver, self._chance, self._triggers, self._stressed)
 
     def _play_strategies(

@@ -343,7 +343,7 @@ class Strategies(Generic[MessageT]):
 
     def _fire_timer(self) -> None:
         kinds = [*KINDS["timer"], *KINDS["timeout"]]
-        if RequestTimeout not in self._run.servers.events:  # few servers have it
+        if RequestTimeout not in self._run.servers.events:  # few implementations have this timer
             kinds.remove(RequestTimeout)
         self._cause_event(self._draw_server(), self._chance.choice(kinds))
 

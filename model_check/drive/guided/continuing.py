@@ -1,5 +1,9 @@
 """A coverage-guided random search that continues after a violation, to find all bugs in one pass.
 
+`GuidedSearch` makes the runs, and keeps those with rare steps to extend them later. This subclass
+records each violation and lets the run go on. So a run with a second vote and then two leaders
+shows both VOTE-ONCE and ElectionSafety.
+
 A violation is a broken *rule* (a condition on one step of one server), a violated safety property,
 a broken *promise* of the library's documentation, a crash, or a *stall*: a lack of progress in a
 fault-free phase at the end of a run. Its *label* is its name, with the kind of a crash. Its
@@ -10,6 +14,9 @@ build, shows too.
 A bug shows in many runs. For each label, the search keeps as *witness* the run that is easiest to
 explain and to shorten. It also keeps runs with other signatures (`variants`), since a second bug
 may break the same rule.
+
+A run is *harmed* once it violates one of the `CASCADING_VIOLATIONS`, as by two leaders in a term.
+Even correct servers then break rules, so the run's later signatures are not collected.
 """
 
 from __future__ import annotations
@@ -64,11 +71,9 @@ class ContinuingChecker(RunChecker):
         self.names: Sequence[str] = ()
         """The properties and rules that the latest violating step was the first to violate."""
         self.breaches: dict[str, Signature] = {}
-        """The signatures of these rules, unless they may follow from earlier
-        `CASCADING_VIOLATIONS`."""
+        """The signatures of the rules in `names`; empty if the run was already harmed."""
         self.is_harmed = False
-        """Whether a `CASCADING_VIOLATIONS` property is violated, after which correct servers break
-        rules, too."""
+        """Whether a `CASCADING_VIOLATIONS` property is violated."""
         self.is_harmed_by_known = False
         """Whether the latest violating step did such harm, and the baseline accepts it."""
         self._signatures = signatures
@@ -151,11 +156,13 @@ class ContinuingSearch(GuidedSearch[MessageT]):
 
     @property
     def _unwanted(self) -> frozenset[str]:
-        """No label is skipped, so that the variants do not depend on other searches' findings."""
+        """The labels to skip: none, so that the variants do not depend on other searches'
+        findings."""
         return frozenset()
 
     def _keep(self, discovery: Detailed, environment: Environment[MessageT]) -> None:
-        """Keep a run for extension, but seldom if it has met an avoidable known bug."""
+        """Keep a run for extension, but seldom if it has met a known bug that other runs can avoid,
+        because its baseline entry ``needs`` a condition such as a restart."""
         known = environment.run.checker.known
         is_avoidable = any(known.baseline[entry].needs for entry in known.seen_in_raft)
         if not is_avoidable or self._chance.random() < KEPT_AFTER_KNOWN:
@@ -184,7 +191,7 @@ class ContinuingSearch(GuidedSearch[MessageT]):
 
     def _record_ending(self, run: Run[MessageT]) -> None:
         """Record how a finished run ended: in a crash, a stall, or a wrong answer to a client
-        during its fault-free phase."""
+        or a broken promise during its fault-free phase (in which ``run.is_checked`` is false)."""
         checker = cast(ContinuingChecker, run.checker)
         if (ending := run.ending) is not None and not run.is_known():
             self._offer_witness(run, checker.broken)
@@ -205,10 +212,11 @@ class ContinuingSearch(GuidedSearch[MessageT]):
         """
         self.on_violation(run)
         label = run.label
-        # A fault-free phase checks no rule, so `earlier` may be incomplete: the phase may be the
-        # first to deliver a large backlog, or to send the message on which a server fails.
+        # A fault-free phase checks no rule, so `earlier` may be incomplete. Leave it out if the
+        # phase may have delivered a large backlog, or sent the message that crashed a server.
         if run.is_checked or not (self._is_large or run.failure):
             self.coverage.earlier_violations.add(label, earlier)
+        # Skip ignored labels, and new kinds of crashes beyond the limit on their number.
         if is_known(label, self._servers.setup.ignored.union(self.witnesses.keys() - {label})):
             return
         is_old = run.servers.setup.age is not None

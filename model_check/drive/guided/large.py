@@ -144,7 +144,7 @@ class LargeRuns(Generic[MessageT]):
             yield self._continuation(sizes[-1], script, few)
         for size in reversed(round_sizes(sizes[-1] - 1)):
             yield self._continuation(size, load.continuations[0], 0)
-        for script in load.long_continuations:  # these take about twice the steps of the load
+        for script in load.long_continuations:  # each takes about twice the steps of the load
             moves = {size: len(prefix.run.moves) for size, prefix in self._prefixes.items()}
             size = max(
                 [

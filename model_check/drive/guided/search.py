@@ -328,7 +328,8 @@ class GuidedSearch(Generic[MessageT]):
         self._rarity.add(key)
         has_changed = step.after is not step.before and step.after != step.before
         if custom := custom_event_in(step.outputs):
-            # With details and pairs, dozens of custom events would crowd out the other kept runs.
+            # For a library-specific event, only a new situation counts. If new details and pairs
+            # counted too, dozens of such events would crowd out the other kept runs.
             self.coverage.custom_events[custom.name] += 1
             return has_changed and self.coverage.situations[situation] == 1
         kind, effective = type(step.event), self.coverage.effective

@@ -4,12 +4,15 @@ A *healing phase* is the fault-free end of a test run, in which the cluster must
 runs of a search end in an election, and a new leader forgets much of what may block an old leader.
 So a recovered cluster is disturbed in one of these ways, and then healed again:
 
-- Requests overlap, and some of their messages are lost.
+- Requests overlap, and a server may restart.
+- A membership change takes effect while the messages of later requests are lost.
 - A server is cut off while the others change its membership, write, and compact their logs.
 - The leader fails, and leaves survivors with unequal logs, terms and roles.
 
 A *move* is one event at a server, or the delivery or loss of one message. The methods yield moves;
-take each before asking for the next.
+take each before asking for the next. An *exchange* delivers messages and completes writes among
+some servers until they are quiet. If followers pull entries, as in Kafka, it also fires the
+`RequestTimeout` by which a server repeats a lost request.
 """
 
 from __future__ import annotations
@@ -43,7 +46,7 @@ from raft_ref import (
 from raft_ref.event_kinds import EnvironmentEvent
 
 MOVES_PER_SERVER = 15
-"""The limit on the moves that follow from one event, for each server. An exchange may not end."""
+"""The limit on the moves of an exchange, per server: servers might answer each other for ever."""
 
 _REQUESTS = (
     *(ClientRequest, HeartbeatTimeout, ReadRequest, Compact, TransferRequest),

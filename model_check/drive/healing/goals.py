@@ -117,7 +117,7 @@ class Goals(RunningCluster, Generic[MessageT]):
         self._transfer.notice(step)
         if isinstance(step.after.role, ShutDown):
             self.up -= {node}
-        elif isinstance(step.before.role, ShutDown):  # the application owed it a restart
+        elif isinstance(step.before.role, ShutDown):  # the application has restarted the server
             self.up |= {node}
         for output in step.outputs:
             if isinstance(output, Apply):

@@ -3,5 +3,5 @@
 A `meter` gives the command that starts a measured adapter, and afterwards writes the language's
 usual format: `go` a cover profile, `llvm` LCOV for Rust, and `jacoco` XML for Java. The checker
 kills its adapters, so each meter keeps its counts in files while they run. Only the *protocol code*
-counts, which the library's manifest defines.
+counts, which the library's ``library.toml`` defines.
 """

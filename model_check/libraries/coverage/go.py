@@ -2,7 +2,7 @@
 
 A *probe* is a statement added to a block of code. When the block runs, probe ``n`` sets byte ``n``
 of the file that the environment `VARIABLE` names. Only *protocol code* counts: the library's
-manifest leaves out generated code, transports and the like.
+``library.toml`` leaves out generated code, transports and the like.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Measures the code coverage of a Java library with JaCoCo, as its XML report.
 
 The *adapter* is the program through which the checker runs the library. Only *protocol code*
-counts: the library's manifest leaves out generated code, transports and the like.
+counts: the library's ``library.toml`` leaves out generated code, transports and the like.
 """
 
 from __future__ import annotations
@@ -14,7 +14,8 @@ from model_check.libraries.maven import JACOCO_AGENT, JACOCO_CLI, SOURCES, Maven
 
 
 class JacocoMeter(CoverageMeter):
-    """Runs the adapter with JaCoCo's agent, whose data ``CoverageOutput.java`` saves."""
+    """Runs the adapter with JaCoCo's agent, whose data ``CoverageOutput.java`` saves before each
+    reply. The agent itself would save only at a normal exit, but the checker kills adapters."""
 
     def start(self) -> Sequence[str]:
         """Return a command that keeps a file of execution data for its process."""

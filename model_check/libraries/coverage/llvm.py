@@ -1,7 +1,7 @@
 """Measures the code coverage of a Rust library with ``-C instrument-coverage``, as LCOV.
 
-Only *protocol code* counts: the library's manifest leaves out generated code, transports and the
-like. The meter's ``table`` has the library's source files and their functions.
+Only *protocol code* counts: the library's ``library.toml`` leaves out generated code, transports
+and the like. The meter's ``table`` has the library's source files and their functions.
 """
 
 from __future__ import annotations

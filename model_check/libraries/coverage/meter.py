@@ -1,7 +1,7 @@
 """The base class for measuring a library's code coverage, and the result of a measurement.
 
-Only *protocol code* counts: the library's manifest leaves out generated code, transports and the
-like.
+Only *protocol code* counts: the library's ``library.toml`` leaves out generated code, transports
+and the like.
 """
 
 from __future__ import annotations
@@ -79,8 +79,8 @@ class CoverageMeter(ABC):
         """Return the coverage of the protocol code so far."""
 
     def launcher(self) -> Path:
-        """Call `start`, and return a script that runs the resulting command. A harness must be a
-        single executable file."""
+        """Call `start`, and return a script that runs the resulting command. The checker starts a
+        harness by its path alone, so the script holds the rest of the command."""
         script = self.directory / "adapter"
         script.write_bytes(os.fsencode(f'#!/bin/sh\nexec {shlex.join(self.start())} "$@"\n'))
         script.chmod(0o700)
@@ -93,8 +93,8 @@ class CoverageMeter(ABC):
 
     @cached_property
     def table(self) -> ProbeTable:
-        """The library's source files in the measured build, with the blocks that it counts, if
-        any."""
+        """The library's source files in the measured build, and the blocks into which raft-ref has
+        inserted counters. There are no such blocks if the language's own tool counts."""
         if (table := read_probe_table(self.build)) is None:
             raise LibraryError(
                 f"{self.choice} does not compile with counters: leave out --coverage"

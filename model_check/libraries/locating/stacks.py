@@ -1,7 +1,7 @@
 """Finds a library's frames in the stack that a Go, Rust or Java program prints at a crash.
 
 A `ProbeTable` has the library's source files and their functions. Only frames in *protocol code*
-are kept: the library's manifest leaves out generated code, transports and the like.
+are kept: the library's ``library.toml`` leaves out generated code, transports and the like.
 """
 
 from __future__ import annotations

@@ -198,7 +198,8 @@ def _notes_on_files(verdict: TraceVerdict) -> Iterator[Note]:
     yield from notes[:_MOST_NOTES]
     if len(notes) > _MOST_NOTES:
         yield Note(f"{len(notes) - _MOST_NOTES:,} more notes on files are in the report of --json")
-    if reading.doubt is not None and reading.doubt != verdict.reason:  # else it is the headline
+    # A doubt that is the verdict's reason is already in the headline.
+    if reading.doubt is not None and reading.doubt != verdict.reason:
         yield Note(reading.doubt)
 
 

@@ -7,8 +7,15 @@ The *adapter* is the program through which the checker drives the implementation
 run that violates a property, breaks a rule, or crashes a server; its `Cost` is the worst
 consequence that a further search found, such as a lost commit. A *schedule* is a saved run.
 
-The verdict "violates" passes if it has no findings: each violation is then in the user's list of
-accepted findings (``known``), or also occurs before the user's change (``against``).
+The text is a headline, labelled rows on what was checked, notes, and each finding's run. The
+headline describes the first finding. Without findings, it gives a verdict and its reason. These
+verdicts pass:
+
+- "conforms": a search has found no violation.
+- "played": a schedule that the user wrote has run to its end without a violation.
+- "not reproduced": a replayed run no longer shows its violation.
+- "violates" without findings: each violation is in the user's list of accepted findings
+  (``known``), or also occurs before the user's change (``against``).
 """
 
 from __future__ import annotations
@@ -91,7 +98,8 @@ class VerdictText:
     code_coverage: CodeCoverage | None = None
     against: AgainstPart | None = None
     located: Mapping[int, CauseLocation] = field(default_factory=dict)
-    """The places in a library's source, by the index of each cause's worst finding."""
+    """The places in a library's source, by the index of the worst finding of each *cause*: a group
+    of findings that probably come from one bug."""
     scope: str = ""
     """The work that was done, in a few words. Only the default output uses this and the following
     fields."""
@@ -100,7 +108,7 @@ class VerdictText:
     effort: str = ""
     """More detail on the work, which is appended to `scope` if there is room."""
     limits: tuple[Caveat, ...] = ()
-    """The rows that weaken the verdict."""
+    """The rows that say why the check covers less than the verdict suggests."""
     advice: str = ""
     """The next step after a pass."""
     advice_if_undecided: str = CHECK_ADAPTER
@@ -135,7 +143,8 @@ class VerdictText:
 
     @property
     def reason(self) -> str:
-        """The reason for a verdict without findings; for a pass, with the allowed deviations."""
+        """The reason for a verdict without findings; for a pass, with the *departures*: the
+        deviations from Raft's rules that the setup's *profile* allows."""
         is_clean = self.setup.space.rules and self.verdict in ("conforms", "played")
         departures = describe_departures(self.setup.profile) if is_clean else ""
         return as_line(self.otherwise + departures)

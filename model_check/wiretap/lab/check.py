@@ -2,8 +2,8 @@
 
 The Raft is a solution of the lab of MIT's course 6.5840, in Go. *Virtual time* is tried first: its
 clock jumps whenever all goroutines sleep, so runs are fast, and a seed repeats its run. If that
-cannot work, if the clock gets stuck, or if no leader is elected, the Raft is built and run in real
-time. `LabPlan` makes the runs of each attempt.
+cannot work, if the clock gets stuck (a watchdog sees it stand still, as in a busy loop), or if no
+leader is elected, the Raft is built and run in real time. `LabPlan` makes the runs of each attempt.
 """
 
 from __future__ import annotations
@@ -86,6 +86,7 @@ def _elects_nobody(report: LabReport) -> bool:
     if typed_reason(report.reason).kind in ("no requests", "no leader"):
         return True
     has_failed_test = bool(report.run and report.run.failure and report.run.failure.kind == "test")
+    # `reading` lists the kinds of messages seen, and `reasons` why their check was inconclusive.
     is_understood = bool(report.wire and not (report.wire.reasons and report.wire.reading))
     return has_failed_test and is_understood and not report.reached["leaders"]
 

@@ -80,6 +80,7 @@ def lab_rows(report: LabReport) -> Iterator[tuple[str, str]]:
     if wire := report.wire:
         yield from (("note", note) for note in wire.notes)
         yield from map(hint_row, wire.hints)
+        # `reading` lists the kinds of messages seen, and how their fields were interpreted.
         if wire.reasons and wire.reading:
             yield from (("unknown", reason) for reason in wire.reasons)
             yield "remedy", REMEDY

@@ -1,9 +1,10 @@
 """Classifies a message between Maelstrom nodes as a Raft request, a Raft reply, or neither.
 
 Maelstrom leaves the format of these messages to each implementation: its *dialect*. A reply need
-not have ``in_reply_to``, and a request may have it, so names and fields decide. For example,
-``{"type": "request_vote_res", "term": 2, "granted": true}`` is a successful reply of the kind
-`vote`. The result is used to aim network faults, and to pair replies with requests.
+not have ``in_reply_to``, and a request may have it, so names and fields decide. A part of the name,
+such as "vote", "snap" or "append", gives the kind. For example, ``{"type": "request_vote_res",
+"term": 2, "granted": true}`` is a successful reply of the kind `vote`. The result is used to aim
+network faults, and to pair replies with requests.
 """
 
 from __future__ import annotations
@@ -131,8 +132,9 @@ class NodeDialect:
 
     def as_request(self, method: str, fields: dict[str, Any]) -> MessageMeaning | None:
         """Read a message as a request. Return None if nothing in it suggests Raft."""
-        # A shape maps fields to Raft's. The kind "other" with a problem means that the method is
-        # unknown but has fields of Raft, so it is tried as a RequestVote.
+        # A shape maps the message's fields to Raft's. Its kind is "other" if the method is not
+        # recognised. `problem` is then set only if some fields look like Raft's, and such a message
+        # is tried as a RequestVote.
         shape = self._shapes.shape(method, "", fields)
         if shape.kind == "other":
             if not shape.problem:

@@ -91,7 +91,8 @@ def _stderr_of(node: str, directory: Path) -> Path:
 
 def _kill(process: subprocess.Popen[bytes]) -> None:
     """Kill a process with its group, since a command is often a script that starts the node."""
-    with suppress(ProcessLookupError, PermissionError):  # the latter for a zombie, on macOS
+    # macOS raises PermissionError if only zombies are left.
+    with suppress(ProcessLookupError, PermissionError):
         os.killpg(process.pid, signal.SIGKILL)
 
 
@@ -144,7 +145,7 @@ class _NodeProcesses:
             del node.unwritten[: os.write(node.stdin, node.unwritten)]
         except BlockingIOError:
             pass
-        except OSError:  # the end of its output will show why
+        except OSError:  # the node's failure is reported when its output ends
             node.unwritten.clear()
         if not node.unwritten:
             self._selector.unregister(node.stdin)
@@ -163,7 +164,7 @@ class _NodeProcesses:
 def _parse_message(node: str, line: bytes) -> NodeMessage:
     """Parse a line of a node's output, or raise `NodeFailed` with the likely mistake."""
     problem = f"is nested more than {MAX_NESTING - 2} deep"
-    if not is_too_deep(line, MAX_NESTING - 2):  # the recordings add two levels
+    if not is_too_deep(line, MAX_NESTING - 2):  # recordings nest a message two levels deeper
         try:
             found = msgspec.json.decode(line)
         except (msgspec.DecodeError, UnicodeError):

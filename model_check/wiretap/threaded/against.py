@@ -161,7 +161,7 @@ class FrequencyComparison:
         for kind, record in self._kinds.items():
             self._judge(kind, record, sample)
         for kind, record in self._kinds.items():
-            # The pairs of a later test may have shown that the base has it after all.
+            # The base may have shown this kind after all, in the runs that tested another kind.
             if record.is_absent and self._in_base(kind, self._of_base):
                 self._judge(kind, record, sample)
 
@@ -198,7 +198,7 @@ class FrequencyComparison:
             for seed in seeds:
                 in_changed, self._of_base[seed] = self._has(kind, next(found)), next(found)
                 test.add(in_changed=in_changed, in_base=self._has(kind, self._of_base[seed]))
-            # The margin 1 applies only while the base has never shown the kind.
+            # A test of "just as often" (margin 1) also ends once the base shows the kind.
             if not FUTILE < test.evidence < SIGNIFICANT or (test.base and test.margin == 1):
                 break
         return test

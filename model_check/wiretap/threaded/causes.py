@@ -7,11 +7,11 @@ check.
 
 A race shows as almost any violation, so its symptom does not identify it. A finding that shows only
 after a rare, *unusual* condition, such as a crash between two writes of a vote, is therefore
-identified by that condition and by its `severity_class`: a risk to data, a crash, a stall, or a
-rule that serves only liveness. Any other finding is identified by its rule and key. Most runs
-cannot meet a given unusual condition, so they still show the bugs that a baseline entry for that
-condition hides in other runs. An entry also stops accepting a finding that has become much more
-frequent, since that suggests a second bug.
+identified by that condition and by its `severity_class`: a risk to data, a crash, a lack of
+progress, or a rule that serves only liveness. Any other finding is identified by its rule and key.
+Most runs cannot meet a given unusual condition, so they still show the bugs that a baseline entry
+for that condition hides in other runs. An entry also stops accepting a finding that has become much
+more frequent, since that suggests a second bug.
 """
 
 from __future__ import annotations

@@ -133,7 +133,8 @@ def run_and_check(
         *map(step_finding, broken_steps(ended.notes.get("step", ()))),
         *crash_findings(ended, wire.lines),
     ]
-    has_requests = any(reading.method for reading in wire.reading)  # a sole member sends none
+    # `reading` lists the kinds of messages seen. A cluster of one member sends no requests.
+    has_requests = any(reading.method for reading in wire.reading)
     # A membership change that the messages may hide leaves no doubt here, since the steps of the
     # servers show all quorums.
     reasons = [
