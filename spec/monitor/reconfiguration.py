@@ -10,9 +10,11 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from raft_ref.disk import AsyncDisk
 from raft_ref.events import ClientRequest, HeartbeatTimeout, Output, QuorumCheck, Send
 from raft_ref.messages import AppendEntries, TimeoutNow
 from raft_ref.types import Index, Leader, Log, NodeState
+from spec.extensions.snapshots.compaction import before_compaction
 from spec.observation.observed_step import ObservedStep, ShutDown, observe
 
 
@@ -54,7 +56,8 @@ def _leaves(step: ObservedStep) -> bool:
 def _committed_first(step: ObservedStep, log: Log) -> Index:
     """How much of the step's commit the members before it justify, with only ``log``."""
     before = step.before.state
-    counted = replace(step, after=replace(step.after, state=before.with_log(log))).counted
+    middle = replace(step.after, state=before.with_log(log), disk=_disk_within(step))
+    counted = replace(step, after=middle).counted
     if not counted or log.term_at(counted[-1]) != before.current_term:
         return before.commit_index
     return min(counted[-1], step.after.state.commit_index)
@@ -64,11 +67,24 @@ def _split(
     step: ObservedStep, middle: NodeState, outputs: tuple[Output, ...]
 ) -> tuple[ObservedStep, ...]:
     """The step to ``middle`` with ``outputs``, and the one from there with the other outputs."""
-    disk, early = step.after.disk, set(outputs)
-    first = observe(step.before, step.event, unreported(middle), outputs, disk)
+    early = set(outputs)
+    first = observe(step.before, step.event, unreported(middle), outputs, _disk_within(step))
     late = tuple(each for each in step.outputs if each not in early)
-    rest = observe(first.after, ClientRequest(""), step.after.state, late, disk)
+    rest = observe(first.after, ClientRequest(""), step.after.state, late, step.after.disk)
     return tuple(replace(part, released=step.released) for part in (first, rest))
+
+
+def _disk_within(step: ObservedStep) -> AsyncDisk | None:
+    """The disk after a step, with the entries put back that a later compaction has discarded.
+
+    Its snapshot may end beyond the log of a state within the step. Without these entries, none of
+    that log would be known to be durable.
+    """
+    disk, log = step.after.disk, step.after.state.log
+    if disk is None:
+        return None
+    whole = before_compaction(log, ClientRequest(""), disk.durable.log, ())
+    return disk if whole is None else replace(disk, durable=replace(disk.durable, log=whole))
 
 
 def unreported(state: NodeState) -> NodeState:

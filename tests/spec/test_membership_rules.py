@@ -21,6 +21,7 @@ from raft_ref import (
     Send,
     TimeoutNow,
 )
+from raft_ref.disk import AsyncDisk, Write
 from spec.extensions.disk.evidence import ReportedState
 from spec.monitor.checker import RuleChecker
 from spec.rules import FEATURE_RULES
@@ -188,3 +189,19 @@ def test_each_rule_is_broken_by_a_history() -> None:
 
 def test_a_follower_may_store_several_changes_at_once() -> None:
     assert not broken((server(), append(TWO, ONE), server(log=(TWO, ONE))))
+
+
+@pytest.mark.parametrize(
+    ("event", "is_written", "is_legal"),
+    [(success(1), True, True), (TICK, True, False), (success(1), False, False)],
+)
+def test_a_leader_may_end_a_joint_change_and_compact_it_at_once(event, is_written, is_legal):
+    def on_disk(state):
+        durable = (state if is_written else leading()).persistent
+        disk = AsyncDisk(durable, () if is_written else (Write(state.persistent),))
+        return ReportedState(state.persistent, state.role, state.commit_index, disk=disk)
+
+    compacted = leading(commit=2).with_log(Log((), 2, 1, ONE.members))
+    applied = [Apply(1, TO_ONE), Apply(2, ONE)]
+    rules = broken((on_disk(leading(TO_ONE)), event, on_disk(compacted), applied), "async_disk")
+    assert rules == "" if is_legal else "MEMBERS-ONE" in rules
