@@ -61,13 +61,13 @@ def note_rows(notes: Iterable[Note], allowed: Mapping[str, str] | None = None) -
     ``allowed`` maps the id of a rule to a description of the allowed deviations from that rule.
     """
     untested: list[str] = []
-    causes_by_behaviour: dict[str, list[str]] = {}
+    causes_by_behaviour: dict[str, list[int]] = {}
     for note in notes:
         if isinstance(note, UntestedNote):
             untested += note.names
         elif isinstance(note, HarmfulDeviationNote):
             behaviour = (allowed or {}).get(note.rule, f"breaking {note.rule}")
-            causes_by_behaviour.setdefault(behaviour, []).append(f"[{note.cause}]")
+            causes_by_behaviour.setdefault(behaviour, []).append(note.cause)
         elif not note.is_verbose_only:
             yield note.caveat or (note.level, note.text)
     if causes_by_behaviour:
@@ -77,10 +77,14 @@ def note_rows(notes: Iterable[Note], allowed: Mapping[str, str] | None = None) -
         yield "not tested", f"no run got far enough to test {wordings[0]}", *wordings
 
 
-def _harmful_deviations_caveat(causes_by_behaviour: Mapping[str, Sequence[str]]) -> Caveat:
+def _numbers(causes: Iterable[int]) -> str:
+    return ", ".join(f"[{cause}]" for cause in causes)
+
+
+def _harmful_deviations_caveat(causes_by_behaviour: Mapping[str, Sequence[int]]) -> Caveat:
     """Return one warning for all allowed deviations that occur in harmful runs."""
     uses = "; ".join(
-        f"{behaviour} in {', '.join(causes)}" for behaviour, causes in causes_by_behaviour.items()
+        f"{behaviour} in {_numbers(causes)}" for behaviour, causes in causes_by_behaviour.items()
     )
     all_causes = sorted({cause for causes in causes_by_behaviour.values() for cause in causes})
     warning = "an allowed deviation may add to the harm"
@@ -88,5 +92,5 @@ def _harmful_deviations_caveat(causes_by_behaviour: Mapping[str, Sequence[str]])
         "warning",
         f"these are faults, but {warning}: {uses}",
         f"{warning}: {uses}",
-        f"{warning} of {', '.join(all_causes)}",
+        f"{warning} of {_numbers(all_causes)}",
     )
