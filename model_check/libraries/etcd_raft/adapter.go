@@ -13,6 +13,7 @@ import (
 	"errors"
 	"io"
 	"log"
+	"os"
 
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -21,7 +22,7 @@ import (
 func main() {
 	configureRuntime()
 	raft.SetLogger(quietLogger)
-	Serve(start)
+	serveStreams(rawFile{os.Stdin}, rawFile{os.Stdout}, start)
 }
 
 var quietLogger = withoutInfo{&raft.DefaultLogger{Logger: log.New(io.Discard, "", 0)}}
