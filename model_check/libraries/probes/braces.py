@@ -1,7 +1,8 @@
 """Puts probes, which record the blocks that run, into a copy of a Rust or Java library.
 
-A call follows the opening brace of each function and branch. The coverage tools of these languages
-would need an installation and a slower build, and take too long to report on each single step.
+A call follows the opening brace of each function and branch. Branches without braces get no probe,
+nor do Rust's macros and ``const`` functions. The coverage tools of these languages would need an
+installation and a slower build, and take too long to report on each single step.
 """
 
 from __future__ import annotations
