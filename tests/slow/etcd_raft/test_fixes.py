@@ -21,8 +21,9 @@ FIXES = read_edits(NAME)
 OLDER_FIXES = {
     f"{NAME}@{old}": read_edits(NAME, f"fixes-{old}.toml") for old in ("3.6.0", "3.5.37")
 }
-ALL_FIXES = ChainMap(FIXES, *OLDER_FIXES.values())
-NEWEST = [(name, bug.versions[0]) for name, bug in KNOWN.items() if bug.kind == "bug"]
+DUTY_FIXES = read_edits(NAME, "fixes-duties.toml")
+ALL_FIXES = ChainMap(FIXES, DUTY_FIXES, *OLDER_FIXES.values())
+NEWEST = [(name, bug.versions[0]) for name, bug in KNOWN.items()]
 
 
 @pytest.mark.parametrize(("name", "version"), [*NEWEST, ("repeated-read", "3.5.37")])
@@ -36,7 +37,7 @@ def test_a_fix_removes_only_its_own_finding(name, version, tmp_path):
             assert played_on(NAME, other, source).replay.findings, other
 
 
-@pytest.mark.parametrize(("library", "fixes"), [(NAME, FIXES), *OLDER_FIXES.items()])
+@pytest.mark.parametrize(("library", "fixes"), [(NAME, FIXES | DUTY_FIXES), *OLDER_FIXES.items()])
 def test_the_fixes_change_only_the_listed_tests_of_the_library(library, fixes, tmp_path):
     source = edited_release(library, tmp_path, fixes.values())
     with temporary_project(choose(library)) as tools:
