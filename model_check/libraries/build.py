@@ -130,8 +130,10 @@ def unreleased_files(library: Library, checkout: Checkout) -> Files:
         path.name: path.read_bytes()
         for path in library.directory.glob("api/unreleased/*")
         if any(
-            name.endswith(path.suffix) and path.stem.encode() in content
+            path.stem.encode() in line.partition(b"//")[0]  # A comment may name a planned setting.
             for name, content in checkout.files.items()
+            if name.endswith(path.suffix)
+            for line in content.splitlines()
         )
     }
 
