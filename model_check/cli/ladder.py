@@ -142,7 +142,7 @@ def run_ladder(
         on_rung, say = stack.enter_context(_progress())
         result = run(workers=pool, on_rung=on_rung)
         return with_costs(
-            result if options.stop_at_first else with_further_causes(result, deadline),
+            result if options.stop_at_first else with_further_causes(result, deadline, pool),
             deadline,
             fail_on=options.fail_on,
             on_search=lambda names: say(f"looking for consequences of {names}"),

@@ -13,7 +13,7 @@ implementation that is driven through an adapter (`foreign`, `foreign_searches`)
   declares had an effect. Running out of time can only make it inconclusive.
 - Findings. `grouping` sorts them by presumed bug, and `costs` looks for the worst consequence of
   each bug (`searches`). `variants` adds further bugs that break the same rule, and `baseline` turns
-  findings into entries for the user's list of known bugs.
+  findings into entries for the user's list of known bugs. `tasks` gives such work to workers.
 - The strength of a pass. `detection` says how many known bugs the completed searches would have
   found, as measured on mutants of the reference Raft (`measure`).
 - Output: JSON (`report`), terminal text (`text`) or JUnit XML (`junit`).

@@ -41,7 +41,6 @@ from model_check.drive.consequences.guides import ClusterShape
 from model_check.drive.consequences.search import ConsequenceSearch
 from model_check.drive.failures import has_hung, is_failure
 from model_check.drive.run import Run
-from model_check.drive.shorten import shortened_within
 from model_check.findings.cost import CONSEQUENCES, DATA_DAMAGE, SURVIVED, Cost, FailOn, rank
 from model_check.findings.promises import is_promise
 from model_check.kernel.deadline import Deadline, enforced
@@ -395,9 +394,7 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
     def _add_finding(self, run: Run[Any], searched_names: frozenset[str]) -> bool:
         """Shorten and confirm ``run``, and add its finding unless it is accepted. Return whether
         it was added and is blamed on no other cause than ``searched_names``."""
-        shortest, is_minimal = shortened_within(run, self._deadline)
-        with self._deadline.finishing():
-            finding = replace(self._subject.confirmed(shortest), is_shortened=is_minimal)
+        finding = self._subject.shortened_finding(run, self._deadline, self._subject.confirmed)
         if self._subject.accepts(finding := self._subject.with_signatures(finding)):
             return False
         if self._subject.is_accepted_harm(finding, self._deadline):

@@ -22,7 +22,7 @@ from model_check.drive.consequences.guides import ClusterShape, shape_of
 from model_check.drive.guided.variants import VariantRun
 from model_check.drive.healing.phase import with_phase_of
 from model_check.drive.run import Run
-from model_check.drive.shorten import shortened, shortened_within
+from model_check.drive.shorten import shortened
 from model_check.findings.crashes import failure_key
 from model_check.findings.promises import is_promise
 from model_check.findings.signature import Signature, covering
@@ -305,10 +305,10 @@ class ForeignSubject(Subject[Finding]):
             with closing(AdapterServers(setup)) as servers:
                 if (run := variant.taken_on(servers)) is None:
                     return None
-                shortest, is_minimal = shortened_within(run, deadline)
-            finding = self.with_signatures(
-                rung_finding(confirmed(setup, shortest), is_shortened=is_minimal)
-            )
+                finding = self.shortened_finding(
+                    run, deadline, lambda shortest: rung_finding(confirmed(setup, shortest))
+                )
+            finding = self.with_signatures(finding)
         except AdapterFailed as failed:
             self.failure = self.failure or failed
             self.stop_if_nondeterministic(failed, deadline)

@@ -21,7 +21,6 @@ from model_check.drive.guided.continuing import ContinuingSearch
 from model_check.drive.guided.search import GuidedSearch, SearchCoverage
 from model_check.drive.run import Run
 from model_check.drive.servers import MessageT, Servers
-from model_check.drive.shorten import shortened_within
 from model_check.findings.signature import Signature
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.explore import without_garbage_collection
@@ -163,17 +162,11 @@ class GuidedRung(Generic[CounterexampleT, MessageT]):
     ) -> RungFinding[CounterexampleT]:
         """Return the shortened and confirmed finding of ``run``. Confirming ignores the
         deadline."""
-        shortest, is_minimal = run, False
-        if (base := self._subject.base) and shortens and run.label in base.new_runs:
-            shortest, is_minimal = base.new_runs[run.label]  # the run that was shown to be new
-        elif shortens:
-            # A documented bug of the library gets only a quick shortening.
-            if are_known := self._subject.are_known:
-                found = self._finished(*shortened_within(run, self._deadline, is_hasty=True))
-                if self._deadline.ended or are_known([self._subject.with_signatures(found)]):
-                    return found
-            shortest, is_minimal = shortened_within(run, self._deadline)
-        return self._finished(shortest, is_minimal)
+        if not shortens:
+            return self._finished(run, is_minimal=False)
+        if (base := self._subject.base) and run.label in base.new_runs:
+            return self._finished(*base.new_runs[run.label])  # the run that was shown to be new
+        return self._subject.shortened_finding(run, self._deadline, self._confirmed)
 
     def _finished(self, shortest: Run[MessageT], is_minimal: bool) -> RungFinding[CounterexampleT]:
         with self._deadline.finishing():

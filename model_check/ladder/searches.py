@@ -10,12 +10,11 @@ runs all others itself, so no result depends on the workers.
 
 from __future__ import annotations
 
-import pickle
-import time
 from collections.abc import Callable, Iterator, Sequence
-from concurrent.futures import BrokenExecutor, Future, wait
-from contextlib import ExitStack, closing, contextmanager, suppress
+from concurrent.futures import Future
+from contextlib import ExitStack, closing, contextmanager
 from dataclasses import dataclass, field
+from functools import partial
 from typing import Any, Generic
 
 from model_check.drive.consequences.guides import ClusterShape, Guide, known_guides
@@ -23,10 +22,10 @@ from model_check.drive.consequences.search import ConsequenceSearch
 from model_check.drive.servers import Servers
 from model_check.findings.signature import Baseline
 from model_check.kernel.deadline import Deadline, enforced
-from model_check.kernel.worker_processes import leaving_interrupts_to_the_parent
-from model_check.ladder.execution import POLL, Workers
+from model_check.ladder.execution import Workers
 from model_check.ladder.results import CounterexampleT
 from model_check.ladder.subject import Subject
+from model_check.ladder.tasks import awaited, submitted
 
 
 @dataclass(frozen=True)
@@ -110,38 +109,27 @@ class SpeculativeSearches(Generic[CounterexampleT]):
             ):
                 return
             search = self._waiting.pop()
-            end = None if self._deadline.left is None else time.time() + self._deadline.left
-            try:
-                work = pickle.dumps((self._subject, search))
-                with leaving_interrupts_to_the_parent():
-                    self._begun[search] = workers.pool.submit(_steps_if_fruitless, work, end)
-            except (BrokenExecutor, pickle.PicklingError, AttributeError, TypeError):
-                # A worker has died, or the classes of a user's file cannot be pickled.
+            work = partial(_steps_if_fruitless, self._subject, search)
+            if future := submitted(work, self._deadline, workers):
+                self._begun[search] = future
+            else:
                 self._workers = None
 
     def steps_if_fruitless(self, search: PlannedSearch[CounterexampleT]) -> int | None:
         """Wait for the worker that runs ``search``, and return its steps if it found nothing. None
         means that this process must run the search."""
-        if (future := self._begun.get(search)) is None:
-            return None
-        while not future.done():
-            self._deadline.check()
-            self.keep_busy(reserved=0)
-            wait([future], POLL)
-        # A search that has failed on a worker is repeated in this process, which reports the error.
-        return None if future.cancelled() or future.exception() else future.result()
+        future = self._begun.get(search)
+        return None if future is None else awaited(future, self._while_waiting)
+
+    def _while_waiting(self) -> None:
+        self._deadline.check()
+        self.keep_busy(reserved=0)
 
 
-def _steps_if_fruitless(work: bytes, end: float | None) -> int | None:
-    """Run a pickled search on a worker. Return its steps if it ends without a finding before the
-    wall-clock time ``end``, and otherwise None."""
-    subject, planned = pickle.loads(work)  # noqa: S301 - from our parent
-    deadline = Deadline(None if end is None else max(0, end - time.time()))
-    with (
-        suppress(KeyboardInterrupt),
-        enforced(deadline),
-        planned.started(subject, deadline.check) as search,
-    ):
-        if next(search.violating_runs(planned.steps), None) is None:
-            return int(search.steps)
-    return None
+def _steps_if_fruitless(
+    subject: Subject[CounterexampleT], planned: PlannedSearch[CounterexampleT], deadline: Deadline
+) -> int | None:
+    """Run a search. Return its steps if it ends without a finding, and otherwise None."""
+    with enforced(deadline), planned.started(subject, deadline.check) as search:
+        is_fruitless = next(search.violating_runs(planned.steps), None) is None
+        return search.steps if is_fruitless else None

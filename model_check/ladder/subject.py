@@ -27,6 +27,7 @@ from model_check.drive.consequences.guides import ClusterShape
 from model_check.drive.guided.variants import VariantRun
 from model_check.drive.run import Run
 from model_check.drive.servers import Servers
+from model_check.drive.shorten import shortened_within
 from model_check.findings.conditions import LEADER_WITHOUT_VOTE
 from model_check.findings.cost import CLIENT_ANSWERS, SPOILS_ANSWERS
 from model_check.findings.signature import Baseline, Signature, covering
@@ -221,6 +222,26 @@ class Subject(ABC, Generic[CounterexampleT]):
     @abstractmethod
     def confirmed(self, run: Run[Any]) -> RungFinding[CounterexampleT]:
         """Return the finding of a run on `servers_like`, after an independent replay."""
+
+    def shortened_finding(
+        self,
+        run: Run[Any],
+        deadline: Deadline,
+        confirmed: Callable[[Run[Any]], RungFinding[CounterexampleT]],
+    ) -> RungFinding[CounterexampleT]:
+        """Return the finding of ``run``, shortened until the deadline and then ``confirmed``. A
+        documented bug (`are_known`) gets only a quick shortening."""
+
+        def attempt(*, is_hasty: bool) -> RungFinding[CounterexampleT]:
+            shortest, is_minimal = shortened_within(run, deadline, is_hasty=is_hasty)
+            with deadline.finishing():
+                return replace(confirmed(shortest), is_shortened=is_minimal)
+
+        if self.are_known:
+            found = attempt(is_hasty=True)
+            if deadline.ended or self.are_known([self.with_signatures(found)]):
+                return found
+        return attempt(is_hasty=False)
 
     def is_accepted_harm(self, finding: RungFinding[CounterexampleT], deadline: Deadline) -> bool:
         """Whether a part of the run of ``finding`` does the same harm without its new breaches of

@@ -13,8 +13,11 @@ and it becomes a finding with its own *cause*, or presumed bug.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
+from functools import partial
+from itertools import islice
+from typing import TypeAlias
 
 from model_check.drive.consequences.causes import are_liveness_rules
 from model_check.drive.guided.variants import VariantRun
@@ -22,7 +25,10 @@ from model_check.findings.conditions import unusual
 from model_check.findings.signature import Signature, covering
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.monitor import TOTALITY
+from model_check.ladder.execution import Workers
 from model_check.ladder.results import CounterexampleT, RungFinding
+from model_check.ladder.subject import Subject
+from model_check.ladder.tasks import results_in_order
 from model_check.ladder.verdict import PlanResult
 
 MOST_CAUSES = 3
@@ -31,33 +37,64 @@ MOST_ENTRIES = 8
 """The maximum number of variants of one rule that are shortened for a list of known bugs."""
 
 
+_PlacedVariants: TypeAlias = list[tuple[int, VariantRun]]
+"""Variants, each paired with the position of its rung in the plan."""
+
+
 def with_further_causes(
-    result: PlanResult[CounterexampleT], deadline: Deadline
+    result: PlanResult[CounterexampleT], deadline: Deadline, workers: Workers | None = None
 ) -> PlanResult[CounterexampleT]:
     """Return ``result`` with a finding for each further cause. A variant that needs fewer
-    conditions than an existing finding replaces that finding."""
-    subject, tried = result.subject, Counter[tuple[str, str]]()
+    conditions than an existing finding replaces that finding.
+
+    Each clause of a rule is examined apart from the others, so ``workers`` only make it faster.
+    """
+    subject = result.subject
     if subject.kind != "adapter":  # only findings in an external implementation have signatures
         return result
-    try:
-        for position, variant in _sorted_variants(result):
+    reported = _causes_in(result.rung_findings)
+    by_clause: dict[tuple[str, str], _PlacedVariants] = {}
+    for position, variant in _sorted_variants(result):
+        if _may_have_own_cause(variant) and not covering(reported, variant.signature):
             clause = variant.signature.violates, _cause_of(variant.signature).key
-            if not _may_have_own_cause(variant):
-                continue
-            causes = [
-                _cause_of(signature)
-                for found in result.rung_findings
-                for signature in found.signatures.of_finding
-            ]
-            if tried[clause] == MOST_CAUSES or covering(causes, variant.signature):
-                continue
-            tried[clause] += 1
-            with enforced(deadline), deadline.phase("looking for further causes"):
-                finding = subject.finding_of(variant, causes, deadline)
-            result = result if finding is None else _with_finding(result, position, finding)
+            by_clause.setdefault(clause, []).append((position, variant))
+    if not by_clause:
+        return result
+    tasks = [partial(_findings_of_clause, variants, reported) for variants in by_clause.values()]
+    if result.stopped_by:
+        workers = None  # They may still be busy with rungs.
+    try:
+        with deadline.phase("looking for further causes"):
+            for position, finding in results_in_order(tasks, subject, deadline, workers):
+                # Shortening may have led to another clause, which has a finding by now.
+                causes, signatures = _causes_in(result.rung_findings), finding.signatures.of_finding
+                if not all(covering(causes, signature) for signature in signatures):
+                    result = _with_finding(result, position, finding)
     except KeyboardInterrupt as interrupt:
         return replace(result, stopped_by=result.stopped_by or deadline.interrupted(interrupt))
     return result
+
+
+def _findings_of_clause(
+    variants: _PlacedVariants,
+    reported: Sequence[Signature],
+    subject: Subject[CounterexampleT],
+    deadline: Deadline,
+) -> Iterator[tuple[int, RungFinding[CounterexampleT]]]:
+    """Yield the findings of the first ``variants`` that neither the ``reported`` causes nor an
+    earlier variant's finding covers, each with the position of its rung."""
+    causes = [*reported]
+    uncovered = (pair for pair in variants if not covering(causes, pair[1].signature))
+    for position, variant in islice(uncovered, MOST_CAUSES):
+        with enforced(deadline):
+            finding = subject.finding_of(variant, causes, deadline)
+        if finding is not None:
+            causes += _causes_in([finding])
+            yield position, finding
+
+
+def _causes_in(findings: Iterable[RungFinding[CounterexampleT]]) -> list[Signature]:
+    return [_cause_of(signature) for found in findings for signature in found.signatures.of_finding]
 
 
 def other_variants(
@@ -101,8 +138,8 @@ def _may_have_own_cause(variant: VariantRun) -> bool:
     return is_unexplained and signature.violates != TOTALITY
 
 
-def _sorted_variants(result: PlanResult[CounterexampleT]) -> list[tuple[int, VariantRun]]:
-    """Return all variants, the simplest first, each paired with the position of its rung."""
+def _sorted_variants(result: PlanResult[CounterexampleT]) -> _PlacedVariants:
+    """Return all variants, the simplest first."""
     coverages = enumerate(rung_result.coverage for rung_result in result.results)
     found = [
         (position, variant)
@@ -118,7 +155,7 @@ def _with_finding(
 ) -> PlanResult[CounterexampleT]:
     """Return ``result`` with ``new`` in the rung at ``position``, minus the findings that it
     covers."""
-    causes = [*map(_cause_of, new.signatures.of_finding)]
+    causes = _causes_in([new])
 
     def stays(old: RungFinding[CounterexampleT]) -> bool:
         return old.names != new.names or not all(

@@ -15,8 +15,14 @@ def test_a_reported_clause_does_not_hide_another_clause_of_its_rule():
     seen = reported, *[frequent] * (MOST_CAUSES + 1), other
     runs, shortened = [VariantRun(it, frozenset(), (), [], None) for it in seen], []
     result = Fake(
-        subject=Fake(kind="adapter", finding_of=lambda run, *_: shortened.append(run.signature)),
+        subject=Fake(
+            kind="adapter",
+            profile=None,
+            base=None,
+            finding_of=lambda run, *_: shortened.append(run.signature),
+        ),
         results=[Fake(coverage=Fake(variants=Fake(runs=runs)))],
+        stopped_by=None,
         rung_findings=[Fake(signatures=Fake(of_finding=[reported]))],
     )
     with_further_causes(result, Deadline())
