@@ -99,6 +99,7 @@ LATER_SETTINGS = ["disable_proposal_forwarding", "max_apply_unpersisted_log_limi
 @pytest.mark.parametrize("settings", [[], LATER_SETTINGS[:1], LATER_SETTINGS[1:], LATER_SETTINGS])
 def test_a_checkout_gets_exactly_the_unreleased_settings_that_it_has(settings):
     files = {"src/config.rs": " ".join(settings), "TODO.md": " ".join(LATER_SETTINGS)}
+    files["src/lib.rs"] = f"mod config; // planned: {LATER_SETTINGS}"
     checkout = Checkout({name: text.encode() for name, text in files.items()}, Path())
     chosen = unreleased_files(libraries()["raft-rs"], checkout)
     assert sorted(chosen) == [f"{setting}.rs" for setting in settings]
