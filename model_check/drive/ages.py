@@ -9,8 +9,9 @@ that is cut to fewer bits. A sign, a limit or a rounding may show only at its ow
 
 The boundaries are the powers of two with 7, 8, 15, 16, 24, 31, 32 or 48 bits, for a pure Python
 step function also 53, 63 and 64, and powers of ten. Term and index each begin 1 to 10 below one,
-and the search prefers steps that are new at a boundary. A counterexample is simplified by trying a
-new cluster, and then the boundaries from the lowest up. A number below `OLD` counts as *small*.
+and the search prefers the kinds of steps that it has seldom seen at a boundary. A counterexample is
+simplified by trying a new cluster, and then the boundaries from the lowest up. A number below `OLD`
+(64) counts as *small*.
 
 `model_check.ladder.aged` uses ages, too: it replays the runs of known bugs across 2**32, or across
 2**16 if the implementation refuses that.
@@ -89,7 +90,8 @@ def crossings(age: ClusterAge, state: NodeState) -> Iterator[tuple[str, bool]]:
 
 
 def earlier(age: ClusterAge, chance: Random) -> ClusterAge:
-    """The same cluster a few elections and entries before."""
+    """``age`` lowered by up to three terms and entries. The search for a bug's consequences uses
+    it, since harm may need a leader or an entry from before the boundary."""
 
     def lowered(number: int) -> int:
         decrease = chance.randrange(4)
@@ -112,7 +114,8 @@ def younger(age: ClusterAge) -> Iterator[ClusterAge]:
 def _at_lower_boundaries(number: int) -> Iterator[int]:
     """Numbers at each boundary below ``number``: at the same distance, 1 below it, and on it.
 
-    A run that was far above the boundary of its bug may not cross it from the same distance.
+    For example, a run from term 2**32 - 9 shows a 16-bit bug in its only election. From 2**16 - 9
+    it would not reach the boundary, but from 2**16 - 1 it does.
     """
     gaps = dict.fromkeys((distance(number), 1, 0))
     return (boundary - gap for boundary in BOUNDARIES if boundary < number for gap in gaps)

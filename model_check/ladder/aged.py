@@ -54,6 +54,7 @@ class OldClusterSearch(ContinuingSearch[MessageT]):
 
     def _runs(self, steps: int, strata: Sequence[Stratum] = ()) -> Iterator[Run[MessageT]]:
         # This replaces the random runs of the base class, and ends once about `steps` are taken.
+        # `strata`, the workloads of large random runs, do not apply here.
         for gap, (guide, bounds) in product(GAPS, self._guides):
             if (
                 self.coverage.steps >= steps
@@ -80,16 +81,20 @@ class OldClusterSearch(ContinuingSearch[MessageT]):
         """Return the run that follows ``guide``, and add it to the coverage."""
         run, coverage = self._begin(servers).resume(), self.coverage
         driver = GoalDriver(run, partial(self._take, run))
+        # Unless the guide `is_literal`, timeouts are added so that voters stop trusting a leader.
         guide_follower = GuideFollower(driver, driver.others, is_literal=guide.is_literal)
         with suppress(RunEnded):
             for guide_step in guide.steps:
                 guide_follower.take(guide_step)
         coverage.runs += 1
+        # Record the rules that could not be decided, and the greatest sizes, such as of a log.
         coverage.undecided |= run.checker.rules.undecided
         coverage.extent = greatest([coverage.extent, extent_of(run, 0)])
         return run
 
     def _take(self, run: Run[MessageT], move: RunMove[MessageT]) -> None:
+        """Take a move, and record any violation. Only a crash, or harm from a bug that is already
+        known in these servers, ends the run."""
         self._before_each()
         run.take(move)
         self.coverage.steps += 1

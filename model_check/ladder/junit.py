@@ -3,7 +3,8 @@
 A check runs a fixed list of searches (*rungs*), and each is a test case. It fails if the
 consequence (`Cost`) of one of its findings is unknown or severe enough for ``--fail-on``, and is
 skipped if it was not completed. Further test cases list the user's known bugs (the *baseline*) and,
-if nothing fails, give the verdict: an error if the check is inconclusive.
+if nothing fails, give the verdict: an error if the check is inconclusive. The property
+``detection`` says how many of the catalogue's planted bugs a check like this one finds.
 """
 
 from __future__ import annotations
@@ -74,8 +75,8 @@ def _with_consequences(
     result: PlanResult[CounterexampleT], findings: Sequence[RungFinding[CounterexampleT]]
 ) -> list[RungFinding[CounterexampleT]]:
     """Return the later findings that show the consequences of a rung's ``findings``, followed by
-    ``findings`` themselves, now with their `Cost` filled in. Findings of one bug have equal
-    costs."""
+    ``findings`` themselves, now with their `Cost` filled in. A cost includes the number of its bug,
+    so equal costs identify the findings of one bug."""
     with_costs = [
         reported
         for reported in result.findings

@@ -8,7 +8,9 @@ the consequences that were found for it.
 The docstrings of the classes and their fields become the descriptions in the JSON schemas.
 
 In them, *guided* runs are coverage-guided random runs, and *played* runs follow prepared schedules.
-*Simulated* runs are those that an implementation's adapter takes by itself.
+*Simulated* runs are those that an implementation's adapter takes by itself. ``detection`` lists the
+catalogue's planted bugs that a check like this one finds and misses. A cause's ``needs`` are
+conditions such as "restart". A rung's ``remark`` is a caveat such as "only the first 1,000 states".
 """
 
 from __future__ import annotations

@@ -211,7 +211,7 @@ class EntryTree:
             if origins.snapshot.least != origins.snapshot.most:
                 return
             index += origins.snapshot.least
-        elif origins.names_no_entry(request):
+        elif origins.names_no_entry(request):  # a heartbeat that leaves its previous entry unset
             return
         if index > origins.empty:
             self._show(log, request, index, previous_term)
@@ -313,9 +313,12 @@ class EntryTree:
             )
 
     def _require_new_entry(self, request: TappedRequest) -> None:
-        """Raise `NotUnderstood` if a request's first entry repeats its previous entry. A leader
-        that is off by one first sends the dummy entry at the start of its log, and later such
-        repeats."""
+        """Raise `NotUnderstood` if a request's first entry repeats its previous entry.
+
+        Some request has carried a *placeholder*, the dummy entry at the start of a log. So the
+        leader may send ``log[prevLogIndex:]`` instead of ``log[prevLogIndex + 1:]``, and all its
+        entries would be read one index too high.
+        """
         first, previous = next(self._wire.entries.of(request)), self._commands.at(request.index)
         known = (previous or {}).get(request.index_term)
         if known and (first.term, first.command) == (request.index_term, known[0]):

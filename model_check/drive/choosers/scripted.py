@@ -102,7 +102,7 @@ class ScriptedEnvironment(Environment[MessageT]):
 
     def notice(self, step: MonitoredStep, count: float) -> None:
         """Perhaps plan a fault in response to ``step``, but only once the script has ended.
-        ``count`` is the number of earlier steps of the same class."""
+        ``count`` says how often the search has seen a similar step."""
         if self._script is None:
             super().notice(step, count)
 
@@ -133,7 +133,7 @@ class ScriptedEnvironment(Environment[MessageT]):
             case Do.PROPOSE:
                 yield from run.moves_for(node, NEW_COMMAND)
             case Do.ENQUEUE:
-                # As PROPOSE, but a write also completes if the disk's queue is long.
+                # Propose a command. If many disk writes are then waiting, complete one of them.
                 yield from queued(run, node, NEW_COMMAND)
             case Do.BURST:
                 yield from self._burst(node)

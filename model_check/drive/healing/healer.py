@@ -9,6 +9,11 @@ such as an elected leader. Before `PhaseHealer.result` reports a stall, it rules
 1. If terms or logs still change, requests time out more often.
 2. If there is no leader, each server times out several times in a row.
 3. The *uncertain* election timers fire: those that a leader may or may not have reset.
+
+The time limit is a number of periods. In a cluster with long logs, long queues or distant terms, it
+starts again at each *progress*, such as a server that stores or commits one more of the old
+entries. Other clusters get enough periods from the start. An *exemption* is a reason why a correct
+Raft may be stuck too, such as a missing quorum; the phase is then *undecided* instead of stalled.
 """
 
 from __future__ import annotations
@@ -58,8 +63,8 @@ class Healing(Generic[MessageT]):
     """The result of a healing phase."""
 
     run: Run[MessageT]
-    """The run with the moves of the phase. It may have stalled, or a server may have failed; also
-    see `Run.checks_answers`."""
+    """The run with the moves of the phase. It may end in a stall, in a failed server, or, if
+    `Run.checks_answers` is set, in a wrong answer to a client."""
     steps: int
     """The number of steps that the phase took. After a stall, `run` keeps only the first steps."""
     undecided: str | None = None
@@ -122,8 +127,11 @@ class PhaseHealer(Generic[MessageT]):
         self._period_ends: list[PeriodEnd[MessageT]] = []
         """The ends of the periods since that progress."""
         self._outlasting: UnmetGoal | None = None
-        """A goal of this period, such as a transfer, that may be missed by losing the leader."""
+        """The goal to transfer or to keep the leadership, if it was unmet in this period. A stall
+        names this goal, since the lack of a leader at the period's end may only be its effect."""
         self._has_silent_learner = False
+        """Whether the goals leave out a learner that is in a later term than the leader, and does
+        not say so. A learner starts no election, so even a correct Raft may leave it behind."""
         self._compactions: set[tuple[NodeId, Compact]] = set()
         """The snapshots that leaders were asked to take for a new member."""
         self._retries_often = False
@@ -280,7 +288,8 @@ class PhaseHealer(Generic[MessageT]):
                 self._compactions.add(compaction)
                 self._trigger(*compaction)
                 return True
-        # The other reasons make the check inconclusive, so a slow server first gets all its time.
+        # `NOT_OWED` has the cases in which Raft guarantees no recovery, such as a missing quorum.
+        # Other exemptions make the check inconclusive, so a slow server first gets all its time.
         if why in exemptions.NOT_OWED:
             raise _End(why)
         return False
@@ -371,7 +380,9 @@ class PhaseHealer(Generic[MessageT]):
         turn."""
         run, sent_message = self._run, move.sent_message
         if sent_message and poll_in(sent_message) and self._timers.is_stopped(move.node):
-            self._lose([sent_message])  # A stopped leader's answer would act as a heartbeat.
+            # A removed leader counts as shut down after its last heartbeats. If it still answered
+            # fetches, its followers would not time out.
+            self._lose([sent_message])
             return
         # Hashing messages is slow, so look for loops only after an unusual 8 moves per server.
         if sent_message is not None and len(run.moves) - start > 8 * len(run.states):
@@ -409,7 +420,7 @@ class PhaseHealer(Generic[MessageT]):
         self._timers.notice(move, step)
 
     def _restart_time_limit(self) -> None:
-        """Start the time limit again, since a server has made progress."""
+        """Start the time limit again, after progress or for another attempt to end a stall."""
         self._periods_left, self._last_progress = self._limits.periods, len(self._run.moves)
         self._period_ends.clear()
         if self._last_progress - self._begins > self._most_steps:

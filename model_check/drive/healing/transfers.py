@@ -6,7 +6,7 @@ after an election timeout, since a transfer exists to save that time (dissertati
 
 A library may refuse a transfer at once, and its voters may refuse the target, for reasons that its
 adapter does not show, such as priorities. A *core*, whose whole state is visible, may refuse only
-if it has never accepted a transfer.
+if it has accepted no transfer in this run: once it has, it is known to support transfers.
 """
 
 from __future__ import annotations
@@ -57,7 +57,8 @@ class TransferGoal:
             self.asked = AskedTransfer(step.node, isinstance(role, Leader) or is_declined)
 
     def unmet_goals(self, leader: NodeId, targets: Sequence[NodeId]) -> Iterator[UnmetGoal]:
-        """Yield the goal that ``leader`` hands over to the first of ``targets``, if it is unmet."""
+        """Yield the goal that ``leader`` hands over to the first of ``targets``, if it is unmet.
+        The targets are the other running voters."""
         for target in () if self.asked.is_done else targets[:1]:
             words = (
                 f"the leader S{leader} does not hand over to S{target}, however often it is asked"

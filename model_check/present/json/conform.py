@@ -7,7 +7,12 @@ the adapter itself misbehaves, each writes a `FailureReport`.
 
 A *finding* is a run that violates a property of the cluster, breaks a rule on single steps, or
 crashes a server. A *profile* is a set of allowed deviations (*departures*) from the rules, and a
-*baseline* is the user's file of accepted findings.
+*baseline* is the user's file of accepted findings. An entry of it can be limited to a kind of
+``step``, such as a leader's, and to runs with the conditions in ``needs``, such as a restart. The
+commands add the baseline to the reports that are built here.
+
+The *default plan* is the list of searches of plain ``raft-ref conform``, whose report reuses these
+parts.
 """
 
 from __future__ import annotations

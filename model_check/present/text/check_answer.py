@@ -37,6 +37,7 @@ def check_answer(result: CheckResult) -> ShortAnswer:
     checks = count(len(names), "property", "properties") if len(names) > 2 else ", ".join(names)
     if setup.rules:
         checks += f" and {len(setup.bounds.checker.rules)} rules"
+    # Without bounds, the check of the reference also turns on extensions, such as snapshots.
     features = "" if setup.core else ", with all features"
     advice = {"holds": f"raft-ref check without bounds tries longer runs{features}"}
     finish = advice_after_stop(found.stopped_by, "let it explore every state")
@@ -100,7 +101,11 @@ def check_replay_answer(setup: Setup, run: RaftReplay) -> ShortAnswer:
 def _explain_run(
     setup: Setup, run: RaftReplay | None, cost: Cost | None, harmful: frozenset[str]
 ) -> ExplainedRun:
-    """Check each step of ``run`` against the rules, and return the run with the step to blame."""
+    """Check each step of ``run`` against the rules, and return the run with the step to blame.
+
+    That step breaks the earliest broken rule that can explain the violation. The ``harmful`` rules
+    have led to harm in some run of this check, so the output never calls them minor.
+    """
     assert run is not None
     checker = replace(setup.bounds.checker, profile=profile_named(setup.profile))
     breaches = [*rule_violations(run.initial, core_steps(run.moments), checker)]

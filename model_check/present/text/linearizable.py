@@ -96,6 +96,7 @@ def history_rows(judged: JudgedHistory) -> Iterator[tuple[str, str]]:
         "history",
         f"{judged.operations:,} operations, {judged.pending:,} of them of unknown outcome",
     )
+    # Remarks belong to no operation: events of Jepsen's fault injector, and unpaired `:info`.
     failed, remarks = history.failed, history.remarks
     left_out = [
         f"{failed:,} operation{'s' if failed > 1 else ''} that failed" if failed else "",

@@ -2,8 +2,9 @@
 
 The command checks *histories*: records of clients' calls and answers. For a history that is not
 linearizable (`RefutedLines`), the checker gives an *impasse*: the longest order of operations that
-it could explain, and the *refusals*, operations that might come next but got the wrong answer. The
-output shows the end of that order and the first wrong answer.
+it could explain within its budget, and the *refusals*, operations that might come next but got the
+wrong answer. The output shows the end of that order and the first wrong answer, with a note if a
+longer order may exist.
 """
 
 from __future__ import annotations

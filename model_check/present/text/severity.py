@@ -42,6 +42,7 @@ def risk_of(names: Sequence[str], harmful: Collection[str] = ()) -> str:
         return f"no data is at risk, since the rule serves only liveness; {at_worst(names)}"
     if severity_of(names) == "minor":  # minor in itself, but among the harmful rules
         return "a harmful run of another cause breaks this rule, too"
+    # A wrong redirection loses no data, but is a false answer to a client, and so is not minor.
     if all(name in RULES_BY_ID and RULES_BY_ID[name].group == "client" for name in names):
         return "clients may be sent to the wrong server"
     rules = (RULES_BY_ID[name] for name in names if name in RULES_BY_ID)

@@ -63,7 +63,7 @@ def failure_of(run: EndedRun, solution: Collection[str]) -> LabFailure | None:
     """
     if found := _apply_failure(run):
         return found
-    if "deadlock" in run.notes:
+    if "deadlock" in run.notes:  # a call into the student's code has not returned for too long
         summary, _, address = run.notes["deadlock"][0].partition("\t")
         stacks = list(_stacks(run.output(), solution))
         # The address of the stuck server's Raft struct shows in the frames of its methods.
@@ -138,6 +138,7 @@ def _failure_in_output(run: EndedRun, solution: Collection[str]) -> LabFailure:
     exit."""
     output = run.output()
     if found := _HOOK_ERROR.search(output):
+        # "Service" here is the RPC library's word for an object with handlers.
         cause = found[1] or "the harness does not register what Make returns as a service"
         raise LabError(f"the hook cannot run this checkout: {cause}")
     panic = PANIC.search(output)
@@ -175,7 +176,8 @@ def _stacks(output: str, solution: Collection[str]) -> Iterator[GoroutineStack]:
 
 
 def _function_name(function: str) -> str:
-    """Return a function's name as the student wrote it: ``tick`` for ``lab/raft.(*Raft).tick``."""
+    """Return a function's name as the student wrote it: ``tick`` for ``lab/raft.(*Raft).tick``.
+    The functions that the hook wraps were renamed with a prefix, which is removed too."""
     return re.sub(rf"^.*?\.(\(.*\)\.)?({RENAMED_PREFIX})?", "", function.rpartition("/")[2])
 
 

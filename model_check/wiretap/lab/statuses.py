@@ -3,7 +3,8 @@
 A student's RPC reply may have ``Err=1`` in place of ``VoteGranted`` or ``Success``. Names cannot
 tell what that means, but the recorded messages of a run without faults can: the last vote that a
 server receives before it acts as leader is granted, and the last AppendEntries is accepted. Other
-values may mean success, too. So a violation that rests on this guess does not count as proved.
+values may mean success, too. So a violation that rests on this guess does not count as proved:
+the verdict is inconclusive, and asks the user to confirm the value.
 """
 
 from __future__ import annotations

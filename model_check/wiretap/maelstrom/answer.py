@@ -31,7 +31,8 @@ _ADVICE: dict[InconclusiveKind | None, str] = {
     "undecided-history": "run raft-ref linearizable on the history in the files",
     "unchecked-wire": CHECK_FIELDS,
 }
-"""The advice after an inconclusive verdict. For other kinds of reasons, it is `_READ_LOGS`."""
+"""The advice after an inconclusive verdict. For other kinds of reasons, it is `_READ_LOGS`.
+"The files" refers to the answer's row ``files``, which names the run's directory."""
 _READ_LOGS = "read each node's standard error in the files"
 
 
@@ -48,7 +49,7 @@ def maelstrom_answer(result: MaelstromResult, stopped_by: str | None) -> ShortAn
     elif report.verdict == "inconclusive":
         advice = _ADVICE.get(inconclusive_kind, _READ_LOGS)
     if (wire := shown.wire) and wire.findings:
-        first, *later = wire_causes(wire.findings, {})
+        first, *later = wire_causes(wire.findings, {})  # no source locations are known
         causes = [first, *causes, *later]
         replay, advice = wire_replay(wire.file, shown.fields), explore_advice(wire.file)
     reached = sum((Counter(run.wire.reached) for run in report.runs if run.wire), Counter[str]())

@@ -5,6 +5,9 @@ Each run starts a new cluster, and saves its files in a directory of its own. It
 messages (the *wire*) are checked against Raft's rules, and its clients' history for
 linearizability. A run that shows too little, for example because no write succeeds, is inconclusive
 rather than a pass.
+
+A *fault* delays, holds or loses messages to bring about a situation, such as two rival candidates.
+It counts only if that situation arises. If no fault counts in any run, the verdict is inconclusive.
 """
 
 from __future__ import annotations
@@ -231,6 +234,8 @@ class _NodesRun:
         if overflow := cluster.network.counts["overflow"]:
             notes.append(f"{overflow:,} messages were lost since their link was overloaded")
         if history and verdict_of(history) == "not-linearizable" and clients.has_failed_cas:
+            # Explain operations that no client sent. Error 22 also says that the key exists, which
+            # the history expresses by a second failed compare-and-set that expects no value.
             notes.append(
                 "in the history, a cas with error 20 (no such key) is a GET of nil, and one with "
                 "error 22 (another value) is also a failed CAS from nil"

@@ -89,7 +89,7 @@ class FramedBody:
 def one_frame() -> BodyFormat:
     """Parse an 8-byte length and a message. A snapshot begins so, and the database follows."""
     length = _checked_length(_big_endian((yield 8)))
-    if message := decode_message((yield length)):
+    if message := decode_message((yield length)):  # None for a keep-alive
         yield message
 
 
