@@ -27,8 +27,8 @@ REASONS: Mapping[str, str] = {
     "ELECT-QUORUM": "A candidate leads only with the votes of a majority, granted for its current "
     "term (§5.2). With fewer, or with votes of an earlier term, two servers can win one term.",
     "ELECT-CANDIDATE": "A server starts as a follower, and leads only after a new election (§5.2, "
-    "Figure 4). If it resumes its term without an entry that it has sent, it can create another "
-    "with the same index and term.",
+    "Figure 4). A leader can lose an entry in a crash after sending it, and if it then leads the "
+    "same term again, it can create a different entry with the same index and term.",
     "PREVOTE-QUORUM": "A server that asks for pre-votes starts an election only once a majority "
     "has granted them, or its leader has told it to (dissertation §9.6). Otherwise it can depose "
     "a working leader, although no data is at risk (§5.2).",

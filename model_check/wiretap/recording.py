@@ -55,7 +55,7 @@ from model_check.wiretap.shapes import NotUnderstood
 from model_check.wiretap.starts import after_starts
 from model_check.wiretap.storage import BLOCK_BITS, PAGE, PackedList, PackedTable
 
-_IN_ORDER = "record every moment, in the order of time"
+_IN_ORDER = 'write the lines "send", "deliver", "handled" and "return" of a call in this order'
 _MAX_UNREAD = 20
 _CallState: TypeAlias = TappedCall | TappedReply | UnansweredCall | Literal[False]
 _REQUESTS, _CALLS = TappedRequest | bool, TappedCall | TappedReply | UnansweredCall | bool

@@ -145,8 +145,9 @@ def _parsing_problems(wire: WireRecording) -> Iterator[str]:
     # The start is unusual if numbering differs from the paper's, as with leaderCommit=-1.
     elif wire.origin_evidence.has_unusual_start and not (_has_origins(wire) or wire.unread):
         yield (
-            f"its first request, in line {first.line}, is no RequestVote of an empty log, and it "
-            "does not count as the paper does: give [origins] in --fields"
+            "its terms or indexes begin lower than in the paper, and its first request, in line "
+            f"{first.line}, is not a RequestVote that shows an empty log: give each index's value "
+            "for an empty log under [origins] in --fields"
         )
     elif wire.counts["applied"] and not (wire.counts["append"] or wire.unread):
         yield "commands are applied, but no request is known as an AppendEntries"

@@ -87,6 +87,7 @@ def test_ordinary_variants_of_a_file(wire, variant):
         ('{"e":"deliver","id":1,"call":9,"life":9}', 'life 9 has no line "up"'),
         ('{"e":"handled","call":1,"v":{}}', "call 1 is not being handled"),
         ('{"e":"return","call":9}', "call 9 has not been handled"),
+        ('{"e":"return","call":9}', '"handled" and "return" of a call in this order'),
         ('{"e":"return"}', "missing required field `call`"),
         ('{"e":"sent","id":9}', "'sent'"),
         ('{"e":"return","call":}', "run.ndjson"),

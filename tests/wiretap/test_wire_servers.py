@@ -327,7 +327,7 @@ def test_a_vote_at_a_late_start_may_reach_a_server_that_already_leads(prev, entr
 def test_a_late_start_needs_the_origins_if_they_are_unusual():
     script = Script()
     script.append(0, 1, 0, (5, 0), [0], 5)
-    assert "[origins]" in script.verdict().reasons[0]
+    assert "value for an empty log under [origins]" in script.verdict().reasons[0]
 
 
 @pytest.mark.parametrize(("restarts", "result"), [(True, "RESTART-LOG"), (False, "conforms")])
