@@ -18,8 +18,8 @@ The second pass, `all_checks`, replays the translated events:
 - `logs` and `carried` reconstruct the leaders' logs, and `membership` and `voters` the quorums.
 - `knowledge` computes the highest commit index that each server can know of.
 - `snapshots` works out which snapshots a server has installed.
-- `elections`, `pre_votes`, `resumed_terms`, `commits`, `replaced_voters`, `completeness`,
-  `acknowledgements` and `losses` check Raft's rules.
+- `elections`, `tally`, `pre_votes`, `resumed_terms`, `commits`, `replaced_voters`,
+  `completeness`, `acknowledgements` and `losses` check Raft's rules.
   `checks` explains the rules, and collects the violations.
 - `late_start` allows for messages that were sent before the recording began.
 - `hints` suggests why a run commits nothing.

@@ -57,7 +57,8 @@ class AllChecks:
         self.knowledge = knowledge = commits.knowledge
         self.signs = StallSigns(tree, knowledge)
         self._elections = ElectionChecks(members, late_start, findings, is_one_way=one_way)
-        self._resumed_terms = ResumedTermChecks(self._elections, late_start, findings)
+        self._tally = self._elections.tally
+        self._resumed_terms = ResumedTermChecks(self._tally, late_start, findings)
         self._pre_votes = PreVoteChecks(wire.messages, members, late_start, findings)
         self._snapshots = snapshots = SnapshotReplies(wire, tree)
         self._acks = AcknowledgementChecks(
@@ -133,7 +134,7 @@ class AllChecks:
                 late_start.request(request)
             self._commits.send(request)
         elif kind == "vote":
-            if (request.sender, request.term) not in self._elections.campaigns:
+            if (request.sender, request.term) not in self._tally.campaigns:
                 # `shown[0]` is the highest term in the server's messages so far.
                 self._pre_votes.campaign(request, self._elections.terms[request.sender].shown[0])
             self._elections.send(request)
@@ -197,7 +198,7 @@ class AllChecks:
         elif kind in RESPONSES:
             self.knowledge.arrives(request, call.line)
             if kind == "grant":
-                self._elections.granted(receiver, request.term, sender, call.line)
+                self._tally.granted(receiver, request.term, sender, call.line)
             elif kind == "pre-vote grant":
                 self._pre_votes.granted(receiver, request.term, sender, call.line)
             elif kind == "pre-vote refusal":
@@ -231,4 +232,4 @@ class AllChecks:
             return
         self.knowledge.returned(reply, line)
         if request.kind == "vote" and reply.success:
-            self._elections.granted(request.sender, request.term, request.receiver, line)
+            self._tally.granted(request.sender, request.term, request.receiver, line)

@@ -1,8 +1,7 @@
-"""Checks the rules of terms, votes and elections (§5.1, §5.2) on a recording of messages (a
-*wire*).
+"""Checks each server's terms and votes (§5.1, §5.2) on a recording of messages (a *wire*).
 
-It reports a server that votes twice in a term, leads without a quorum of votes, accepts a request
-of a past term, or returns to an earlier term after a restart.
+It reports a server that votes twice in a term, accepts a request of a past term, or returns to an
+earlier term after a restart. It passes each new leader to `VoteTally`, which checks its quorum.
 
 A server's term is known only as its messages have *shown* it. With threads, a request proves that
 its sender once was in a term, not that it still is. A handler takes effect at some moment of its
@@ -11,8 +10,8 @@ call, so it is compared with the terms shown before the call began.
 In a *one-way* protocol such as etcd's, a response does not name its request. A request is *timely*
 if it arrives before its receiver has shown a later term, and otherwise *stale*. A *life* numbers
 one run of a server, from a start to a crash. ``late_start`` is set if the cluster may be older than
-the recording, so that votes may be missing, except those of a server that ``was_seen_below`` their
-term. To *withhold* a violation that cannot be proved makes the verdict inconclusive.
+the recording. A term's requests to a server may then be missing, unless the server
+``was_seen_below`` that term.
 """
 
 from __future__ import annotations
@@ -22,10 +21,11 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from model_check.wiretap.calls import NO_TERM, TappedCall, TappedReply, TappedRequest, TappedStart
-from model_check.wiretap.checks import ELECTION_REMARK, Citation, WireFindings
+from model_check.wiretap.checks import Citation, WireFindings
 from model_check.wiretap.format import ServerLabel
 from model_check.wiretap.late_start import LateStart
 from model_check.wiretap.membership import Membership
+from model_check.wiretap.tally import VoteTally
 
 MOST_OPEN_CALLS = 256
 """The maximum number of unanswered calls kept for a server. Older calls count as never answered."""
@@ -100,15 +100,9 @@ class ElectionChecks:
         self._members, self._late_start, self._findings = members, late_start, findings
         self._is_one_way = is_one_way
         self.terms: dict[ServerLabel, ShownTerms] = defaultdict(ShownTerms)
-        self.campaigns: dict[tuple[ServerLabel, int], TappedRequest] = {}
-        """By server and term, the first RequestVote."""
+        self.tally = VoteTally(members, late_start, findings)
         self._votes: dict[tuple[ServerLabel, int], dict[ServerLabel, CastVote]] = defaultdict(dict)
         """The votes cast, by voter and term, and then by candidate."""
-        self._grants: dict[tuple[ServerLabel, int], dict[ServerLabel, int]] = defaultdict(dict)
-        """The line in which each vote arrived, by candidate and term, and then by voter."""
-        self._refusals: dict[tuple[ServerLabel, int], dict[ServerLabel, int]] = defaultdict(dict)
-        """The line in which each vote was refused, by the same keys."""
-        self._latest_grant: dict[ServerLabel, int] = {}
         self._leaders: set[tuple[ServerLabel, int]] = set()
 
     def started(self, start: TappedStart) -> None:
@@ -117,7 +111,7 @@ class ElectionChecks:
         old = self.terms[start.server]
         durable = old.durable
         for key in {(start.server, term) for term in old.unstored} - self._leaders:
-            self.campaigns.pop(key, None)
+            self.tally.campaigns.pop(key, None)
             self._votes[key].pop(start.server, None)
         self.terms[start.server] = ShownTerms(
             durable, durable, durable, start.line, start.has_async_disk, old.followed
@@ -149,9 +143,9 @@ class ElectionChecks:
         if request.kind != "vote":
             if (server, term) not in self._leaders:
                 self._leaders.add((server, term))
-                self._check_election(request)
+                self.tally.check_leader(request, terms.started)
             return
-        first = self.campaigns.setdefault((server, term), request)
+        first = self.tally.campaigns.setdefault((server, term), request)
         if first.life != request.life:
             again = line, f"it begins term {term} again"
             self._report_lost_term(server, (term, first.line), again, key="earlier-term/election")
@@ -196,10 +190,10 @@ class ElectionChecks:
                 self._report_stale_acceptance(stale[0], line, stale[1])
         terms.show(term, line, needs_storage=is_grant or acknowledges)
         if is_grant:
-            asked = self.campaigns.get((response.receiver, term))
+            asked = self.tally.campaigns.get((response.receiver, term))
             self._vote(server, term, CastVote(response.receiver, line, asked.line if asked else 0))
         elif response.kind == "refusal":
-            self._refusals[response.receiver, term][server] = line
+            self.tally.refusals[response.receiver, term][server] = line
 
     def deliver(self, call: TappedCall) -> bool:
         """Record the arrival of a request. Return whether its receiver has shown a later term."""
@@ -235,16 +229,7 @@ class ElectionChecks:
         elif reply.success:
             terms.followed = reply
         elif request.kind == "vote" and reply.term <= term:
-            self._refusals[request.sender, term][server] = reply.line
-
-    def granted(self, candidate: ServerLabel, term: int, voter: ServerLabel, line: int) -> None:
-        """Record that a vote has reached its candidate."""
-        self._grants[candidate, term].setdefault(voter, line)
-        self._latest_grant[candidate] = line
-
-    def _has_won(self, server: ServerLabel, term: int) -> bool:
-        votes = {server, *self._grants[server, term]}
-        return self._members.elects(votes, self.campaigns.get((server, term)), term)
+            self.tally.refusals[request.sender, term][server] = reply.line
 
     def _vote(self, server: ServerLabel, term: int, vote: CastVote) -> None:
         """Record a vote, and report it if the server has voted for another candidate in that
@@ -269,7 +254,7 @@ class ElectionChecks:
         vote."""
         terms = self.terms[server]
         restart = (terms.started, "it restarts") if terms.started > first.line else None
-        refused = self._refusals[second.candidate, term].get(server, 0)
+        refused = self.tally.refusals[second.candidate, term].get(server, 0)
         is_kept = restart is not None and refused > terms.started
         reply = terms.followed
         has_followed = reply and reply.call.request.term == term and reply.line > first.line
@@ -282,7 +267,7 @@ class ElectionChecks:
         ]
         if sum(map(bool, signs)) <= 1:
             signs += [(vote.asked, f"the request of {vote.candidate}") for vote in (first, second)]
-        is_for_winner = first.candidate == server and self._has_won(second.candidate, term)
+        is_for_winner = first.candidate == server and self.tally.has_won(second.candidate, term)
         if is_kept:
             alternative = _MAY_LOSE_VOTE
         else:
@@ -339,97 +324,4 @@ class ElectionChecks:
             (call.line, "the request arrives after that"),
             accepts,
             key="stale-request",
-        )
-
-    def _check_election(self, request: TappedRequest) -> None:
-        """Check that a quorum of votes has reached a leader before its first request of a term.
-        Also tell ``late_start`` if the leader took office after the recording began."""
-        server, term, late_start = request.sender, request.term, self._late_start
-        has_won = self._has_won(server, term)
-        if late_start and not has_won and self._may_have_won_earlier(late_start, request):
-            return
-        if late_start and (not has_won or self._is_elected_since_start(late_start, request)):
-            late_start.elected(term)
-        if has_won:
-            return
-        votes, campaign = {server, *self._grants[server, term]}, self.campaigns.get((server, term))
-        if uncertainty := self._members.inconclusive_reason_in(
-            term, lambda membership: membership.elects(votes, campaign, term)
-        ):
-            reason = f"the votes for term {term} may be too few, but {uncertainty}"
-            self._findings.withhold(self._members.inconclusive_topic, reason)
-        else:
-            self._report_unelected_leader(request)
-
-    def _is_elected_since_start(self, late_start: LateStart, request: TappedRequest) -> bool:
-        """Return whether a leader won its term after the recording began. Recorded votes alone do
-        not show that: they may have come late, to a server that was already leading."""
-        server, term = request.sender, request.term
-        if late_start.was_seen_below(server, term):
-            return True
-        if (campaign := self.campaigns.get((server, term))) is None:
-            return False
-        # The recording opens with this election, and the previous entry is of an older term.
-        if campaign.line == late_start.first_campaign and request.index_term < term:
-            return True
-        voters = self._members.of_candidate(campaign, term).everyone
-        unseen = {voter for voter in voters if not late_start.was_seen_below(voter, term)}
-        # The win is recent if it needs a voter that was recorded in an earlier term.
-        return not self._members.elects(unseen, campaign, term)
-
-    def _may_have_won_earlier(self, late_start: LateStart, request: TappedRequest) -> bool:
-        """Return whether votes from before the recording may complete a leader's quorum. Any voter
-        may have cast one, unless it was recorded refusing, or still in an earlier term."""
-        server, term = request.sender, request.term
-        campaign, refusals = self.campaigns.get((server, term)), self._refusals[server, term]
-        if late_start.was_seen_below(server, term):
-            return False
-        if campaign is None:
-            # The report notes that this term's election was not checked.
-            late_start.unelected[term] = None
-            return True
-        voters = self._members.of_candidate(campaign, term).everyone
-        unseen = {
-            voter
-            for voter in voters
-            if not (voter in refusals or late_start.was_seen_below(voter, term))
-        }
-        if not self._members.elects({server, *unseen, *self._grants[server, term]}, campaign, term):
-            return False
-        late_start.withhold(request.line, f"the votes for term {term}")
-        return True
-
-    def _report_unelected_leader(self, request: TappedRequest) -> None:
-        """Report a leader that has not asked for votes in its term, or has received too few."""
-        server, term = request.sender, request.term
-        leads = request.line, f"it acts as the leader of term {term}"
-        campaign, grants = self.campaigns.get((server, term)), self._grants[server, term]
-        latest = self._latest_grant.get(server)
-        other = (latest, "the last vote that it got is of another term") if latest else None
-        if campaign is None:
-            summary = f"server {server} acts as the leader of term {term}, but never stood in it"
-            start = other or (self.terms[server].started, "it starts")
-            self._findings.add(
-                "APPEND-LEADER", request.line, summary, leads, start, key="no-election"
-            )
-            return
-        voters = self._members.of_candidate(campaign, term)
-        votes = voters.everyone & {server, *grants}
-        configuration = "joint" if voters.outgoing else "simple"
-        membership = "voter" if server in votes else "non-voter"
-        arrivals = [
-            (line, f"the vote of {voter} arrives{'' if voter in votes else ', which is no voter'}")
-            for voter, line in grants.items()
-        ]
-        self._findings.add(
-            "ELECT-QUORUM",
-            request.line,
-            f"server {server} leads term {term} with {len(votes)} of {len(voters.everyone)} votes"
-            + (", its own included" if server in votes else "")
-            + (", in a joint configuration" if voters.outgoing else ""),
-            leads,
-            (campaign.line, ELECTION_REMARK),
-            *arrivals[:2],
-            None if latest in grants.values() else other,
-            key=f"too-few-votes/{configuration}/{membership}",
         )

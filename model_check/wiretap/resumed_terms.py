@@ -19,9 +19,9 @@ from dataclasses import dataclass
 from model_check.wiretap.acknowledgements import RequiredEntry
 from model_check.wiretap.calls import TappedRequest, TappedStart
 from model_check.wiretap.checks import ELECTION_REMARK, Citation, WireFindings
-from model_check.wiretap.elections import ElectionChecks
 from model_check.wiretap.format import ServerLabel
 from model_check.wiretap.late_start import LateStart
+from model_check.wiretap.tally import VoteTally
 
 
 @dataclass(slots=True)
@@ -38,9 +38,9 @@ class ResumedTermChecks:
     """Checks the first request of a leader in each of its lives."""
 
     def __init__(
-        self, elections: ElectionChecks, late_start: LateStart | None, findings: WireFindings
+        self, tally: VoteTally, late_start: LateStart | None, findings: WireFindings
     ) -> None:
-        self._elections, self._late_start, self._findings = elections, late_start, findings
+        self._tally, self._late_start, self._findings = tally, late_start, findings
         self._restarts: dict[ServerLabel, TappedStart | None] = {}
         """The latest restart of each server; None in its first life."""
         self._led: dict[tuple[ServerLabel, int], _LedTerm] = {}
@@ -69,7 +69,7 @@ class ResumedTermChecks:
         """Judge a leader's first request since ``restart``. If it resumes a term, return the last
         entry that the leader had sent in that term."""
         server, term, late_start = request.sender, request.term, self._late_start
-        campaign = self._elections.campaigns.get((server, term))
+        campaign = self._tally.campaigns.get((server, term))
         earlier: Citation | None = None
         if led:
             earlier = led.first.line, f"it leads term {term}"
