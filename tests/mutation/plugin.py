@@ -8,9 +8,11 @@ from __future__ import annotations
 import json
 import os
 import signal
+import sys
 from collections import defaultdict
 from collections.abc import Generator
 from pathlib import Path
+from types import CodeType
 
 import coverage
 import pytest
@@ -26,6 +28,7 @@ COVERAGE = "coverage"
 DURATIONS = "durations.jsonl"
 MEASURED_SECONDS = 4
 """The processor time after which the measurement of a test ends, since it rarely reaches more."""
+_MEASURED = ("model_check", "raft_ref", "spec")
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -68,18 +71,63 @@ class _Selection:
             print(nodeid, file=file)
 
 
+class _MonitoredLines:
+    """Records the lines of each context as `coverage.Coverage` does, but with `sys.monitoring`.
+
+    That stops at a line only once in each context. coverage.py cannot use it with contexts.
+    """
+
+    def __init__(self, data_file: Path) -> None:
+        self._data = coverage.CoverageData(data_file, suffix=True)
+        self._folders = tuple(f"{Path(each).absolute()}{os.sep}" for each in _MEASURED)
+        self._lines: defaultdict[str, set[int]] = defaultdict(set)
+
+    def start(self) -> None:
+        tool, line = sys.monitoring.COVERAGE_ID, sys.monitoring.events.LINE
+        sys.monitoring.use_tool_id(tool, __name__)
+        sys.monitoring.register_callback(tool, line, self._on_line)
+        sys.monitoring.register_callback(tool, sys.monitoring.events.PY_START, self._on_call)
+        sys.monitoring.set_events(tool, sys.monitoring.events.PY_START)
+
+    def _on_call(self, code: CodeType, _offset: int) -> object:
+        if code.co_filename.startswith(self._folders):
+            tool, line = sys.monitoring.COVERAGE_ID, sys.monitoring.events.LINE
+            sys.monitoring.set_local_events(tool, code, line)
+        return sys.monitoring.DISABLE
+
+    def _on_line(self, code: CodeType, line: int) -> object:
+        self._lines[code.co_filename].add(line)
+        return sys.monitoring.DISABLE
+
+    def switch_context(self, context: str) -> None:
+        self.save()
+        self._data.set_context(context)
+        sys.monitoring.restart_events()
+
+    def stop(self) -> None:
+        sys.monitoring.set_events(sys.monitoring.COVERAGE_ID, 0)
+
+    def save(self) -> None:
+        lines, self._lines = self._lines, defaultdict(set)
+        self._data.add_lines(lines)
+
+
+def _line_recorder(data_file: Path) -> coverage.Coverage | _MonitoredLines:
+    if hasattr(sys, "monitoring"):  # since Python 3.12
+        return _MonitoredLines(data_file)
+    traced = coverage.Coverage(
+        data_file, data_suffix=True, source_pkgs=_MEASURED, config_file=False
+    )
+    traced.set_option(
+        "run:disable_warnings", ["module-not-measured", "no-data-collected", "trace-changed"]
+    )
+    return traced
+
+
 class _Measurement:
     def __init__(self, directory: Path) -> None:
         self._durations = directory / DURATIONS
-        self._coverage = coverage.Coverage(
-            data_file=directory / COVERAGE,
-            data_suffix=True,
-            source_pkgs=["model_check", "raft_ref", "spec"],
-            config_file=False,
-        )
-        self._coverage.set_option(
-            "run:disable_warnings", ["module-not-measured", "no-data-collected", "trace-changed"]
-        )
+        self._coverage = _line_recorder(directory / COVERAGE)
         self._coverage.start()
         signal.signal(signal.SIGVTALRM, lambda *_: pytest.skip("measured long enough"))
 
