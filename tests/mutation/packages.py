@@ -10,6 +10,16 @@ _EXTENSIONS = ("disk", "elections", "leases", "membership", "reads", "replicatio
 _FINDINGS = ("confirm", "finding", "result")
 _CONFIRMING = ("escalation", "potential_violations", "replay", "witness")
 _LIVENESS_RESULTS = ("known", "mutants", "step_bugs", "table", "report", "text")
+_HARM = ("cost", "harm", "severity")
+_PLAN_RESULTS = ("junit", "measure", "plan_table", "report", "text")
+_ACCEPTING = (
+    *("findings", "drive/against", "oracle/guided/against.py", "oracle/foreign/signatures.py"),
+    *("libraries/base.py", "libraries/known_bugs.py", "ladder/baseline.py"),
+    *("wiretap/threaded/against.py", "wiretap/threaded/causes.py"),
+    *("cli/against.py", "cli/baseline.py", "cli/known_bugs.py"),
+    *("compat/files/baselines.py", "compat/files/harness_keys.py"),
+)
+"""The code that decides whether a finding is known, and so may turn a failure into a pass."""
 
 OWNERS: dict[str, str | None] = {
     "model_check/kernel": "kernel",
@@ -36,7 +46,6 @@ OWNERS: dict[str, str | None] = {
     "spec/most_general": "most_general",
     "model_check/raft/most_general.py": "most_general",
     "model_check/drive": "playing",
-    "model_check/findings": "playing",
     "model_check/libraries": "playing",
     "model_check/oracle": "playing",
     "model_check/oracle/foreign": "learning",
@@ -58,11 +67,19 @@ OWNERS: dict[str, str | None] = {
     **{f"model_check/proof/{name}.py": None for name in ("report", "text")},
     "model_check/symbolic": "symbolic",
     "model_check/wiretap": "wiretap",
+    **{f"model_check/{path}": "accepting" for path in _ACCEPTING},
+    "model_check/drive/healing": "healing",
+    "model_check/findings/stall.py": "healing",
+    "model_check/drive/consequences": "consequences",
+    **{f"model_check/findings/{name}.py": "consequences" for name in _HARM},
+    "model_check/ladder": "plan",
+    **{f"model_check/ladder/{name}.py": None for name in _PLAN_RESULTS},
+    "model_check/cli/exit_codes.py": "plan",
 }
 """A file belongs to the package of the longest of these paths that contains it."""
 
 PACKAGES = tuple(dict.fromkeys(name for name in OWNERS.values() if name is not None))
-ONLY_SAMPLED = ("symbolic", "wiretap")
+ONLY_SAMPLED = ("symbolic", "wiretap", "accepting", "healing", "consequences", "plan")
 """The packages that count for the score, but have no fixed set of recorded faults."""
 
 SOURCE_FOLDERS = ("model_check", "raft_ref", "spec")
