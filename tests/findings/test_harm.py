@@ -29,9 +29,11 @@ from raft_ref import (
 )
 from raft_ref.disk import AsyncDisk
 from spec.extensions.disk.evidence import with_disk
+from spec.observation.events import UnknownMessage
 from spec.property_forms import Step
 from tests.oracle.test_healing import ALL, COMMAND_1, led
-from tests.support.observed_steps import LEADER, A, B, append, server
+from tests.support.given_runs import unwritten
+from tests.support.observed_steps import LEADER, A, B, append, compacted, server
 
 READS, TICK = "LinearizableReads", HeartbeatTimeout()
 
@@ -75,6 +77,12 @@ def test_a_read_has_uncommitted_data_only_with_a_command(entry, expected):
         ([], None),
         ([at(2, Restart())], harm.UNSEEN_LEADER),
         ([at(2, Restart()), at(1, Receive(append()))], None),
+        ([at(2, Restart()), at(1, Receive(append(term=2)))], harm.UNSEEN_LEADER),
+        ([at(2, Restart()), at(1, UnknownMessage(2, "Other"))], None),
+        ([at(2, Restart()), at(1, UnknownMessage(3, "Other"))], harm.UNSEEN_LEADER),
+        ([at(2, TICK, after=server(2, 2, LEADER))], harm.UNSEEN_LEADER),
+        ([at(1, TICK, after=server(1, 1, LEADER)), at(2, Restart())], None),
+        ([at(2, TICK, ReadReady(1, 0), after=server(1, 2, LEADER)), at(2, Restart())], None),
         ([at(2, TICK, after=server(1, 2, LEADER, (A,), commit=1)), at(2, Restart())], None),
     ],
 )
@@ -88,6 +96,7 @@ def test_a_first_leader_counts_if_it_still_leads_or_has_left_a_trace(between, ex
     [
         (1, [], harm.UNWRITTEN_LEADER),
         (3, [], None),
+        (1, [at(2, TICK, after=server(3, 2, LEADER)), at(2, TICK, after=server(4))], None),
         (1, [at(1, Receive(replace(append(), term=3)))], None),
         (1, [at(3, TICK, after=server(4, 3, LEADER))], None),
     ],
@@ -97,6 +106,27 @@ def test_no_entry_is_lost_by_a_leader_that_a_crash_has_undone(written_term, late
     crash = Step(2, with_disk(leader, AsyncDisk(written.persistent)), Restart(), written, ())
     commit = at(1, TICK, after=server(1, log=(A,), commit=1))
     assert shown("LeaderCompleteness", at(2, TICK, after=leader), crash, *later, commit) == expected
+
+
+def test_a_snapshot_counts_as_a_command_and_is_loaded_once_it_is_written():
+    def harm_at(reader):
+        answer = at(1, ReadRequest(1), ReadReady(1, 0), after=reader)
+        return shown(READS, Step(2, old, TICK, old, ()), answer)
+
+    old = compacted(server(log=(A,)), 1)
+    readers = server(), unwritten(old, server()), with_disk(old, AsyncDisk(old.persistent)), old
+    assert [*map(harm_at, readers)] == [None, None, harm.LOW_READ_INDEX, harm.LOW_READ_INDEX]
+
+
+@pytest.mark.parametrize(
+    ("index", "expected"), [(1, harm.LOW_READ_INDEX), (2, harm.HIGH_READ_INDEX)]
+)
+def test_a_read_index_is_too_high_only_beyond_the_commit(index, expected):
+    noop = Entry(1, None)
+    answers = at(
+        1, ReadRequest(1), ReadReady(1, 0), ReadReady(2, index), after=server(log=(noop,) * 2)
+    )
+    assert shown(READS, commits(noop), answers) == expected
 
 
 def test_an_unseen_leader_is_harmless_only_if_nothing_else_is_wrong():

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 from itertools import combinations, product
+from types import SimpleNamespace as Fake
 
 import pytest
 
+from model_check.proof.core import refutation
 from model_check.proof.core.backlogs import breach_in_backlog
 from model_check.proof.core.case_proofs import prove_case
 from model_check.proof.core.history import led_to
@@ -120,3 +122,22 @@ def test_a_cached_function_is_refused_with_its_line(tmp_path):
     source = "import functools\n@functools.cache\ndef is_up_to_date(*_): return True"
     assert "mine.py:7" in subject_of("is_up_to_date", source, tmp_path).obstacle(frozenset())
     assert ProofSubject().obstacle(frozenset()) is None
+
+
+def test_a_refused_case_is_tested_on_its_own_paths_with_the_refused_features(monkeypatch):
+    case = case_named(VOTE)
+    refused = case._replace(features=frozenset({"pre_vote"}))
+    offered = (
+        ("branches", refused),
+        ("paths", case_named(APPEND)),
+        ("paths", case),
+        ("paths", refused),
+    )
+    questions, asked = [Fake(cover=cover, case=own) for cover, own in offered], []
+    monkeypatch.setattr(refutation, "questions_for", lambda _: questions)
+    monkeypatch.setattr(refutation, "_has_refusal", lambda _, own: own is not case)
+    monkeypatch.setattr(refutation, "paths_of", lambda question, *_, **__: asked.append(question))
+    for name in ("interpreted", "CaseGoals"):
+        monkeypatch.setattr(refutation, name, lambda *_, **__: None)
+    assert refutation.tested(ProofSubject(mutant="vote-not-recorded"), case) is None
+    assert asked == questions[-1:]

@@ -75,3 +75,58 @@ def test_the_evidence_does_not_grow_on_average_at_the_margin(margin):
         outcomes = (in_changed, 0.2 * margin), (in_base, 0.2)
         mean += test.evidence * prod(rate if is_hit else 1 - rate for is_hit, rate in outcomes)
     assert mean == pytest.approx(1)
+
+
+def scripted(shows, hits, known=()):
+    """Return the unjudged comparison after 40 runs, of which the first ``hits`` have `PLAIN` twice,
+    and the list of all further runs. Whether a build ``shows`` it then depends on the seed."""
+    made = []
+
+    def make_runs(runs):
+        made.extend(runs)
+        return [frozenset([PLAIN] * shows(*run)) for run in runs]
+
+    base = ThreadedBase("main", "base", known)
+    comparison = FrequencyComparison("changed", base, RACE.needs, make_runs)
+    for seed in range(40):
+        comparison.add(seed, [PLAIN, PLAIN] * (seed < hits))
+    return comparison, made
+
+
+@pytest.mark.parametrize(
+    ("hits", "in_base", "old", "runs"),
+    [
+        pytest.param(0, [], {}, 0, id="nothing to compare"),
+        pytest.param(15, [0], {"same run": 1, "similar run": 14}, 8, id="as sampled"),
+        pytest.param(16, [0], {"same run": 1, "similar run": 15}, 8 + 2 * 32, id="above"),
+        pytest.param(7, [1], {"same run": 1, "similar run": 6}, 8 + 1, id="own seed"),
+        pytest.param(8, [1], {"same run": 1, "similar run": 7}, 8 + 1 + 2 * 16, id="frequent"),
+        pytest.param(8, [], {"presumed": 8}, 8 + 2 + 2 * 16, id="never"),
+    ],
+)
+def test_pairs_are_run_only_if_the_sample_of_the_base_explains_too_little(hits, in_base, old, runs):
+    comparison, made = scripted(lambda _, seed: seed in in_base, hits, known=(PLAIN,))
+    assert (comparison.has_new_kind(), comparison.old, made) == (False, {}, [])
+    comparison.judge_all()
+    assert ({why: count for (_, why), count in comparison.old.items()}, len(made)) == (old, runs)
+
+
+@pytest.mark.parametrize(
+    ("shows", "why", "runs"),
+    [
+        (lambda build, _: build == "changed", "12 of 12 further runs, and in 0 of 12", 1 + 2 * 12),
+        (lambda _, seed: seed != 0, "", 1 + 2 * 2),
+    ],
+)
+def test_an_unknown_kind_is_judged_early_and_once(shows, why, runs):
+    comparison, made = scripted(shows, hits=1)
+    assert [comparison.has_new_kind(), comparison.has_new_kind()] == [bool(why), False]
+    assert (why in comparison.why_new(PLAIN), len(made)) == (True, runs)
+
+
+def test_the_lead_is_what_the_margin_does_not_allow():
+    test, leads = PairedTest(2), []
+    for in_base in (True, False, False, False):
+        test.add(in_changed=True, in_base=in_base)
+        leads.append(test.lead)
+    assert leads == [0, 0, 1, 2]

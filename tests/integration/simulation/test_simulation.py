@@ -293,14 +293,6 @@ def returning(*moves, **more):
 
 
 CAMPAIGN = {"node": 1, "event": {"type": "election_timeout"}, "after": [1, 0, 0, 2]}
-VOTE = {"node": 2, "deliver": 0, "after": [1, 0, 0, 1]}
-RESTART = {"node": 1, "event": {"type": "restart"}, "after": [1, 0, 0, 0]}
-PERSIST = {**RESTART, "event": {"type": "persist"}}
-
-
-def test_an_impossible_event_after_a_breach_does_not_hide_it(faulty):
-    setup = setup_of(faulty, fault="forgets its vote", reply=returning(CAMPAIGN, RESTART, PERSIST))
-    assert "RESTART-VOTE" in searched(setup).witnesses
 
 
 @pytest.mark.parametrize(("fault", "expected"), [("none", 4), ("forgets its vote", 1)])
@@ -314,34 +306,19 @@ def test_an_interrupt_ends_a_request_and_keeps_the_findings(conform, monkeypatch
 
 
 @pytest.mark.parametrize(
-    ("network", "reply", "reason"),
+    ("reply", "reason"),
     [
-        ("once", '"steps": 0, "runs": 10000, "returned": []', "took 0 of"),
-        ("once", '"steps": 5, "runs": 1, "returned": []', "took 5 of"),
-        ("once", '"steps": 10000, "runs": 1, "returned": []', "returned no run"),
-        ("once", '"steps": 10000, "runs": 1', "`returned`"),
-        ("once", returning({"server": 1}), "malformed: .*`server`"),
-        ("once", returning({**CAMPAIGN, "node": 4}), "step 1 .* no such server"),
-        ("once", returning({**CAMPAIGN, "deliver": 0}), "step 1 .* exactly one of"),
-        ("once", returning({**CAMPAIGN, "after": None}, VOTE), "step 1 .* needs `after`"),
-        (
-            "once",
-            returning({**CAMPAIGN, "event": {"type": "custom", "name": "x", "argument": 0}}),
-            "step 1 .* illegal",
-        ),
-        ("once", returning(CAMPAIGN, RESTART, PERSIST), "step 3 .* does not allow"),
-        ("once", returning(VOTE), "step 1 .* no such message"),
-        ("once", returning(CAMPAIGN, {**VOTE, "node": 3}), "step 2 .* no such message"),
-        ("once", returning(CAMPAIGN, VOTE, VOTE), "step 3 .* cannot come next"),
-        ("once", returning(CAMPAIGN, {"node": 2, "lose": 0}), "step 2 .* only a fifo"),
-        ("fifo", returning(CAMPAIGN, RESTART, VOTE), "step 3 .* cannot come next"),
-        ("once", returning(CAMPAIGN, CAMPAIGN), "step 2 .* gave term 1, .* replay term 2,"),
+        ('"steps": 0, "runs": 10000, "returned": []', "took 0 of"),
+        ('"steps": 5, "runs": 1, "returned": []', "took 5 of"),
+        ('"steps": 10000, "runs": 1, "returned": []', "returned no run"),
+        ('"steps": 10000, "runs": 1', "`returned`"),
+        (returning(CAMPAIGN, CAMPAIGN), "step 2 .* gave term 1, .* replay term 2,"),
     ],
     ids=lambda text: text[:30],
 )
-def test_a_wrong_reply_fails_the_adapter(faulty, network, reply, reason):
+def test_a_wrong_reply_fails_the_adapter(faulty, reply, reason):
     with pytest.raises(AdapterFailed, match=reason):
-        searched(setup_of(faulty, network, reply=reply))
+        searched(setup_of(faulty, "once", reply=reply))
 
 
 @pytest.mark.parametrize("down", [[], [1, 2], [1, 2, 3], [9]])

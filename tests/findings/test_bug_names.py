@@ -1,0 +1,139 @@
+"""When a cause gets the name of a known bug, and when that name counts as confirmed."""
+
+from dataclasses import replace
+from types import SimpleNamespace as Fake
+
+import click
+import pytest
+
+from model_check.cli import known_bugs
+from model_check.findings.cost import Cost
+from model_check.findings.signature import RunSignatures
+from model_check.kernel.deadline import Deadline
+from model_check.ladder.results import RungFinding
+from model_check.ladder.verdict import PlanResult
+from model_check.oracle.adapter.process import AdapterFailed
+from spec.monitor.run import RuleViolation
+from tests.findings.test_known_bugs import CRASH, KNOWN, OTHER, bug_of
+
+NAMED, LIKE = "known bug old", "unconfirmed, but like known bug old"
+
+
+class Checked(Fake):
+    """A library whose releases 1 and 2 have ``bug``, as the subject of a check."""
+
+    __hash__ = object.__hash__
+    name, version, base, are_known = "toy", None, None, None
+    library, setup = Fake(versions=("1", "2", "3"), unusual_conditions={}), Fake(adapter=None)
+    builds, shown_by, shows_breaches = "12", "2", True
+
+    def command(self, choice):
+        if choice.version not in self.builds:
+            raise click.ClickException("no compiler")
+        return choice.version
+
+    def is_shown_by(self, release, finding, with_breaches):
+        assert release.presumes != with_breaches
+        if isinstance(self.shown_by, BaseException):
+            raise self.shown_by
+        is_shown = release.version in self.shown_by and finding.actions == 1
+        return is_shown and (self.shows_breaches or not with_breaches)
+
+
+class Release(Fake):
+    def begin(self, _, presumes):
+        self.presumes = presumes
+
+
+@pytest.fixture
+def checked(monkeypatch):
+    checked = Checked(bug=bug_of("old"), deadline=Deadline())
+    checked.bug.versions, checked.bug.corrupts_state = ("1", "2"), True
+    monkeypatch.setattr(known_bugs, "choice_of", lambda _: checked)
+    monkeypatch.setattr(known_bugs, "known_bugs_of", lambda _: [checked.bug])
+    monkeypatch.setattr(known_bugs, "settings_of", lambda _: ())
+    monkeypatch.setattr(known_bugs, "library_command", checked.command)
+    monkeypatch.setattr(known_bugs, "comparison_with", lambda it: Release(version=it, close=tuple))
+    return checked
+
+
+def finding(signature=KNOWN, *violated, **cost):
+    breaches = ((RuleViolation(1, 1, None, None), KNOWN),) * (signature is CRASH)
+    return RungFinding(
+        names=(signature.violates,),
+        actions=1,
+        counterexample=Fake(run=Fake(initial=())),
+        cost=Cost(**{"rules": ("VOTE-ONCE",), "violated": violated} | cost),
+        signatures=RunSignatures((signature,), breaches),
+    )
+
+
+def names(checked, *findings):
+    result = PlanResult(subject=checked, planned=(), costed=findings)
+    costs = known_bugs.with_names(result, checked, checked.deadline).costs
+    assert [cost.cause for cost in costs] == [*range(1, len(costs) + 1)]
+    return ["".join(map(str, cost.known)) for cost in costs]
+
+
+@pytest.mark.parametrize(
+    ("case", "own", "inferred", "warns"),
+    [
+        ({}, NAMED, NAMED, False),
+        ({"shown_by": ""}, LIKE, "", False),
+        ({"shows_breaches": False}, NAMED, "", False),
+        ({"version": "1", "builds": ""}, NAMED, NAMED, False),
+        ({"version": "3"}, "", "", False),
+        ({"base": "a revision"}, "", "", False),
+        ({"builds": "2"}, NAMED, NAMED, True),
+        ({"builds": ""}, LIKE, LIKE, True),
+        ({"shown_by": AdapterFailed("no answer")}, LIKE, LIKE, True),
+    ],
+)
+def test_a_release_with_the_bug_must_show_the_cause(checked, capsys, case, own, inferred, warns):
+    vars(checked).update(case)
+    assert names(checked, finding()) + names(checked, finding(CRASH)) == [own, inferred]
+    assert ("cannot confirm" in capsys.readouterr().err) == warns
+
+
+def test_the_release_must_show_every_finding(checked):
+    assert names(checked, finding(), replace(finding(), actions=2)) == [LIKE]
+
+
+def test_a_long_run_may_pass_a_known_bug_by_chance(checked):
+    assert names(checked, replace(finding(CRASH), is_shortened=False)) == [""]
+
+
+def test_an_interrupt_ends_all_confirming_and_keeps_the_findings(checked):
+    for checked.shown_by in (KeyboardInterrupt(), "2"):
+        assert names(checked, finding()) == [LIKE]
+
+
+def test_a_harmless_deviation_explains_no_real_harm(checked):
+    harm, unseen = "ElectionSafety", (("ElectionSafety", "unseen"),)
+    assert names(checked, finding(KNOWN, harm)) == [NAMED]
+    assert names(checked, finding(), finding(KNOWN, harm, rules=(), lesser=unseen)) == [NAMED] * 2
+    checked.bug.kind = "harmless deviation"
+    assert names(checked, finding(KNOWN, harm)) == [""]
+    assert names(checked, finding(KNOWN, harm, lesser=unseen)) == ["old, harmless deviation"]
+
+
+@pytest.mark.parametrize(("shown_by", "known"), [("2", [NAMED]), ("", [LIKE] * 2)])
+def test_only_confirmed_causes_merge_and_unknown_causes_come_first(checked, shown_by, known):
+    checked.shown_by = shown_by
+    unknown = finding(OTHER, "LogMatching"), finding(OTHER, "Progress")
+    assert names(checked, finding(), finding(KNOWN, "Totality"), *unknown) == ["", "", *known]
+
+
+def test_a_cause_that_fails_the_check_comes_before_an_unknown_one(checked):
+    assert names(checked, finding(OTHER, fail_on="safety"), finding()) == [NAMED, ""]
+
+
+@pytest.mark.parametrize(
+    "case",
+    [{}, {"version": None}, {"base": "a revision"}, {"depth": "deep"}, {"fail_on": "safety"}],
+)
+def test_only_a_plain_quick_check_of_a_tested_release_hurries(checked, case):
+    vars(checked).update({"version": "1", "depth": "quick", "fail_on": "any"} | case)
+    known_bugs.hurry_over_known_bugs(checked, checked)
+    answers = checked.are_known and [checked.are_known([finding(it)]) for it in (KNOWN, OTHER)]
+    assert answers == (None if case else [True, False])
