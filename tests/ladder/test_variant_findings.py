@@ -22,7 +22,9 @@ def finding(*signatures, name="VOTE-ONCE"):
 
 def result_with(reported, *seen, earlier=()):
     runs = [VariantRun(signature, frozenset(earlier), (), [], None) for signature in seen]
-    subject = Fake(kind="adapter", finding_of=lambda run, *_: finding(run.signature))
+    subject = Fake(
+        kind="adapter", profile=None, base=None, finding_of=lambda run, *_: finding(run.signature)
+    )
     searched = RungResult(rung=None, coverage=Fake(variants=Fake(runs=runs)))
     results = RungResult(rung=None, findings=(reported,)), searched
     return PlanResult(subject=subject, planned=(), results=results)
