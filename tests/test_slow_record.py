@@ -88,6 +88,16 @@ def test_a_release_resumes_with_the_interrupted_part(clone):
     assert clone.slow() == ["two"]
 
 
+def test_a_release_runs_in_pieces_and_a_failure_does_not_hold_up_the_next(clone, capsys):
+    piece = "--release", "--budget=5m"
+    assert clone.slow("--release", "--budget=1m", code=2) == []
+    assert clone.slow(*piece, one=lambda: 1, code=1) == ["one"]
+    assert clone.slow(*piece) == ["two"]
+    assert "not complete: ~3.0 min are deferred" in capsys.readouterr().out
+    assert clone.slow(*piece) == ["one"]
+    assert "deferred" not in capsys.readouterr().out
+
+
 def test_a_named_part_always_runs_and_its_failure_replaces_a_pass(clone):
     clone.slow()
     assert clone.slow("one", one=lambda: 1, code=1) == ["one"]

@@ -16,7 +16,7 @@ from pathlib import Path
 
 from slow_checks.changes import GitError, merge_base
 from slow_checks.parts import DamagedFileError, Part, read_parts
-from slow_checks.planning import BUDGET, Planner, nights, within_budget
+from slow_checks.planning import BUDGET, Planner, next_piece, nights, within_budget
 from slow_checks.record import Record
 from slow_checks.running import run
 
@@ -33,8 +33,8 @@ def main(root: Path, arguments: Sequence[str]) -> int:
     given = parser.parse_args(arguments)
     if given.parts and (given.release or given.changed is not None or given.nightly is not None):
         parser.error("give parts or a tier, not both")
-    if given.budget is not None and given.changed is None:
-        parser.error("--budget needs --changed")
+    if given.budget is not None and given.changed is None and not given.release:
+        parser.error("--budget needs --changed or --release")
     try:
         check = _check_tier if given.changed is None else _check_change
         return 0 if check(root, read_parts(root), Record(root), given) else 1
@@ -74,7 +74,8 @@ def _parser() -> argparse.ArgumentParser:
         "--budget",
         type=_parse_minutes,
         metavar="TIME",
-        help=f"the most that --changed selects, such as 45m, 2h or all (default: {BUDGET}m)",
+        help="the most to select, such as 45m, 2h or all "
+        f"(default: {BUDGET}m for --changed, all for --release)",
     )
     parser.add_argument(
         "--list", action="store_true", help="show the chosen parts and why, and run nothing"
@@ -121,15 +122,21 @@ def _check_tier(root: Path, parts: list[Part], record: Record, given: argparse.N
         parts = rotation[given.nightly % len(rotation)]
     elif given.parts:
         parts = [part for name in given.parts for part in _parts_named(name, parts)]
-    planner, chosen = Planner(root, record), []
-    for part in parts:
-        is_due, reason = planner.state(part)
-        if is_due or is_night or given.parts:
-            chosen.append(part)
-        cost = _cost([part], record) if part in chosen else "done"
+    planner = Planner(root, record)
+    states = {part: planner.state(part) for part in parts}
+    due = [part for part, (is_due, _) in states.items() if is_due or is_night or given.parts]
+    chosen = due if given.budget is None else next_piece(due, given.budget, record)
+    if due and not chosen:
+        raise UsageError(f"no remaining part fits into {given.budget:g} min; raise --budget")
+    for part, (_, reason) in states.items():
+        cost = _cost([part], record) if part in chosen else "deferred" if part in due else "done"
         _print_row(part.name, cost, f"{part.what} [{reason}]")
     _print_row("in all", _cost(chosen, record))
-    return given.list or not chosen or run(root, chosen, None if is_night else record)
+    passed = given.list or not chosen or run(root, chosen, None if is_night else record)
+    if deferred := [part for part in due if part not in chosen]:
+        print(f"\n== the release is not complete: {_cost(deferred, record)} are deferred")
+        print("To continue, repeat the command.")
+    return passed
 
 
 def _parts_named(name: str, parts: Sequence[Part]) -> list[Part]:

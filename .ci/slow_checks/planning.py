@@ -91,6 +91,21 @@ def within_budget(parts: Iterable[Part], minutes: float, record: Record) -> list
     return chosen
 
 
+def next_piece(parts: Sequence[Part], minutes: float, record: Record) -> list[Part]:
+    """Those of a release's remaining ``parts`` that run next, within ``minutes``.
+
+    Background parts are spread evenly among the others, so that each piece has some to fill its
+    idle time. Parts that have failed come last, or they could take the budget of every piece.
+    """
+
+    def priority(part: Part) -> tuple[bool, float]:
+        queue = [other for other in parts if other.background == part.background]
+        entry = record.entries.get(part.name)
+        return entry is not None and entry.result == "failed", queue.index(part) / len(queue)
+
+    return sorted(within_budget(sorted(parts, key=priority), minutes, record), key=parts.index)
+
+
 def nights(parts: Sequence[Part], record: Record) -> list[list[Part]]:
     """``parts``, divided into nights of about equal length."""
     rotation: list[list[Part]] = [[] for _ in range(max(1, ceil(record.total(parts) / NIGHT)))]
