@@ -13,7 +13,7 @@ from slow_checks.changes import GitError, project_files
 from slow_checks.cli import main
 from slow_checks.distance import Dependencies, Distance, Link, is_below
 from slow_checks.parts import Part, read_parts
-from slow_checks.planning import BUDGET, Planner, nearest_first, nights, within_budget
+from slow_checks.planning import BUDGET, Planner, nearest_first, next_piece, nights, within_budget
 from slow_checks.record import Record
 from tests.mutation.packages import PACKAGES
 from tests.slow import conftest as sharding
@@ -89,8 +89,8 @@ def test_every_part_has_recorded_minutes_or_an_estimate():
     ("file", "nearest"),
     [
         ("model_check/wiretap/lab/hook/new.go", "lab"),
-        ("model_check/wiretap/threaded/runs.py", "hashicorp"),
-        ("model_check/libraries/hashicorp_raft/findings/new.json", "hashicorp"),
+        ("model_check/wiretap/threaded/runs.py", "hashicorp hashicorp_bugs"),
+        ("model_check/libraries/hashicorp_raft/findings/new.json", "hashicorp hashicorp_bugs"),
         ("model_check/libraries/raft_rs/Cargo.lock", "raft_rs"),
         ("model_check/kernel/distributed/driver.py", "ray"),
         ("spec/proof/guards/__init__.py", "diff_rules guards"),
@@ -121,6 +121,11 @@ def test_each_file_gets_its_nearest_part_before_any_gets_a_second():
     order = list(nearest_first(distances, RECORD))
     assert order == [own, direct, narrow, indirect, wide]
     assert within_budget(order, 20, RECORD) == [own, direct, indirect]
+
+
+def test_a_piece_of_a_release_has_its_share_of_the_background_parts():
+    parts = [Part("part", "", 1, background=number < 2) for number in range(6)]
+    assert next_piece(parts, 3, RECORD) == [parts[0], parts[2], parts[3]]
 
 
 def test_every_package_with_a_mutation_score_is_in_one_part():
@@ -164,6 +169,9 @@ def test_a_change_of_a_script_touches_the_parts_that_run_it():
         "raft_rs",
         "etcd",
         "hashicorp",
+        "hashicorp_bugs",
+        "etcd_raft_deep",
+        "raft_rs_deep",
         "history",
         "kafka_raft",
         "libraries",

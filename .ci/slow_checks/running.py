@@ -25,6 +25,9 @@ from slow_checks.parts import PARTS, Part
 from slow_checks.record import Record
 
 _POLL_SECONDS = 0.1
+_TUNING = {"OPENBLAS_NUM_THREADS": "1", "GLIBC_TUNABLES": "glibc.malloc.hugetlb=1"}
+"""Saves processor time, as in ``.ci/run``. Only for the background, since huge pages would change
+the memory and the speeds that other parts measure."""
 
 
 def run(root: Path, parts: Sequence[Part], record: Record | None) -> bool:
@@ -102,7 +105,7 @@ class _Runner:
         with subprocess.Popen(
             ["nice", "-n", "19", "bash", "-c", command],
             cwd=self._root,
-            env=self._environment,
+            env=_TUNING | self._environment,
             stdin=subprocess.DEVNULL,
             stdout=log,
             stderr=log,

@@ -21,7 +21,7 @@ def test_many_runs_of_a_state_machine(machine) -> None:
 
 
 @given(leader_terms(3))
-@settings(max_examples=400)
+@settings(max_examples=2000)
 def test_successive_leaders_of_three_servers(history: list[LeaderTerm]) -> None:
     play(3, history)
 
@@ -30,9 +30,3 @@ def test_successive_leaders_of_three_servers(history: list[LeaderTerm]) -> None:
 @settings(max_examples=200)
 def test_successive_leaders_of_five_servers(history: list[LeaderTerm]) -> None:
     play(5, history)
-
-
-@given(leader_terms(3))
-@settings(max_examples=2000)
-def test_successive_leaders_in_many_runs(history: list[LeaderTerm]) -> None:
-    play(3, history)

@@ -18,6 +18,7 @@ from raft_ref.cluster.simulation import (
 from spec import formats
 from tests.cluster.test_simulation import problems
 from tests.support.cluster_bugs import EVERYTHING, REPETITIVE
+from tests.support.sizes import sized
 
 
 def simulated_by_command(
@@ -55,6 +56,6 @@ def test_the_number_of_jobs_changes_nothing(capsys: pytest.CaptureFixture[str]) 
     ],
 )
 def test_many_runs_hold(scale: SimulationScale) -> None:
-    for seed in range(80):
+    for seed in range(sized(30, full=80)):
         outcome = simulate(seed, scale)
         assert list(problems(outcome, judges_traces=seed % 10 == 0)) == [], f"seed {seed}"

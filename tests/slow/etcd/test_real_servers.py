@@ -11,9 +11,10 @@ from model_check.wiretap.files import check_wire_file
 from tests.integration.packaging.shell import succeed
 from tests.support.etcd_cluster import FIRST, RecordedEtcd
 from tests.support.etcd_runs import healthy_run, lossy_run, restart_leader
+from tests.support.sizes import sized
 
 SERVER = Path(__file__).with_name("server")
-SEEDS = range(10)
+SEEDS = range(sized(4, full=10))
 
 
 @pytest.fixture(scope="session", params=["debian", "module"])

@@ -2,12 +2,9 @@
 
 import pytest
 
-from tests.support.edits import edited_release, read_edits
-from tests.support.libraries import run_on
+from tests.support.deep import SEEDS, assert_conforms_with_all_fixes
 
 
-@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.parametrize("seed", SEEDS)
 def test_the_fixed_library_conforms(seed, tmp_path):
-    source = edited_release("etcd-raft", tmp_path, read_edits("etcd-raft").values())
-    done = run_on("etcd-raft", "conform", "--source", source, "--depth=deep", f"--seed={seed}")
-    assert done.returncode == 0, done.stdout
+    assert_conforms_with_all_fixes("etcd-raft", seed, tmp_path)

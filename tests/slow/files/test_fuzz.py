@@ -16,9 +16,10 @@ import pytest
 from model_check.studies import mutant_adapter
 from tests.support.damaged_files import KINDS, command, require_an_answer, require_text
 from tests.support.paths import PEERS, SUPPORT
+from tests.support.sizes import sized
 
 FIRST = int(os.environ.get("FUZZ_SEED") or random.randrange(10**9))  # noqa: S311
-COUNT = int(os.environ.get("FUZZ_SEEDS", "1000"))
+COUNT = int(os.environ.get("FUZZ_SEEDS") or sized(300, full=1000))
 ODD = (sys.executable, SUPPORT / "odd_replies.py")
 TOY = (sys.executable, PEERS / "toy/adapter.py")
 CORE = (sys.executable, "-m", mutant_adapter.__name__)

@@ -10,35 +10,27 @@ import pytest
 from model_check.cli.main import run
 from model_check.libraries.catalogue import choose
 from model_check.libraries.known_bugs import known_bugs_of
-from tests.support.hashicorp import FIXES, MUTANTS, NAME, RELEASE, VERSION, edited_copy
-from tests.support.libraries import report_on, run_on
+from tests.support.hashicorp import FIXES, NAME, VERSION, edited_copy
+from tests.support.libraries import report_on
+from tests.support.sizes import sized
 
 REPORTED = "concurrent-heartbeat", "stuck-transfer", "conflicting-snapshot"
 """Issues 695 to 697."""
+SAMPLE = "--seed=1", "--depth", sized("quick", full="standard")
+"""The options of a check that finds all three."""
 
 
 def conform(library, place, *options):
     return report_on(library, "conform", "--save-schedule", place / "found", *options)
 
 
-def names(report):
-    return {each["name"] for each in report["causes"]}
-
-
 def known_names(report):
     return {match["name"] for cause in report["causes"] for match in cause["known"]}
 
 
-@pytest.fixture(scope="module")
-def baseline(tmp_path_factory):
-    place = tmp_path_factory.mktemp("baseline")
-    conform(RELEASE, place, "--baseline", place / "known.toml", "--update-baseline")
-    return place / "known.toml"
-
-
 @pytest.mark.parametrize("version", choose(NAME).library.versions)
 def test_the_reported_bugs_are_found_and_each_cause_replays(version, tmp_path, capsys):
-    report = conform(f"{NAME}@{version}", tmp_path, "--seed=1")
+    report = conform(f"{NAME}@{version}", tmp_path, *SAMPLE)
     assert known_names(report) >= {*REPORTED}
     assert report["doubts"] == []
     for cause in report["causes"]:
@@ -60,7 +52,7 @@ def test_a_known_bug_has_a_fix_and_replays_by_name(bug):
 
 def test_the_findings_of_the_reported_bugs_go_with_their_fixes(tmp_path):
     source = edited_copy(tmp_path / "fixed", REPORTED)
-    found = known_names(conform(NAME, tmp_path, "--source", source))
+    found = known_names(conform(NAME, tmp_path, "--source", source, *SAMPLE))
     assert found
     assert found.isdisjoint(REPORTED)
 
@@ -68,16 +60,3 @@ def test_the_findings_of_the_reported_bugs_go_with_their_fixes(tmp_path):
 def test_with_all_fixes_it_conforms(tmp_path):
     report = conform(NAME, tmp_path, "--source", edited_copy(tmp_path / "fixed", FIXES))
     assert (report["verdict"], report["reached"]["recoveries"]) == ("conforms", report["planned"])
-
-
-def test_a_baseline_holds_for_another_seed(baseline):
-    done = run_on(RELEASE, "conform", "--baseline", baseline, "--seed=2")
-    assert done.returncode == 0, done.stdout
-
-
-@pytest.mark.parametrize("mutant", MUTANTS)
-def test_a_baseline_hides_no_planted_bug(mutant, baseline, tmp_path):
-    source = edited_copy(tmp_path / "planted", [mutant])
-    assert names(
-        conform(NAME, tmp_path, "--source", source, "--baseline", baseline, "--stop-at-first")
-    )

@@ -15,6 +15,7 @@ from model_check.raft.mutants import MUTANTS
 from spec.monitor.fallbacks import FALLBACKS
 from spec.properties import PROPERTY_NAMES
 from tests.spec.test_mutants import assert_expected_verdict
+from tests.support.sizes import sized
 
 OF_FEATURES = [name for name, each in MUTANTS.items() if each.bounds.needed_features]
 MILESTONES = {
@@ -61,6 +62,8 @@ def test_without_this_property_a_mutant_survives(name: str) -> None:
 TOO_LARGE = "snapshot-acknowledges-old-log"
 """Within its bounds, the core has more states than a quarter of an hour suffices for."""
 WITHIN = {(each.bounds, each.beam): name for name, each in MUTANTS.items() if name != TOO_LARGE}
+MOST_STATES = sized(300_000, full=None)
+"""The limit on a search of the core, which the part `proofs` shows to be safe without bounds."""
 
 
 def test_where_the_bounds_are_too_large_the_core_holds_as_deep_as_the_mutant_fails() -> None:
@@ -80,8 +83,9 @@ def test_the_core_itself_holds_within_the_bounds_of_every_mutant(
     means = Means(eager=True, forget=True)
     if beam is not None:
         means = Means(eager=True, beam=beam, workers=WORKERS_OF_BEAM)
-    found = check(Setup(bounds=bounds), means=means)
-    assert found.exploration.verdict == ("holds" if beam is None else "inconclusive")
+    found = check(Setup(bounds=bounds), Budget(max_states=MOST_STATES), means).exploration
+    is_cut = MOST_STATES is not None and found.orbits >= MOST_STATES
+    assert found.verdict == ("inconclusive" if is_cut or beam is not None else "holds")
 
 
 @pytest.mark.parametrize("name", [name for name in OF_FEATURES if MUTANTS[name].kind != "bug"])

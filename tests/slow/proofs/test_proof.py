@@ -11,6 +11,7 @@ from model_check.proof.prove import (
     UNSAT_CORES,
 )
 from tests.spec.test_proof import validated
+from tests.support.sizes import sized
 
 
 def test_all_properties_are_proved_by_both_solvers(capsys: pytest.CaptureFixture[str]) -> None:
@@ -20,7 +21,7 @@ def test_all_properties_are_proved_by_both_solvers(capsys: pytest.CaptureFixture
     assert (report["core"]["verdict"], report["core"]["features"]) == ("proved", [*PROVED_FEATURES])
 
 
-@pytest.mark.parametrize("options", ["--seed 100", "--seed 200 --rules-only"])
+@pytest.mark.parametrize("options", ["--seed 200 --rules-only", *sized([], full=["--seed 100"])])
 def test_all_properties_are_proved_with_other_seeds(options: str) -> None:
     """The rules get more seeds than the core, since only their queries have quantifiers."""
     assert run(["prove", *options.split()]) == 0

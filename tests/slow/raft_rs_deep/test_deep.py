@@ -2,17 +2,16 @@
 
 import pytest
 
+from tests.support.deep import SEEDS, assert_conforms_with_all_fixes
 from tests.support.edits import edited_release, read_edits
 from tests.support.libraries import run_on
 
 TIMINGS = read_edits("raft-rs", "timings.toml")
 
 
-@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.parametrize("seed", SEEDS)
 def test_the_fixed_library_conforms(seed, tmp_path):
-    source = edited_release("raft-rs", tmp_path, read_edits("raft-rs").values())
-    done = run_on("raft-rs", "conform", "--source", source, "--depth=deep", f"--seed={seed}")
-    assert done.returncode == 0, done.stdout
+    assert_conforms_with_all_fixes("raft-rs", seed, tmp_path)
 
 
 @pytest.mark.parametrize("timing", TIMINGS)

@@ -10,6 +10,7 @@ from model_check.rules.necessity import (
     SearchScope,
     find_sufficiency,
 )
+from tests.support.sizes import sized
 
 LARGEST = [
     SearchScope(max_term=3, reduced=True),
@@ -20,14 +21,24 @@ LARGEST = [
 """These take a quarter of an hour together. ``raft-ref rules sufficient`` explores them whole."""
 
 
-@pytest.mark.parametrize("search", [each for each in SUFFICIENT if each not in LARGEST], ids=str)
-def test_the_rules_are_enough_wherever_it_is_said(search: SearchScope) -> None:
-    assert find_sufficiency(search).exploration.verdict == "holds"
+def most_states(scope: SearchScope) -> int | None:
+    """The states after which the search of ``scope`` may end; None if it must be complete.
+
+    The part `proofs` shows without bounds that the rules are enough, except for leases, follower
+    reads and redirects. Where it does, a search is only a second opinion.
+    """
+    if scope.leases or scope.requests or scope.redirects:
+        return None
+    return sized(100_000, full=300_000 if scope in LARGEST else None)
 
 
-@pytest.mark.parametrize("search", LARGEST, ids=str)
-def test_the_rules_are_enough_in_the_first_states_of_the_largest_scopes(search) -> None:
-    assert search in SUFFICIENT
-    found = find_sufficiency(search, Budget(max_states=300_000)).exploration
+def test_the_largest_scopes_are_among_those_that_are_claimed() -> None:
+    assert {*LARGEST} <= {*SUFFICIENT}
+
+
+@pytest.mark.parametrize("scope", SUFFICIENT, ids=str)
+def test_the_rules_are_enough_wherever_it_is_said(scope: SearchScope) -> None:
+    limit = most_states(scope)
+    found = find_sufficiency(scope, Budget(max_states=limit)).exploration
     assert found.violation is None
-    assert found.states >= 300_000
+    assert found.verdict == "holds" or (limit and found.states >= limit)

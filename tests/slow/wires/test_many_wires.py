@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from tests.support.paths import ROOT
+from tests.support.sizes import sized
 from tests.support.wires import (
     BATCH,
     BUGS,
@@ -16,15 +17,17 @@ from tests.support.wires import (
     wire_of,
 )
 
-RUNS = 200_000
+BATCHES = 200
+"""Each has its own subject and features, so a smaller sample has shorter batches, and no fewer."""
+RUNS = sized(BATCH // 4, full=BATCH)
 
 
-@pytest.mark.parametrize("batch", range(RUNS // BATCH))
+@pytest.mark.parametrize("batch", range(BATCHES))
 def test_no_correct_run_is_accused(batch):
-    accused, reached = accused_in(batch)
+    accused, reached = accused_in(batch, RUNS)
     assert accused == []
     assert reached["runs that commit"], reached
-    assert reached["inconclusive"] < BATCH // 5, reached
+    assert reached["inconclusive"] < RUNS // 5, reached
 
 
 @pytest.mark.parametrize(("is_one_way", "words"), [(False, "finds {} of the"), (True, "and {} in")])

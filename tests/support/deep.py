@@ -1,0 +1,27 @@
+"""``conform --depth deep`` on a library whose known bugs are fixed."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from unittest.mock import patch
+
+from model_check.ladder import plan
+from tests.support.edits import edited_release, read_edits
+from tests.support.libraries import run_on
+from tests.support.sizes import sized
+
+SEEDS = range(sized(1, full=3))
+_LONG_SIMULATIONS = [
+    rung for rung in plan.WITH_SIMULATIONS if rung.depth == "deep" and rung.simulation_seconds
+]
+_LEFT_OUT = sized(_LONG_SIMULATIONS[1:], full=[])
+"""These take over half of the time, and are larger samples of the simulations in ``standard``."""
+RUNGS = tuple(rung for rung in plan.WITH_SIMULATIONS if rung not in _LEFT_OUT)
+
+
+def assert_conforms_with_all_fixes(library: str, seed: int, directory: Path) -> None:
+    """Write the fixed library to ``directory``, and require that `RUNGS` find nothing in it."""
+    source = edited_release(library, directory, read_edits(library).values())
+    with patch.object(plan, "WITH_SIMULATIONS", RUNGS):
+        done = run_on(library, "conform", "--source", source, "--depth=deep", f"--seed={seed}")
+    assert done.returncode == 0, done.stdout
