@@ -8,11 +8,12 @@ import pytest
 from model_check.drive.healing import exemptions
 from model_check.drive.healing.cluster import RunningCluster
 from model_check.drive.healing.contacts import LeaderContacts
+from model_check.drive.healing.finding import with_stall
 from model_check.drive.healing.limits import LARGE, OWN_ENTRIES, PERIODS, RecoveryLimits
 from model_check.drive.healing.symptoms import symptom_of
 from model_check.drive.healing.unmet import UnmetGoal
 from model_check.drive.run import RunMove, delivery_of, loss_of
-from model_check.findings.stall import StuckRead
+from model_check.findings.stall import Stall, StuckRead
 from raft_ref import (
     Apply,
     ClientRequest,
@@ -269,3 +270,14 @@ def test_a_large_cluster_makes_progress_only_towards_what_it_had():
         assert [is_progress(server(), message=message) for _ in range(2)] == [True, False]
     limits = RecoveryLimits(run_in(server(LARGE + 1)))
     assert not is_progress(server())
+
+
+@pytest.mark.parametrize(
+    ("period", "key"), [*enumerate(["no-leader", LAGS.key, LAGS.key, "no-leader"])]
+)
+def test_a_stall_is_named_for_a_goal_that_outlasts_a_period_of_its_first_cycle(period, key):
+    unmet = UnmetGoal("no-leader", "")
+    ends = [Fake(state=state, run=run_in(), unmet=unmet, outlasting=None) for state in "abab"]
+    ends[period].outlasting = LAGS
+    stall = Stall("Progress", "", begins=0, timeouts=4)
+    assert with_stall(ends, stall, is_endless=False).stall.key == key

@@ -12,6 +12,7 @@ from model_check.drive.failures import HANG_COST, RESTART_COST
 from model_check.oracle.adapter.cluster import Cluster
 from model_check.oracle.adapter.process import AdapterFailed, Unanswered
 from model_check.oracle.adapter.replies import SimulateOk
+from model_check.oracle.adapter.requests import SimulateRequest
 from model_check.oracle.adapter.simulation import ReturnedRun, SuspectedStall
 from model_check.oracle.guided.adapter import AdapterServers
 from model_check.oracle.self_test import simulation as self_test
@@ -223,3 +224,19 @@ def test_the_self_test_reports_under_a_tenth_of_the_declared_speed(
     assert self_test.with_simulation(passed) == {"replayed_steps": 2, "low_speed": low_speed}
     passed.verdict = "failed"
     assert self_test.with_simulation(passed) is passed
+
+
+@pytest.mark.parametrize(
+    ("steps", "runs", "least", "returned", "complaint"),
+    [
+        (9, 1, 0, ["a run"], None),
+        (10, 1, 100, [], None),
+        (10, 1, 0, [], "returned no run"),
+        (8, 1, 0, ["a run"], "took 8 of"),
+        (0, 10, 0, ["a run"], "took 0 of"),
+    ],
+)
+def test_a_reply_must_have_done_the_requested_work(steps, runs, least, returned, complaint):
+    reply = Fake(steps=steps, runs=runs, returned=returned)
+    unmet = SimulateRequest.unmet_by(Fake(steps=10, min_surprise=least), reply)
+    assert complaint in unmet if complaint else unmet is None

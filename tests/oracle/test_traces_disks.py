@@ -175,6 +175,15 @@ FOLLOWS = showing(request(1, [ENTRY], 1), current_term=1, commit_index=1, **ONE)
             None,
             id="a-crash-brings-the-replaced-entry-back",
         ),
+        pytest.param(
+            [
+                HOLDS,
+                persists(current_term=1, last_log_index=1),
+                showing(RESTART, current_term=1, **NOTHING),
+            ],
+            "RESTART-LOG",
+            id="a-written-entry-is-lost-before-its-acknowledgement",
+        ),
         pytest.param([*APPENDS, COMMITS], "COMMIT-QUORUM", id="a-leader-counts-itself-too-early"),
         pytest.param(
             [*APPENDS, persists(last_log_index=1), COMMITS], None, id="a-leader-counts-itself"

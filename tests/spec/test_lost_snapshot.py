@@ -2,7 +2,16 @@
 
 import pytest
 
-from raft_ref import Entry, Log, Members, NodeState, PersistentState, Receive, Restart
+from raft_ref import (
+    Entry,
+    HeartbeatTimeout,
+    Log,
+    Members,
+    NodeState,
+    PersistentState,
+    Receive,
+    Restart,
+)
 from raft_ref.disk import AsyncDisk, Write
 from spec.observation.evidence import Evidence
 from spec.observation.monitor_state import MonitorState
@@ -20,3 +29,13 @@ def test_the_old_log_is_confirmed_as_far_as_it_was(confirmed, term):
     follower = MonitorState(1, Members.all_voting({1, 2, 3}), old, evidence, idle)
     follower = observe(follower, Receive(snapshot(3, 2, term)), new, (), writing).after
     assert observe(follower, Restart(), old, (), idle).after.evidence.confirmed_index == confirmed
+
+
+@pytest.mark.parametrize("is_first_written", [False, True])
+def test_of_two_snapshots_a_crash_brings_back_the_log_before_the_first_unwritten(is_first_written):
+    old, first, second = Log((Entry(1, "a"),)), Log((), 2, 1), Log((), 3, 1)
+    state = NodeState(PersistentState(1, log=first), commit_index=2)
+    disk = AsyncDisk(PersistentState(1, log=first if is_first_written else old))
+    before = MonitorState(1, Members.all_voting((1, 2)), state, Evidence(replaced_log=old), disk)
+    seen = observe(before, HeartbeatTimeout(), state.with_log(second), (), disk)
+    assert seen.after.evidence.replaced_log == (first if is_first_written else old)
