@@ -251,3 +251,19 @@ NEXT_TERM = showing(campaign(2), **state(2, 3, ENTRY))
 def test_a_crash_undoes_only_the_unwritten_steps(lines: list[Json], rule: str | None) -> None:
     found = verdict_on(encoded([WRITES | {"synchronous": True}, START, *lines]))
     assert (found.violation and found.violation.name, found.reason) == (rule, None)
+
+
+@pytest.mark.parametrize(
+    ("stored", "term", "rule"), [(2, 2, None), (None, 2, "VOTE-DURABLE"), (2, 3, "VOTE-DURABLE")]
+)
+def test_a_restart_that_shows_no_vote_keeps_the_stored_vote_of_its_term(stored, term, rule):
+    lines = [
+        showing(campaign(2, source=2), **state(2, stored)),
+        persists(current_term=2, voted_for=stored),
+        showing(campaign(4, source=3), current_term=4),
+        showing(RESTART, current_term=term, **NOTHING),
+        campaign(term, source=2),
+        sends("RequestVoteReply", 2, term=term, vote_granted=True),
+    ]
+    found = verdict_on(encoded([WRITES, START, *lines]))
+    assert (found.violation and found.violation.name) == rule

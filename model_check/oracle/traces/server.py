@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
-from msgspec import UnsetType
+from msgspec import UNSET, UnsetType
 
 from model_check.oracle.traces.belief import belief_amid, first_belief, recording
 from model_check.oracle.traces.candidates import StepContext
@@ -257,7 +257,7 @@ class TracedServer:
         end = last_index(stored)
         logs = [] if end is None else self._past.written(now.log, end, last_term(stored))
         # In doubt, a crash must keep the least of these, and a message may promise the most.
-        if logs and len(self.estimated.beliefs) == 1:
+        if logs and all(belief.log is now.log for belief in self.estimated.beliefs):
             common = (last_common_index(SharedLog(now.log), SharedLog(each)) for each in logs)
             self._past.store(now.log, min(common))
         is_replaced = bool(logs) and logs[0].last_index < now.log.beginning.last_index
@@ -313,7 +313,7 @@ class TracedServer:
         if not self.is_certain:
             # Any of these may explain what follows. If none does, that proves no violation.
             self.estimated = replace(self.estimated, beliefs=self.estimated.beliefs[:MAX_GUESSES])
-        self._restore(context.event)
+        self._restore(context.event, context.step.observed)
         if self.claims.is_synchronous:
             return
         self._past.add(context, allowed, self.estimated)
@@ -336,12 +336,16 @@ class TracedServer:
         """Take the server to be in the state that a step shows, however it came there."""
         self.is_certain = False
         self.estimated = self.estimated.as_observed(step, event, chains)
-        self._restore(event)
+        self._restore(event, step.observed)
 
-    def _restore(self, event: ObservedEvent) -> None:
+    def _restore(self, event: ObservedEvent, seen: ObservedFields) -> None:
         """After a crash, the server has what is on its disk."""
         if self.durable is not None and isinstance(event, Restart):
-            self.durable = self.estimated.beliefs[0].state.persistent
+            left = self.estimated.beliefs[0].state.persistent
+            # A vote that the line does not show is a guess, which must not replace a stored vote.
+            if seen.voted_for is UNSET and left.current_term == self.durable.current_term:
+                left = replace(left, voted_for=self.durable.voted_for or left.voted_for)
+            self.durable = left
 
 
 def _severity(broken: Sequence[tuple[Rule, Mismatch]]) -> tuple[int, int]:
