@@ -1,7 +1,9 @@
-"""The option ``--shard``, with which ``.ci/slow`` runs a share of a long part's tests."""
+"""The option ``--shard``, with which ``.ci/slow`` runs a share of a long part's tests; and the
+garbage collection of slow tests."""
 
 from __future__ import annotations
 
+import gc
 import re
 from argparse import ArgumentTypeError
 
@@ -19,6 +21,16 @@ def parse_shard(text: str) -> slice:
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--shard", type=parse_shard, metavar="K/N", help="every Nth test from the Kth")
+
+
+def pytest_configure() -> None:
+    """Collect garbage rarely: long searches would spend up to a fifth of their time on it."""
+    gc.set_threshold(500_000)
+
+
+def pytest_runtest_teardown() -> None:
+    """Free a test's last cycles, which may hold large arrays."""
+    gc.collect(0)
 
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
