@@ -128,7 +128,11 @@ impl Server for Node {
                 self.purge(index);
             }
             Event::Change { members } => self.change(&members),
-            Event::ApplyTurn => self.host.get().machine.take_turn(),
+            Event::ApplyTurn if !self.host.get().machine.is_waiting() => {}
+            Event::ApplyTurn => {
+                self.host.get().machine.take_turn();
+                activity = Activity::Other;
+            }
             other => unreachable!("{other:?} is not among the declared events"),
         }
         self.observe();

@@ -119,8 +119,9 @@ impl Node {
         let (host, core) = (&mut *self.host.get(), &self.core);
         let stored = &host.disk.cached;
         let (vote, last) = (stored.vote, stored.last_log_id());
+        let applied = host.machine.due_in_metrics(all.last_applied);
         for (name, shown, in_subset, due) in [
-            ("last_applied", all.last_applied, data.last_applied, host.machine.applied),
+            ("last_applied", all.last_applied, data.last_applied, applied),
             ("snapshot", all.snapshot, data.snapshot, stored.snapshot_end()),
             ("purged", all.purged, data.purged, stored.purged),
         ] {

@@ -1,4 +1,4 @@
-"""``--against`` on changes that only slow a library down on its way to an old bug."""
+"""Changes that only slow a library down, also on its way to an old bug, add no finding."""
 
 from contextlib import closing, contextmanager
 
@@ -20,7 +20,8 @@ from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from raft_ref import ReadRequest
 from raft_ref.disk import WriteCompleted
-from tests.support.libraries import LIBRARIES
+from tests.support.edits import TextEdit, edited_release
+from tests.support.libraries import LIBRARIES, played_on
 
 
 @contextmanager
@@ -72,3 +73,18 @@ def test_a_bug_that_the_base_avoids_only_by_being_faster_is_old(tmp_path):
     schedule, earlier = "openraft/change-after-a-short-probe.txt", frozenset({"APPEND-LEADER"})
     with played(choose("openraft", tmp_path), "0.9.26", schedule, earlier) as (run, base):
         assert_only_a_similar_run_shows("MEMBERS-ADJACENT", run, base)
+
+
+def test_metrics_may_lag_until_the_last_call_of_a_batch(tmp_path):
+    singly = TextEdit(
+        "src/core/sm/worker.rs",
+        "let apply_results = self.state_machine.apply(entries).await?;",
+        "let mut apply_results = vec![];"
+        "for entry in entries { "
+        "apply_results.extend(self.state_machine.apply([entry]).await?); }",
+    )
+    source = edited_release("openraft@0.9.26", tmp_path, [[singly]])
+    replay = played_on("openraft", LIBRARIES / "openraft/batch-in-parts.txt", source).replay
+    assert not replay.findings
+    turns = replay.run.moments[-3:]
+    assert len({moment.outcome.state.fingerprint for moment in turns}) == 3

@@ -99,9 +99,10 @@ fn inspect(node: &mut Node) {
     let raft = node.raft.clone();
     {
         let host = &mut *node.host.get();
+        let applied = raft.watch_apply_progress().get();
         for (name, shown, due) in [
             ("commit progress", raft.watch_commit_progress().get(), committed(&node.core)),
-            ("apply progress", raft.watch_apply_progress().get(), host.machine.applied),
+            ("apply progress", applied, host.machine.due_in_metrics(applied)),
             (
                 "snapshot progress",
                 raft.watch_snapshot_progress().get(),
