@@ -52,7 +52,7 @@ def test_a_known_bug_has_a_fix_and_replays_by_name(bug):
 
 def test_the_findings_of_the_reported_bugs_go_with_their_fixes(tmp_path):
     source = edited_copy(tmp_path / "fixed", REPORTED)
-    found = known_names(conform(NAME, tmp_path, "--source", source, *SAMPLE))
+    found = known_names(conform(NAME, tmp_path, "--source", source))
     assert found
     assert found.isdisjoint(REPORTED)
 
