@@ -267,3 +267,21 @@ def test_a_restart_that_shows_no_vote_keeps_the_stored_vote_of_its_term(stored, 
     ]
     found = verdict_on(encoded([WRITES, START, *lines]))
     assert (found.violation and found.violation.name) == rule
+
+
+@pytest.mark.parametrize("hidden", [["voted_for"], ["role"], [*ONE], [*LEADER]], ids=str)
+@pytest.mark.parametrize("is_written", [False, True])
+def test_a_commit_needs_the_leaders_write_whatever_else_the_line_hides(hidden, is_written):
+    shown = {name: value for name, value in LEADER.items() if name not in hidden}
+    commits = showing(acknowledgement(2), commit_index=1, **shown)
+    writes = [persists(last_log_index=1)] * is_written
+    found = verdict_on(encoded([WRITES, START, *APPENDS, *writes, commits]))
+    rule = None if is_written else "COMMIT-QUORUM"
+    assert (found.violation and found.violation.name, found.reason) == (rule, None)
+
+
+@pytest.mark.parametrize(("written", "rule"), [(1, None), (0, "ACK-DURABLE")])
+def test_a_write_may_be_the_first_line_that_shows_an_entry(written, rule):
+    lines = [request(1, [ENTRY], 0), persists(current_term=1, last_log_index=written)]
+    found = verdict_on(encoded([WRITES, START, *lines, ACKNOWLEDGES]))
+    assert (found.violation and found.violation.name, found.reason) == (rule, None)

@@ -221,12 +221,19 @@ class EstimatedServer:
         return _with_shown_commit(updated_evidence(known, event, after.state, outputs), before, ())
 
     def sent_before_durable(
-        self, message: Message, durable: PersistentState, rule: Rule
+        self, message: Message, durable: Iterable[PersistentState], rule: Rule
     ) -> Mismatch | None:
-        """How a message breaks a rule on the disk if this is durable when it leaves."""
-        now, disk = self.beliefs[0], AsyncDisk(durable)
-        known = replace(self._known(now), disk=disk)
-        return rule.predicate(observe(known, HeartbeatTimeout(), now.state, (Send(message),), disk))
+        """How a message breaks a rule on the disk, whichever of these states is ``durable`` when it
+        leaves; None if some state of the server and its disk allows it."""
+        found, sent = None, (Send(message),)
+        for disk in map(AsyncDisk, durable):
+            for now in self.beliefs:
+                known = replace(self._known(now), disk=disk)
+                mismatch = rule.predicate(observe(known, HeartbeatTimeout(), now.state, sent, disk))
+                if mismatch is None:
+                    return None
+                found = found or mismatch
+        return found
 
     def may_put_out(self, output: Output, belief: Belief, checker: RuleChecker) -> bool:
         """Whether the rules allow an output to a server in the state ``belief``."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from itertools import product
 from typing import NamedTuple
 
 from msgspec import UNSET, UnsetType
@@ -49,7 +50,7 @@ from spec.monitor.checker import RuleChecker
 from spec.monitor.profiles import Profile
 from spec.observation.events import ObservedEvent
 from spec.observation.observed_step import ObservedStep
-from spec.observation.shared_log import Chains, SharedLog
+from spec.observation.shared_log import Chain, Chains, SharedLog
 from spec.rule_forms import Mismatch, Rule
 from spec.rules import ALL_RULES
 from spec.rules.apply import apply_order
@@ -86,8 +87,9 @@ class TracedServer:
     is_certain: bool
     """Whether it is certainly in one of the estimated states: no line is missing, and no step was
     a potential violation. Otherwise, only what lines say by themselves can prove a violation."""
-    durable: PersistentState | None
-    """The state on its disk; None if that is not known, since ``persist`` lines may be missing."""
+    durable: tuple[PersistentState, ...]
+    """The states that its disk may hold. They differ only in the log, if lines do not show that.
+    Empty if nothing is known, since ``persist`` lines may be missing."""
     first_base: LogBase | UnsetType
     """The base in its first line, which need not be committed."""
     first_term: Term | UnsetType
@@ -126,7 +128,7 @@ class TracedServer:
             checker,
             EstimatedServer(step.server, trace.servers, (belief,)),
             is_certain=claims.has_all_steps and not (may_lose_terms or trace.lacking_for_members),
-            durable=belief.state.persistent if claims.has_all_writes else None,
+            durable=(belief.state.persistent,) if claims.has_all_writes else (),
             first_base=step.observed.base,
             first_term=step.observed.current_term,
             may_lose_writes=(
@@ -149,12 +151,13 @@ class TracedServer:
             return allowed
         if not self.claims.is_synchronous:
             return self._past.explanations(self.estimated, context, self.checker)
-        if self.durable is None or not isinstance(context.event, Restart):
+        if not self.durable or not isinstance(context.event, Restart):
             return []
         # No message has promised what the crash has lost: see `premature`.
-        known = self._earlier.evidence_in(self.durable.current_term)
-        left = self.estimated.with_only(self.durable, known)
-        return [each for each in left.possible_steps(context, self.checker) if not each.broken]
+        known = self._earlier.evidence_in(self.durable[0].current_term)
+        left = (self.estimated.with_only(durable, known) for durable in self.durable)
+        ways = (way for server in left for way in server.possible_steps(context, self.checker))
+        return [way for way in ways if not way.broken]
 
     def broken_rule(self, context: StepContext) -> BrokenRule | None:
         """The rule that a step breaks which has no allowed way; None if no event leads to its log.
@@ -249,33 +252,42 @@ class TracedServer:
     def store(self, stored: ObservedFields) -> None:
         """Its disk has completed a write."""
         self.promises.add_stored(stored)
-        now = self.estimated.beliefs[0]
-        if isinstance(base := stored.base, LogBase) and last_index(stored) is None:
-            log = None if self.durable is None else self.durable.log
-            if log is None or log.term_at(base.index) != base.term:  # the snapshot replaces it
-                stored = replace(stored, last_log_index=base.index, last_log_term=base.term)
-        end = last_index(stored)
-        logs = [] if end is None else self._past.written(now.log, end, last_term(stored))
-        # In doubt, a crash must keep the least of these, and a message may promise the most.
-        if logs and all(belief.log is now.log for belief in self.estimated.beliefs):
-            common = (last_common_index(SharedLog(now.log), SharedLog(each)) for each in logs)
-            self._past.store(now.log, min(common))
-        is_replaced = bool(logs) and logs[0].last_index < now.log.beginning.last_index
-        if end is not None and (not logs or last_term(stored) is None) and not is_replaced:
-            logs = [now.log.until(end)]
-        if self.durable is not None:
-            term, vote = stored.current_term, stored.voted_for
-            self.durable = PersistentState(
-                self.durable.current_term if isinstance(term, UnsetType) else term,
-                self.durable.voted_for if isinstance(vote, UnsetType) else vote,
-                SharedLog(logs[0]) if logs else self.durable.log,
+        base, logs = stored.base, [durable.log for durable in self.durable]
+        if (
+            isinstance(base, LogBase)
+            and last_index(stored) is None
+            and all(log.term_at(base.index) != base.term for log in logs)
+        ):  # The snapshot replaces the log.
+            stored = replace(stored, last_log_index=base.index, last_log_term=base.term)
+        if (end := last_index(stored)) is not None:
+            logs = [*map(SharedLog, self._store_log(end, last_term(stored)))]
+        if self.durable:
+            old, term, vote = self.durable[0], stored.current_term, stored.voted_for
+            term = old.current_term if isinstance(term, UnsetType) else term
+            vote = old.voted_for if isinstance(vote, UnsetType) else vote
+            self.durable = tuple(PersistentState(term, vote, log) for log in logs)
+
+    def _store_log(self, end: Index, term: Term | None) -> list[Chain]:
+        """Note that the disk's log ends at this index and term, and return the logs it may be."""
+        in_memory, possible = dict.fromkeys(belief.log for belief in self.estimated.beliefs), []
+        for now in in_memory:
+            logs = self._past.written(now, end, term)
+            # In doubt, a crash must keep the least of these, and a message may promise the most.
+            if logs and len(in_memory) == 1:
+                common = (last_common_index(SharedLog(now), SharedLog(log)) for log in logs)
+                self._past.store(now, min(common))
+            is_replaced = bool(logs) and logs[0].last_index < now.beginning.last_index
+            possible.append(
+                logs[0] if is_replaced or (logs and term is not None) else now.until(end)
             )
+        possible = [*dict.fromkeys(possible)]
+        return [log for log in possible if log.last_index == end] or possible
 
     def premature(
         self, step: TraceStep, allowed: Sequence[CheckedStep]
     ) -> tuple[Rule, Mismatch] | None:
         """The rule that a step breaks since a message or a commit relies on what is not durable."""
-        if self.durable is None:
+        if not self.durable:
             return None
         now = self.estimated.beliefs[0]
         for sent in step.sent:
@@ -292,15 +304,15 @@ class TracedServer:
             if mismatch is not None:
                 return rule, mismatch
         is_shown = not isinstance(step.observed.commit_index, UnsetType)
-        if not (is_shown and self.is_certain and len(self.estimated.beliefs) == 1):
+        if not (is_shown and self.is_certain):
             return None
-        disk, ways = AsyncDisk(self.durable), (each.observed for each in allowed)
-        found = [
-            self.checker.check(commit_quorum, [replace(way, after=replace(way.after, disk=disk))])
-            for way in ways
-        ]
-        broken = [each for each in found if isinstance(each, Mismatch)]
-        return (commit_quorum, broken[0]) if broken == found else None
+        found = None
+        for way, durable in product((each.observed for each in allowed), self.durable):
+            on_disk = replace(way, after=replace(way.after, disk=AsyncDisk(durable)))
+            if not isinstance(verdict := self.checker.check(commit_quorum, [on_disk]), Mismatch):
+                return None
+            found = found or (commit_quorum, verdict)
+        return found
 
     # --- after a step ---
 
@@ -340,12 +352,13 @@ class TracedServer:
 
     def _restore(self, event: ObservedEvent, seen: ObservedFields) -> None:
         """After a crash, the server has what is on its disk."""
-        if self.durable is not None and isinstance(event, Restart):
-            left = self.estimated.beliefs[0].state.persistent
+        if self.durable and isinstance(event, Restart):
+            left, old = self.estimated.beliefs[0].state.persistent, self.durable[0]
             # A vote that the line does not show is a guess, which must not replace a stored vote.
-            if seen.voted_for is UNSET and left.current_term == self.durable.current_term:
-                left = replace(left, voted_for=self.durable.voted_for or left.voted_for)
-            self.durable = left
+            if seen.voted_for is UNSET and left.current_term == old.current_term:
+                left = replace(left, voted_for=old.voted_for or left.voted_for)
+            logs = {belief.log: belief.state.log for belief in self.estimated.beliefs}
+            self.durable = tuple(replace(left, log=log) for log in logs.values())
 
 
 def _severity(broken: Sequence[tuple[Rule, Mismatch]]) -> tuple[int, int]:
