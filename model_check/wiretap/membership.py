@@ -74,6 +74,10 @@ class Membership:
         self._changes = sorted(
             [*entries, *self._changes_in_snapshots()], key=lambda shown: shown.index_term
         )
+        campaigns = sorted(wire.messages.campaigns.values(), key=lambda request: -request.line)
+        self._first_holders = {request.index_term: request.sender for request in campaigns}
+        """By term, the first candidate whose log ends in that term. If the term's leader sent
+        nothing, this is that leader: its entries can spread only after it has campaigned again."""
         self._first = Voters(frozenset(cluster.voters or self._first_voters(entries)))
         self._configurations = lru_cache(64)(self._configurations_of)
         all_voter_sets = {self._first}
@@ -345,7 +349,8 @@ class Membership:
     def _winning_request(self, term: int) -> TappedRequest | None:
         """Return the RequestVote of the leader of ``term``, if it was recorded."""
         log = self._tree.leaders.get(term)
-        return self._wire.messages.campaigns.get((log.first.sender, term)) if log else None
+        leader = log.first.sender if log else self._first_holders.get(term)
+        return None if leader is None else self._wire.messages.campaigns.get((leader, term))
 
     def _candidate_configurations(
         self, request: TappedRequest | None, term: int, shift: int

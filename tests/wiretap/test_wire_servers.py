@@ -103,6 +103,21 @@ def test_half_of_the_votes_suffice_only_after_an_unsent_tail(sent, result):
     assert outcome(script) == result
 
 
+@pytest.mark.parametrize(("held", "result"), [(1, "conforms"), (2, "ELECT-QUORUM")])
+def test_a_leader_that_sent_nothing_had_only_the_changes_in_its_own_log(held, result):
+    script = Script(4, voters=[0, 1, 2], changes="on_append")
+    script.vote(0, 1, 1)
+    entries = [1, (1, {"Members": [0, 1, 2, 3]})]
+    script.offer(0, 3, 1, (0, 0), entries)
+    script.append(0, 1, 1, (0, 0), entries[:held])
+    for peer in (2, 3):
+        script.vote(1, peer, 2, (held, 1))
+    script.restart(1)
+    script.vote(1, 2, 3, (held + 1, 2))
+    script.offer(1, 2, 3, (held, 1), [2, 3])
+    assert outcome(script) == result
+
+
 @pytest.mark.parametrize(("has_learner", "result"), [(False, "conforms"), (True, "COMMIT-QUORUM")])
 def test_half_of_the_voters_may_commit_only_in_a_cluster_without_changes(has_learner, result):
     script = Script(4)
