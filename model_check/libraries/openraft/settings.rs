@@ -196,8 +196,9 @@ fn read_configs(init: &mut Init, snapshots: bool) -> Result<Vec<Arc<Config>>, St
             setting.per_server().draw([false, true]).fixed([false, true, false]),
         )?;
         for (id, config) in (1..).zip(&mut configs) {
-            config["snapshot_max_chunk_size"] =
-                (SNAPSHOT_BYTES / if is_chunked.at(id) { 2 } else { 1 }).into();
+            if is_chunked.at(id) {
+                config["snapshot_max_chunk_size"] = (SNAPSHOT_BYTES / 2).into();
+            }
         }
     }
     configs.into_iter().map(|fields| validated(fields).map(Arc::new)).collect()
