@@ -140,7 +140,7 @@ def _z3_commands() -> Callable[[str], str]:
 def _cvc5_commands() -> Callable[[str], str]:
     import cvc5  # type: ignore[import-untyped]  # it has no types
 
-    solver = cvc5.Solver()
+    solver = cvc5.Solver(cvc5.TermManager())
     parser = cvc5.InputParser(solver)
     symbols = parser.getSymbolManager()
 
@@ -158,7 +158,7 @@ def cvc5_output(script: str, attempt: Attempt) -> list[str]:
     """All words that cvc5 answers."""
     import cvc5
 
-    solver = cvc5.Solver()
+    solver = cvc5.Solver(cvc5.TermManager())
     solver.setOption("rlimit-per", str(attempt.milliseconds * UNITS_PER_MILLISECOND["cvc5"]))
     solver.setOption("tlimit-per", str(attempt.milliseconds * PATIENCE))
     solver.setOption("seed", str(attempt.seed))
