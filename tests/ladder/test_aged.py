@@ -27,7 +27,9 @@ def handle_append_entries_reply(config, state, reply):
 def test_a_saturated_term_lets_a_stale_acknowledgement_count(highest, found, monkeypatch, tmp_path):
     (path := tmp_path / "mine.py").write_text(SATURATING.format(highest))
     subject = CoreSubject(mutant=f"{path}:handle_append_entries_reply")
-    monkeypatch.setattr("model_check.ladder.guided.shortened_within", lambda run, _: (run, False))
+    monkeypatch.setattr(
+        "model_check.ladder.subject.shortened_within", lambda run, _, is_hasty: (run, False)
+    )
     result = subject.run(replace(AGED[1], steps=250), frozenset(), Deadline())
     assert result.violated[:1] == found
     assert result.coverage.extent.highest_term >= 2**32

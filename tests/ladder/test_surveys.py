@@ -234,7 +234,9 @@ def test_a_rule_follows_from_one_that_other_runs_have_broken_before_it_too():
 
 def test_a_rule_that_is_broken_only_after_a_lost_commit_has_the_cause_of_that(monkeypatch):
     monkeypatch.setattr("model_check.ladder.costs.STEPS", dict.fromkeys(DEPTHS, 0))
-    monkeypatch.setattr("model_check.ladder.guided.shortened_within", lambda run, _: (run, False))
+    monkeypatch.setattr(
+        "model_check.ladder.subject.shortened_within", lambda run, _, is_hasty: (run, False)
+    )
     costs = causes_of(with_bugs(monkeypatch, "commit-on-append"), guided("core", 500))
     assert {"COMMIT-QUORUM", "COMMIT-STABLE"} <= {*costs[0].rules}
 
