@@ -38,7 +38,7 @@ def results_in_order(
     deadline.check()
     profile = subject.profile
     futures = [
-        workers and submitted(partial(_run_on_copy, task, subject), deadline, workers)
+        submitted(partial(_run_on_copy, task, subject), deadline, workers) if workers else None
         for task in tasks
     ]
     for task, future in zip(tasks, futures, strict=True):
