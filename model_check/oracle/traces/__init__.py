@@ -19,7 +19,7 @@ lists the possible values, and `lookahead` limits them by what the trace shows l
 
 **Acceptance.** A step is accepted if the rules (`spec.rules`) allow it from at least one belief to
 at least one candidate. The candidates that are allowed are the new beliefs. A crash that loses
-writes takes a server back to one of its `earlier_states`.
+writes takes a server back to one of its `earlier_states`, but keeps the completed `writes`.
 
 **Potential violations.** If no rule allows a step, it may have come apart (`late`), or a line
 before it may be missing. Only what a trace claims (`claims`) makes it a violation. Otherwise it is
@@ -40,8 +40,9 @@ grows only with elections and potential violations.
 
 Read the modules in this order: `claims`, `steps`, `whole`, `native.lines`, `native.reader`,
 `delivery`, `order`, `shown_logs`, `belief`, `candidates`, `outputs`, `estimator`, `lookahead`,
-`late`, `promises`, `refusals`, `earlier_states`, `server`, `inconclusive`, `cluster_properties`,
-`reads`, `state_machines`, `single_steps`, `property_checks`, `monitor`, `judge`, `fallbacks`.
+`late`, `promises`, `refusals`, `earlier_states`, `writes`, `server`, `inconclusive`,
+`cluster_properties`, `reads`, `state_machines`, `single_steps`, `property_checks`, `monitor`,
+`judge`, `fallbacks`.
 
 **To add a format**, write a reader like `etcd`. Name it in `files`, and its default profile in
 `model_check.cli.trace`. A reader must never make a correct server look wrong. So give ``UNSET`` for

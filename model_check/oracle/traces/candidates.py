@@ -255,7 +255,7 @@ def _possible_logs(
     yield before.log
     if role == "leader":
         for count in _growths(context, before, term):
-            entries = _new_entries(context, before.log, count, term)
+            entries = new_entries(context, before.log, count, term)
             yield context.chains.extended(before.log, *entries)
     match context.received:
         case AppendEntries() as request:
@@ -304,7 +304,7 @@ def _growths(context: StepContext, before: Belief, term: Term) -> Iterator[int]:
             yield growth
 
 
-def _new_entries(context: StepContext, log: Chain, count: int, term: Term) -> Iterator[Entry]:
+def new_entries(context: StepContext, log: Chain, count: int, term: Term) -> Iterator[Entry]:
     """The next ``count`` entries of a leader: as observed anywhere, or as the client requests."""
     event = context.event
     for number in range(count):

@@ -92,8 +92,6 @@ class Past:
     """By term and role, the last possible states in it; the latest come last."""
     _stored: Chain | None = None
     """The part of its log that a crash must leave; None if no message has promised any."""
-    _logs: deque[Chain] = field(default_factory=lambda: deque(maxlen=MAX_MESSAGES))
-    """Its log, then the earlier ones that were truncated: a disk may still be writing them."""
 
     def add(
         self, context: StepContext, allowed: Sequence[CheckedStep], server: EstimatedServer
@@ -103,13 +101,8 @@ class Past:
         if isinstance(context.event, Restart):
             self._received.clear()
             self._snapshots.clear()
-            self._logs.clear()
         if len(logs) == 1:
-            log = logs.pop()
-            self.store(log, _promised(context.step, allowed[0]))
-            if self._logs and log.until(self._logs[0].last_index) is self._logs[0]:
-                self._logs.popleft()
-            self._logs.appendleft(log)
+            self._promise(logs.pop(), _promised(context.step, allowed[0]))
         if isinstance(context.event, Receive):
             (self._snapshots if context.step.snapshot else self._received).appendleft(context.event)
         latest: dict[tuple[Term, RoleName], list[Belief]] = {}
@@ -121,8 +114,8 @@ class Past:
         while len(self._roles) > MAX_ROLES:
             del self._roles[next(iter(self._roles))]
 
-    def store(self, log: Chain, promised: Index) -> None:
-        """The log is now as given, and its entries up to ``promised`` are durable, or must be."""
+    def _promise(self, log: Chain, promised: Index) -> None:
+        """The log is now as given, and its entries up to ``promised`` must be durable."""
         covered = log.beginning.last_index
         if promised < covered and (self._stored and self._stored.beginning) is not log.beginning:
             # A crash may leave the new snapshot, or the log that it replaces.
@@ -130,13 +123,6 @@ class Past:
             return
         kept = 0 if self._stored is None else self._stored.meeting(log)
         self._stored = log.until(max(kept, promised))
-
-    def written(self, now: Chain, end: Index, last_term: Term | None) -> list[Chain]:
-        """The logs that a disk may have stored if its last entry is as given; the newest first."""
-        logs = (each.until(end) for each in (now, *self._logs))
-        return [
-            each for each in logs if each.last_index == end and last_term in (None, each.last_term)
-        ]
 
     def _may_be_left(self, log: Chain) -> bool:
         """Whether a crash may leave this log."""

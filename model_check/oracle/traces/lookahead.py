@@ -14,6 +14,7 @@ from typing import assert_never
 
 from msgspec import UNSET, UnsetType
 
+from model_check.oracle.traces.promises import last_index
 from model_check.oracle.traces.spilling import SpillingDict, SpillingList
 from model_check.oracle.traces.steps import (
     ElidedEntries,
@@ -268,6 +269,8 @@ def log_ends(step: TraceStep) -> Iterator[Index]:
         yield seen.last_log_index
     if isinstance(seen.base, LogBase):
         yield seen.base.index
+    if isinstance(step.cause, WriteCompleted):
+        yield last_index(step.stored) or 0
     # A step may have very many outputs. The log has reached the highest index of them all.
     yield max(committed_by(step), default=0)
     yield max((end_of(sent.message) for sent in step.sent), default=0)
@@ -329,8 +332,9 @@ def _observed_entries(step: TraceStep) -> Iterator[tuple[Index, Entry]]:
     for message in (*(sent.message for sent in step.sent), _received(step)):
         if isinstance(message, AppendEntries):
             yield from enumerate(message.entries, start=message.prev_log_index + 1)
-    if not isinstance(step.observed.log, UnsetType):
-        yield from enumerate(step.observed.log.entries, start=step.observed.log.start)
+    for log in (step.observed.log, step.stored.log):
+        if not isinstance(log, UnsetType):
+            yield from enumerate(log.entries, start=log.start)
     for applied in step.applied:
         if not isinstance(applied.entry, UnsetType):
             yield applied.index, applied.entry

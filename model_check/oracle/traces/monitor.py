@@ -183,7 +183,8 @@ class TraceMonitor:
             explanation = f"{describe_observed_message(cause.message)} {_NOT_SENT}"
             return TraceViolation(step, NEVER_SENT, explanation)
         event, server = self._event(step), self.servers[step.server]
-        server.prepare(step)
+        context = self._context(step, event)
+        server.prepare(context)
         beliefs = server.estimated.beliefs
         reason = inconclusive.unclear_members(step, self.trace, beliefs)
         if reason is None:
@@ -193,7 +194,7 @@ class TraceMonitor:
             reason = inconclusive.unknown_entries(step, event, beliefs)
         if reason is not None:
             return self._inconclusive(step, event, reason)
-        found = self._check_rules(step, event)
+        found = self._check_rules(context)
         if found is None and self.trace.has_unique_ids:
             reason = inconclusive.reused_id(self.removed, beliefs, server.estimated.beliefs)
             return InconclusiveStep(step, reason, is_final=True) if reason else None
@@ -255,12 +256,11 @@ class TraceMonitor:
 
     # --- rules ---
 
-    def _check_rules(
-        self, step: TraceStep, event: ObservedEvent
-    ) -> TraceViolation | InconclusiveStep | None:
-        server = self.servers[step.server]
-        lookahead = self.lookahead
-        context = StepContext(step, event, lookahead.upcoming, lookahead.entry, self.chains)
+    def _context(self, step: TraceStep, event: ObservedEvent) -> StepContext:
+        return StepContext(step, event, self.lookahead.upcoming, self.lookahead.entry, self.chains)
+
+    def _check_rules(self, context: StepContext) -> TraceViolation | InconclusiveStep | None:
+        step, event, server = context.step, context.event, self.servers[context.server]
         allowed = server.allowed_steps(context)
         if not allowed:
             return self._check_broken(context)
@@ -333,5 +333,5 @@ class TraceMonitor:
         return InconclusiveStep(step, reason, is_final)
 
     def _go_on_from(self, step: TraceStep, event: ObservedEvent) -> None:
-        self.servers[step.server].go_on_from(step, event, self.chains)
+        self.servers[step.server].go_on_from(self._context(step, event))
         self._add_sent(step, ())

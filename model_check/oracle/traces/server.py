@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from msgspec import UNSET, UnsetType
 
-from model_check.oracle.traces.belief import belief_amid, first_belief, recording
+from model_check.oracle.traces.belief import Belief, belief_amid, first_belief, recording
 from model_check.oracle.traces.candidates import StepContext
 from model_check.oracle.traces.claims import WHOLE_STEP_RULES, Claims
 from model_check.oracle.traces.earlier_states import EarlierStates
@@ -31,6 +31,7 @@ from model_check.oracle.traces.steps import (
     term_of,
 )
 from model_check.oracle.traces.whole import Trace
+from model_check.oracle.traces.writes import StoredLog, StoredVote
 from raft_ref import (
     AppendEntriesReply,
     Index,
@@ -43,19 +44,18 @@ from raft_ref import (
 )
 from raft_ref.disk import AsyncDisk, WriteCompleted
 from raft_ref.features import MEMBERSHIP
-from spec.extensions.disk.evidence import last_common_index
 from spec.extensions.disk.rules import ack_durable, vote_durable, vote_request_durable
 from spec.extensions.snapshots.rules import snapshot_committed
 from spec.monitor.checker import RuleChecker
 from spec.monitor.profiles import Profile
 from spec.observation.events import ObservedEvent
 from spec.observation.observed_step import ObservedStep
-from spec.observation.shared_log import Chain, Chains, SharedLog
+from spec.observation.shared_log import Chains, SharedLog
 from spec.rule_forms import Mismatch, Rule
 from spec.rules import ALL_RULES
 from spec.rules.apply import apply_order
 from spec.rules.commit import commit_quorum
-from spec.rules.restart import restart_term
+from spec.rules.restart import restart_log, restart_term, restart_vote
 
 MAX_GUESSES = 16
 """The number of states that are followed of a server whose state is not certain."""
@@ -96,10 +96,14 @@ class TracedServer:
     """The term in that line."""
     may_lose_writes: bool
     """Whether a crash may undo steps that its lines have shown."""
+    has_writes: bool
+    """Whether the trace has ``persist`` lines."""
     promises: Promises = field(default_factory=Promises)
     offered: Index = 0
     """The highest index of a snapshot that has arrived."""
     refusals: Refusals = field(default_factory=Refusals)
+    _vote: StoredVote = field(default_factory=StoredVote)
+    _log: StoredLog = field(default_factory=StoredLog)
     _past: Past = field(default_factory=Past)
     _earlier: EarlierStates = field(default_factory=EarlierStates)
     _running: RuleChecker | None = None
@@ -131,6 +135,7 @@ class TracedServer:
             durable=(belief.state.persistent,) if claims.has_all_writes else (),
             first_base=step.observed.base,
             first_term=step.observed.current_term,
+            has_writes=trace.steps.has_writes,
             may_lose_writes=(
                 claims.has_all_writes or trace.steps.has_torn_writes or not claims.is_synchronous
             ),
@@ -142,22 +147,32 @@ class TracedServer:
         return self.is_certain and self.claims.is_synchronous
 
     def allowed_steps(self, context: StepContext) -> list[CheckedStep]:
-        """The ways to take a step that obey the rules."""
+        """The ways to take a step that obey the rules, and lose no completed write."""
+        allowed = self._obeying(context)
+        if not (self.has_writes and isinstance(context.event, Restart)):
+            return allowed
+        if self._lost_write(context.step.observed):
+            return []
+        # If none has what was written, its disk was ahead of the states that lines have shown.
+        return [way for way in allowed if self._keeps_writes(way.after)] or allowed
+
+    def _obeying(self, context: StepContext) -> list[CheckedStep]:
         possible = self.estimated.possible_steps(context, self.checker)
         allowed = [each for each in possible if not each.broken]
         if len(allowed) < len(possible):
             self.refusals.add(possible)
-        if allowed:
-            return allowed
         if not self.claims.is_synchronous:
-            return self._past.explanations(self.estimated, context, self.checker)
+            return allowed or self._past.explanations(self.estimated, context, self.checker)
         if not self.durable or not isinstance(context.event, Restart):
-            return []
+            return allowed
+        seen = context.step.observed
+        if allowed and UNSET not in (seen.current_term, seen.voted_for, seen.log):
+            return allowed
         # No message has promised what the crash has lost: see `premature`.
         known = self._earlier.evidence_in(self.durable[0].current_term)
         left = (self.estimated.with_only(durable, known) for durable in self.durable)
         ways = (way for server in left for way in server.possible_steps(context, self.checker))
-        return [way for way in ways if not way.broken]
+        return allowed + [way for way in ways if not way.broken]
 
     def broken_rule(self, context: StepContext) -> BrokenRule | None:
         """The rule that a step breaks which has no allowed way; None if no event leads to its log.
@@ -165,6 +180,8 @@ class TracedServer:
         Of all the ways to complete the step, the one is chosen that breaks the fewest rules; of
         these, the one whose first broken rule comes last in the order of Figure 2.
         """
+        if isinstance(context.event, Restart) and (lost := self._lost_write(context.step.observed)):
+            return lost
         possible = self._possible_ways(context)
         if not possible:
             return None
@@ -206,15 +223,16 @@ class TracedServer:
             return self.is_certain
         return rule not in WHOLE_STEP_RULES and not may_only_be_late(rule, step)
 
-    def prepare(self, step: TraceStep) -> None:
+    def prepare(self, context: StepContext) -> None:
         """Note what the cause of its next step changes, before the rules look at that step."""
+        step = context.step
         if self.may_lose_writes:
             self._earlier.add(step.place, self.estimated.beliefs)
         match step.cause:
             case MessageArrival(InstallSnapshot(last_included_index=index)):
                 self.offered = max(self.offered, index)
             case WriteCompleted():
-                self.store(step.stored)
+                self.store(context)
             case Shutdown():  # the rules that serve liveness no longer bind it
                 self._running = running = self._running or self.checker
                 idle = (each.id for each in running.rules if each.serves_liveness)
@@ -249,39 +267,50 @@ class TracedServer:
 
     # --- the disk ---
 
-    def store(self, stored: ObservedFields) -> None:
+    def store(self, context: StepContext) -> None:
         """Its disk has completed a write."""
+        stored, beliefs = context.step.stored, self.estimated.beliefs
         self.promises.add_stored(stored)
-        base, logs = stored.base, [durable.log for durable in self.durable]
+        self._vote.store(stored, beliefs, self.first_term or 0)
+        base = stored.base
+        logs = [durable.log for durable in self.durable] or [*map(SharedLog, self._log.logs)]
         if (
             isinstance(base, LogBase)
             and last_index(stored) is None
             and all(log.term_at(base.index) != base.term for log in logs)
         ):  # The snapshot replaces the log.
             stored = replace(stored, last_log_index=base.index, last_log_term=base.term)
+        self._log.store(context, stored, beliefs)
         if (end := last_index(stored)) is not None:
-            logs = [*map(SharedLog, self._store_log(end, last_term(stored)))]
+            written = self._log.logs or dict.fromkeys(each.log.until(end) for each in beliefs)
+            logs = [*map(SharedLog, written)]
         if self.durable:
             old, term, vote = self.durable[0], stored.current_term, stored.voted_for
             term = old.current_term if isinstance(term, UnsetType) else term
             vote = old.voted_for if isinstance(vote, UnsetType) else vote
             self.durable = tuple(PersistentState(term, vote, log) for log in logs)
 
-    def _store_log(self, end: Index, term: Term | None) -> list[Chain]:
-        """Note that the disk's log ends at this index and term, and return the logs it may be."""
-        in_memory, possible = dict.fromkeys(belief.log for belief in self.estimated.beliefs), []
-        for now in in_memory:
-            logs = self._past.written(now, end, term)
-            # In doubt, a crash must keep the least of these, and a message may promise the most.
-            if logs and len(in_memory) == 1:
-                common = (last_common_index(SharedLog(now), SharedLog(log)) for log in logs)
-                self._past.store(now, min(common))
-            is_replaced = bool(logs) and logs[0].last_index < now.beginning.last_index
-            possible.append(
-                logs[0] if is_replaced or (logs and term is not None) else now.until(end)
-            )
-        possible = [*dict.fromkeys(possible)]
-        return [log for log in possible if log.last_index == end] or possible
+    def _lost_write(self, seen: ObservedFields) -> BrokenRule | None:
+        """The rule that a restart in this state breaks since it lacks what a write has stored."""
+        term, vote = seen.current_term, seen.voted_for
+        if isinstance(term, UnsetType):  # the latest excuses the most
+            term = max(self._vote.term, *(each.current_term for each in self.estimated.beliefs))
+        if lost := self._vote.lost_term(term):
+            return BrokenRule(restart_term, lost, is_proven=True)
+        is_open = isinstance(vote, UnsetType) or vote in self.promises.changed_votes
+        if not is_open and (lost := self._vote.lost_vote(term, vote or None)):
+            is_proven = self.is_exact if seen.current_term is UNSET else self.is_certain
+            return BrokenRule(restart_vote, lost, is_proven)
+        if lost := self._log.lost_snapshot(seen):
+            return BrokenRule(restart_log, lost, is_proven=True)
+        is_proven = self.is_exact or (self.is_certain and self._log.is_explained)
+        lost = self._log.lost_entries(seen)
+        return BrokenRule(restart_log, lost, is_proven) if lost else None
+
+    def _keeps_writes(self, left: Belief) -> bool:
+        term = left.current_term
+        lost = self._vote.lost_term(term) or self._vote.lost_vote(term, left.voted_for)
+        return not lost and self._log.is_kept_in(left.log)
 
     def premature(
         self, step: TraceStep, allowed: Sequence[CheckedStep]
@@ -318,6 +347,9 @@ class TracedServer:
 
     def take(self, context: StepContext, allowed: Sequence[CheckedStep]) -> None:
         """The server has taken one of the ``allowed`` steps."""
+        if self.has_writes:
+            self._vote.add(allowed)
+            self._log.add(context, self.estimated.beliefs, allowed)
         if len(allowed) == 1:
             self.estimated = replace(self.estimated, beliefs=(allowed[0].after,))
         else:
@@ -344,11 +376,13 @@ class TracedServer:
         )
         self.promises.add(message, counts_itself=counts_itself)
 
-    def go_on_from(self, step: TraceStep, event: ObservedEvent, chains: Chains) -> None:
+    def go_on_from(self, context: StepContext) -> None:
         """Take the server to be in the state that a step shows, however it came there."""
         self.is_certain = False
-        self.estimated = self.estimated.as_observed(step, event, chains)
-        self._restore(event, step.observed)
+        if self.has_writes:
+            self._log.add(context, self.estimated.beliefs, ())
+        self.estimated = self.estimated.as_observed(context.step, context.event, context.chains)
+        self._restore(context.event, context.step.observed)
 
     def _restore(self, event: ObservedEvent, seen: ObservedFields) -> None:
         """After a crash, the server has what is on its disk."""

@@ -27,6 +27,7 @@ from raft_ref import (
     ReadRequest,
     Restart,
 )
+from raft_ref.disk import WriteCompleted
 from raft_ref.features import MEMBERSHIP
 from raft_ref.types import ReadRequestId
 from spec.extensions.reads.rules import read_leader
@@ -76,6 +77,7 @@ class TraceSteps:
         self.has_elided = False
         """Whether a request is shown without its entries."""
         self.has_restores = False
+        self.has_writes = False
         self.has_torn_writes = False
 
     def append(self, step: TraceStep) -> None:
@@ -89,6 +91,7 @@ class TraceSteps:
             self.has_reads = True
         self.has_elided |= any(isinstance(each, ElidedEntries) for each in step.messages)
         self.has_restores |= bool(step.restored)
+        self.has_writes |= isinstance(step.cause, WriteCompleted)
         self.has_torn_writes |= isinstance(step.cause, Restart) and step.stored != NOTHING_OBSERVED
         self._count_shown(step.observed, 1)
 

@@ -1,0 +1,264 @@
+"""What a server's ``persist`` lines show to be stored, and how much of it a crash must leave.
+
+A write may complete long after the step that made it, and no state need show what it stores. So the
+stored log is sought among all logs that the server has held, was sent, or may have made as leader.
+A crash may also keep writes that have no line yet. These may raise the term, and remove the entries
+that conflict with the log of a later leader. Everything else must stay.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, field
+
+from msgspec import UNSET, UnsetType
+
+from model_check.oracle.traces.belief import Belief
+from model_check.oracle.traces.candidates import MAX_GROWTH, StepContext, new_entries
+from model_check.oracle.traces.estimator import CheckedStep
+from model_check.oracle.traces.promises import last_index, last_term
+from model_check.oracle.traces.shown_logs import changed_log, holds_entry
+from model_check.oracle.traces.steps import LogBase, LogChange, ObservedFields
+from raft_ref import AppendEntries, Index, InstallSnapshot, NodeId, Receive, Restart, Term
+from spec.describe import entry_text
+from spec.extensions.disk.evidence import last_common_index
+from spec.observation.events import UnknownMessage
+from spec.observation.shared_log import Chain, Chains, SharedLog
+from spec.rule_forms import Mismatch
+from spec.rule_text import candidate_text
+
+
+@dataclass(slots=True)
+class StoredVote:
+    """The term and the vote that a server has stored."""
+
+    term: Term = 0
+    _votes: dict[Term, NodeId] = field(default_factory=dict)
+    _changed: set[Term] = field(default_factory=set)
+    """The terms in which a departure may have changed its vote."""
+
+    def store(self, stored: ObservedFields, beliefs: Iterable[Belief], first: Term) -> None:
+        """Add a write. A vote without its term counts if only one, from ``first`` on, fits."""
+        term = stored.current_term
+        if isinstance(term, UnsetType):
+            term = max(each.current_term for each in beliefs)
+            if term != max(self.term, first, 1):
+                return
+        else:
+            self.term = max(self.term, term)
+        if isinstance(stored.voted_for, int):
+            self._votes[term] = stored.voted_for
+
+    def add(self, allowed: Iterable[CheckedStep]) -> None:
+        """Add a step that was taken in one of the ``allowed`` ways."""
+        for way in allowed:
+            if way.observed.keeps_term and way.before.voted_for not in (None, way.after.voted_for):
+                self._changed.add(way.after.current_term)
+
+    def lost_term(self, term: Term) -> Mismatch | None:
+        """How a restart in ``term`` has lost the stored one, if it has."""
+        if term >= self.term:
+            return None
+        return _lost("the term", f"at least {self.term}", term, key="restart-term")
+
+    def lost_vote(self, term: Term, vote: NodeId | None) -> Mismatch | None:
+        """How a restart with this term and vote has lost the stored vote, if it has."""
+        stored = self._votes.get(term, vote)
+        if stored == vote or term in self._changed:
+            return None
+        return _lost("the vote", candidate_text(stored), candidate_text(vote), key="restart-vote")
+
+
+@dataclass(slots=True)
+class StoredLog:
+    """The log and the snapshot that a server has stored."""
+
+    logs: tuple[Chain, ...] = ()
+    """The logs that the last write may have stored; empty if no line explains it."""
+    _end: Index = 0
+    _base: Index = 0
+    _least_term: Term = 0
+    """The highest term shown since it started. It rejects the requests of earlier ones."""
+    _offered: dict[tuple[Term, Chain], Chain] = field(default_factory=dict)
+    """By term and beginning: as much of the leader's log as the server may have taken."""
+    _replaced: dict[tuple[Term, Chain], Index] = field(default_factory=dict)
+    """By term and log: the last index that stayed when a step truncated or replaced that log."""
+    _led: dict[Term, tuple[Chain, ...]] = field(default_factory=dict)
+    """By term: its last logs as leader, to which it may have appended without showing it."""
+    _has_unread: bool = False
+    """Whether a message has arrived whose effect on the log is not known."""
+
+    @property
+    def is_explained(self) -> bool:
+        """Whether lines show where the stored entries came from, and what may replace them."""
+        return bool(self.logs) and not self._has_unread
+
+    def store(
+        self, context: StepContext, stored: ObservedFields, beliefs: Iterable[Belief]
+    ) -> None:
+        """Add a write of a server that is in one of the states ``beliefs``."""
+        if isinstance(stored.base, LogBase):
+            self._base = stored.base.index
+        if (end := last_index(stored)) is None:
+            return
+        grown = (
+            context.chains.extended(log, *new_entries(context, log, end - log.last_index, term))
+            for term, logs in self._led.items()
+            for log in logs
+            if end - log.last_index <= MAX_GROWTH
+        )
+        prefixes = dict.fromkeys(log.until(end) for log in (*self._known(beliefs), *grown))
+        self._end, term = end, last_term(stored)
+        self.logs = tuple(
+            log for log in prefixes if log.last_index == end and term in (None, log.last_term)
+        )
+        # Writes complete in order, so none will bring back a log from before these.
+        self._forget(min((log.last_term for log in self.logs), default=0))
+        self._led = {at: it for at, it in self._led.items() if at >= (stored.current_term or 0)}
+
+    def add(
+        self, context: StepContext, beliefs: Iterable[Belief], allowed: Sequence[CheckedStep]
+    ) -> None:
+        """Add a step that was taken from one of ``beliefs`` in one of the ``allowed`` ways."""
+        seen = context.step.observed
+        match context.event:
+            case Restart():
+                self._restart(seen)
+            case Receive(AppendEntries() | InstallSnapshot() as request):
+                if request.term >= self._least_term:
+                    for log in _taken(request, self._known(beliefs), context.chains):
+                        key = request.term, log.beginning
+                        if self._offered.get(key, log).last_index <= log.last_index:
+                            self._offered[key] = log
+            case UnknownMessage():
+                self._has_unread |= seen.log is UNSET
+            case _:
+                pass
+        shown = seen.current_term or context.step.stored.current_term or 0
+        self._least_term = max(self._least_term, shown)
+        leaders = [way.after for way in allowed if way.after.role == "leader"]
+        for term in {each.current_term for each in leaders}:
+            logs = (each.log for each in leaders if each.current_term == term)
+            self._led[term] = tuple(dict.fromkeys(logs))
+        for way in allowed:
+            old, new = way.before.log, way.after.log
+            if new.until(old.last_index) is not old:
+                key = way.after.current_term, old
+                kept = old.meeting(new) if old.beginning is new.beginning else _agreed(old, new)
+                self._replaced[key] = min(kept, self._replaced.get(key, kept))
+
+    def _restart(self, seen: ObservedFields) -> None:
+        self._least_term = 0
+        if self.lost_snapshot(seen) or self.lost_entries(seen):
+            self.logs, self._end, self._base = (), 0, 0  # a loss is reported once
+        if seen.log is not UNSET:  # which shows what has become of the outstanding writes
+            self.logs = tuple(
+                kept if _lacking(log, seen) else log
+                for log, kept in zip(self.logs, self.required(), strict=True)
+                if not _lacking(kept, seen)
+            )
+            self._offered, self._replaced, self._led, self._has_unread = {}, {}, {}, False
+
+    def _forget(self, term: Term) -> None:
+        """Forget the logs from before ``term``, and those that the snapshot has replaced."""
+        self._offered = {
+            key: log
+            for key, log in self._offered.items()
+            if key[0] >= term and log.last_index >= self._base
+        }
+        self._replaced = {
+            (at, log): kept
+            for (at, log), kept in self._replaced.items()
+            if at > term or (log.last_term == term and log.last_index >= self._base)
+        }
+        self._led = {at: logs for at, logs in self._led.items() if at >= term}
+
+    def _known(self, beliefs: Iterable[Belief]) -> list[Chain]:
+        """The logs of which a write may store a prefix."""
+        held = (*(each.log for each in beliefs), *(log for _, log in self._replaced))
+        return [*dict.fromkeys((*held, *self._offered.values(), *self.logs))]
+
+    def required(self) -> Iterator[Chain]:
+        """Of each of `logs`, the prefix that no outstanding write can remove."""
+        for log in self.logs:
+            later = (new for (term, _), new in self._offered.items() if term > log.last_term)
+            ends = [log.last_index, *(_agreed(log, new) for new in later)]
+            for (term, old), kept in self._replaced.items():
+                removed = old.term_at(kept + 1)
+                if term >= log.last_term and removed and removed == log.term_at(kept + 1):
+                    ends.append(kept)
+            yield log.until(min(ends))
+
+    def lost_snapshot(self, seen: ObservedFields) -> Mismatch | None:
+        """How a restart in this state has lost the stored snapshot, if it has."""
+        if not isinstance(seen.base, LogBase):
+            return _shorter(self._base, seen)
+        if seen.base.index >= self._base:
+            return None
+        least = f"at least {self._base}"
+        return _lost("the last index of the snapshot", least, seen.base.index, key="log-snapshot")
+
+    def lost_entries(self, seen: ObservedFields) -> Mismatch | None:
+        """How a restart in this state has lost entries, whichever of `logs` was stored."""
+        found = [_lacking(log, seen) for log in self.required()] or [_shorter(self._end, seen)]
+        return found[0] if all(found) else None
+
+    def is_kept_in(self, log: Chain) -> bool:
+        """Whether a crash may leave ``log``."""
+        return not self.logs or any(
+            each.last_index < log.beginning.last_index
+            or log.term_at(each.last_index) == each.last_term
+            for each in self.required()
+        )
+
+
+def _taken(
+    request: AppendEntries | InstallSnapshot, logs: Sequence[Chain], chains: Chains
+) -> list[Chain]:
+    """The leader's log up to the end of ``request``, as a server with one of ``logs`` takes it."""
+    if isinstance(request, InstallSnapshot):
+        base = LogBase(request.last_included_index, request.last_included_term)
+        alone = chains.beginning(base.index, base.term, logs[0].members and request.members)
+        return [log.until(base.index) if holds_entry(log, base) else alone for log in logs]
+    previous = LogBase(request.prev_log_index, request.prev_log_term)
+    merged = (
+        changed_log(log, LogChange(previous.index + 1, request.entries), chains)
+        for log in dict.fromkeys(each.until(previous.index) for each in logs)
+        if log.last_index > previous.index or holds_entry(log, previous)
+    )
+    return [*filter(None, merged)]
+
+
+def _agreed(log: Chain, other: Chain) -> Index:
+    """The last index of ``log`` before it may conflict with ``other``."""
+    end = min(log.last_index, other.last_index)
+    terms = log.term_at(end), other.term_at(end)
+    if None in terms or terms[0] == terms[1]:
+        return log.last_index
+    return last_common_index(SharedLog(log), SharedLog(other))
+
+
+def _lacking(log: Chain, seen: ObservedFields) -> Mismatch | None:
+    """How a state shows that its log does not begin with ``log``, if it does."""
+    if shorter := _shorter(log.last_index, seen):
+        return shorter
+    if isinstance(seen.log, LogChange):
+        for index, entry in enumerate(seen.log.entries, seen.log.start):
+            if (stored := log.entry_at(index)) and stored != entry:
+                return _lost(f"entry {index}", entry_text(stored), entry_text(entry), key="entry")
+    term, is_as_long = last_term(seen), last_index(seen) == log.last_index
+    if term is None or term == log.last_term or (term > log.last_term and not is_as_long):
+        return None
+    expected = str(log.last_term) if is_as_long else f"at least {log.last_term}"
+    return _lost("the term of the last entry", expected, term, key="entry")
+
+
+def _shorter(least: Index, seen: ObservedFields) -> Mismatch | None:
+    end = last_index(seen)
+    if end is None or end >= least:
+        return None
+    return _lost("the last index of the log", f"at least {least}", end, key="last-index")
+
+
+def _lost(what: str, stored: str, found: object, *, key: str) -> Mismatch:
+    return Mismatch(f"{what} after a restart", f"{stored}, as it has stored", str(found), key=key)
