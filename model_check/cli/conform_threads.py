@@ -30,6 +30,7 @@ from model_check.findings.base import kind_of
 from model_check.findings.baseline_file import NewEntry
 from model_check.findings.known import unknown_first
 from model_check.findings.races import accepts
+from model_check.findings.signature import Signature
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.machine import cores
 from model_check.kernel.monitor import TOTALITY
@@ -200,28 +201,28 @@ def _carried_out(plan: ThreadedPlan, library: LibraryChoice, deadline: Deadline)
         raise click.ClickException(str(error)) from None
     if plan.base or not outcome.causes:
         return outcome
-    named = map(partial(_named, BugNames(library, deadline)), outcome.causes)
+    named = map(partial(_named, BugNames(library, deadline), outcome.findings), outcome.causes)
     pairs = sorted(
-        zip(named, outcome.entries, strict=True), key=lambda pair: unknown_first(pair[0].known)
+        zip(named, outcome.entries, strict=True),
+        key=lambda pair: (unknown_first(pair[0].known), bool(pair[0].candidates)),
     )
     causes, entries = zip(*pairs, strict=True)
     return replace(outcome, causes=causes, entries=entries)
 
 
-def _named(names: BugNames, cause: FoundCause) -> FoundCause:
-    """Return ``cause`` with the known bugs that it matches. Only the conditions that all its runs
-    have count."""
+def _named(names: BugNames, seen: frozenset[Signature], cause: FoundCause) -> FoundCause:
+    """Return ``cause`` with the known bugs that it matches, given the findings ``seen`` in all
+    runs. Only the conditions that all its runs have count."""
+    if cause.exceeded:
+        return cause
     run, found = cause.run, replace(cause.finding.signature, needs=cause.needs)
 
     def is_shown_by(command: tuple[str, ...]) -> bool:
         shown = findings_of_seed(Path(command[0]), run.seed, None, run.unusual, run.options)
         return kind_of(found) in map(kind_of, shown)
 
-    return (
-        cause
-        if cause.exceeded
-        else replace(cause, known=names.of_cause([(found, run.settings)], is_shown_by))
-    )
+    known, candidates = names.of_threaded_cause(found, run.settings, seen, is_shown_by)
+    return replace(cause, known=known, candidates=candidates)
 
 
 def _require_applicable(library: LibraryChoice) -> None:

@@ -13,7 +13,7 @@ its run.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from contextlib import closing
 from dataclasses import replace
 from functools import cache, partial
@@ -25,6 +25,7 @@ from model_check.cli.ladder import LadderOptions
 from model_check.cli.options.library import library_command
 from model_check.findings.cost import CASCADING_VIOLATIONS, Cost
 from model_check.findings.known import KnownMatch, unknown_first
+from model_check.findings.races import accepts
 from model_check.findings.settings import SettingValue
 from model_check.findings.signature import Signature
 from model_check.kernel.deadline import Deadline
@@ -36,6 +37,8 @@ from model_check.libraries.known_bugs import (
     KnownBug,
     known_bugs_of,
     matching_bugs,
+    races_before,
+    without_chance_races,
     without_consequences,
 )
 from model_check.oracle.adapter.observed import settings_of
@@ -52,6 +55,7 @@ class BugNames:
     def __init__(self, checked: LibraryChoice, deadline: Deadline) -> None:
         self._checked, self._deadline = checked, deadline
         self._is_tested = checked.version in checked.library.versions
+        self._unusual = frozenset(checked.library.unusual_conditions)
         self._bugs = [
             bug
             for bug in known_bugs_of(checked.library)
@@ -70,14 +74,30 @@ class BugNames:
         """Return the known bugs that match a cause, given the signatures and settings of its
         ``findings``. ``is_shown_by`` tries the cause on the adapter or harness with some
         command."""
-        unusual = frozenset(self._checked.library.unusual_conditions)
         matches = []
-        for bug in matching_bugs(self._bugs, findings, unusual):
+        for bug in matching_bugs(self._bugs, findings, self._unusual):
             is_shown = self._is_tested or self._confirms(bug, is_shown_by)
             if is_inferred and is_shown is False:
                 return ()
             matches.append(KnownMatch(bug.name, bug.kind, bool(is_shown)))
         return tuple(matches)
+
+    def of_threaded_cause(
+        self,
+        found: Signature,
+        settings: Sequence[SettingValue],
+        seen: Collection[Signature],
+        is_shown_by: Callable[[tuple[str, ...]], bool],
+    ) -> tuple[tuple[KnownMatch, ...], tuple[str, ...]]:
+        """Return `of_cause` for a finding in a library with threads, and the names of the known
+        races among which the findings ``seen`` in all runs do not decide. One of both is empty."""
+        races = races_before(self._bugs, found, settings, self._unusual)
+        for signature in found, without_chance_races(races, found, seen, self._unusual):
+            if known := self.of_cause([(signature, settings)], is_shown_by):
+                return known, ()
+        if any(accepts(entry, found, self._unusual) for bug in races for entry in bug.signatures):
+            return (), tuple(sorted(bug.name for bug in races))
+        return (), ()
 
     def to_explain(
         self, finding: RungFinding[Finding]

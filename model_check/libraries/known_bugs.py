@@ -11,13 +11,15 @@ A finding is recognized by its *signatures*: each is a violation with the condit
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
+from dataclasses import replace
 from functools import cached_property
 from pathlib import Path
 from typing import Annotated, Literal
 
 import msgspec
 
+from model_check.findings.base import kind_of
 from model_check.findings.baseline_file import signature_in
 from model_check.findings.conditions import AFTER
 from model_check.findings.known import KnownKind
@@ -104,7 +106,7 @@ def matching_bugs(
     """Return the ``bugs`` that explain the signatures of some ``findings``, each with the settings
     of its run; none if any signature is left over. Of several entries that fit, the narrowest
     counts. An entry with an ``unusual`` condition, the rare event behind a race, also fits other
-    violations after that event, unless they are more severe."""
+    violations after that event, unless they are more severe, or follow another race, too."""
     matches = {}
     for found, settings in findings:
         fitting = [
@@ -115,9 +117,51 @@ def matching_bugs(
         ]
         if not fitting:
             return []
-        _, best = max(fitting, key=lambda pair: pair[0])
+        (is_exact, *_), best = max(fitting, key=lambda pair: pair[0])
+        if not is_exact and len(races_before(bugs, found, settings, unusual)) > 1:
+            return []
         matches[best.name] = best
     return [*matches.values()]
+
+
+def races_before(
+    bugs: Sequence[KnownBug],
+    found: Signature,
+    settings: Sequence[SettingValue],
+    unusual: frozenset[str],
+) -> list[KnownBug]:
+    """Return the ``bugs`` whose ``unusual`` conditions a run with these ``settings`` had met before
+    ``found``. A build that has fixed such a race may still meet its condition."""
+    return [
+        bug
+        for bug in bugs
+        if bug.fits(settings)
+        and any(entry.needs & unusual and entry.needs <= found.needs for entry in bug.signatures)
+    ]
+
+
+def without_chance_races(
+    races: Sequence[KnownBug],
+    found: Signature,
+    seen: Collection[Signature],
+    unusual: frozenset[str],
+) -> Signature:
+    """Return ``found``, which follows several ``races``, with the ``unusual`` conditions of only
+    one, if the findings ``seen`` in all runs of the build single it out; otherwise unchanged.
+
+    That race must precede the violation wherever any of them does, and some finding must fit one of
+    its entries exactly. Such a finding alone is not enough, even in the same run: a torn vote is
+    frequent, and seldom has a consequence.
+    """
+    met = found.needs & unusual
+    alike = (other.needs for other in seen if kind_of(other) == kind_of(found))
+    common = met.intersection(*(needs for needs in alike if needs & met))
+    narrowed = replace(found, needs=(found.needs - met) | common)
+    match races_before(races, narrowed, (), unusual):
+        case [bug] if any(entry.covers(other) for entry in bug.signatures for other in seen):
+            return narrowed
+        case _:
+            return found
 
 
 def without_consequences(

@@ -187,6 +187,57 @@ def test_the_findings_after_an_unusual_condition_are_one_cause(checked):
     assert len([*Path("found").glob("*.ndjson")]) == 3
 
 
+OUTDATED, TORN = "outdated snapshot", "torn write"
+LOST, DELETED = finding("LOG-SOURCE"), finding("COMMIT-STABLE", "deletes-committed")
+SNAPSHOT_BUGS = ["conflicting-snapshot", "outdated-snapshot"]
+
+
+@pytest.mark.parametrize(
+    ("found", "others", "is_named"),
+    [
+        pytest.param(DELETED, [], True, id="exact"),
+        pytest.param(LOST, [], False, id="no evidence"),
+        pytest.param(LOST, [DELETED], False, id="one race is present"),
+        pytest.param(LOST, [LOST], False, id="the common race may be fixed"),
+        pytest.param(LOST, [LOST, DELETED], True, id="the common race is present"),
+    ],
+)
+def test_after_several_races_a_name_needs_evidence(found, others, is_named, checked):
+    runs = [given(each, after=[OUTDATED, TORN]) for each in others]
+    runs.append(given(LOST, after=[RACE]))  # a further cause of the violation says nothing
+    causes = checked(1, given(found, after=[SNAPSHOT, OUTDATED]), *runs)["causes"]
+    (cause,) = (each for each in causes if SNAPSHOT in each["needs"])
+    marks = [match["name"] for match in cause["known"]], cause["candidates"]
+    assert marks == ((["outdated-snapshot"], []) if is_named else ([], SNAPSHOT_BUGS))
+
+
+def test_an_undecided_cause_names_its_candidates_and_is_not_known(harness, answer):
+    undecided = given(LOST, after=[SNAPSHOT, OUTDATED])
+    harness(given(DELETED, after=[RACE]), undecided, given(finding("TERM-ADOPT")))
+    text = flat(answer(1, CONFORM))
+    mark = f"(perhaps known bug {' or '.join(SNAPSHOT_BUGS)})"
+    assert text.index("[2]") < text.index(mark) < text.index("[3]")
+    assert "1 of 3 causes" in text
+
+
+@pytest.mark.parametrize(
+    ("found", "after", "is_shown"),
+    [
+        (LOST, [], True),
+        (LOST, [TORN], False),
+        (finding("COMMIT-CONFIRMED", "commit-index/AppendEntries"), [TORN], True),
+    ],
+)
+def test_a_replay_does_not_take_another_race_for_its_bug(
+    found, after, is_shown, harness, monkeypatch, tmp_path
+):
+    monkeypatch.setitem(plan.RUNS, "quick", 1)
+    monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
+    harness(given(found, after=["commit beyond a request", *after]))
+    code = run(["conform", "replay", "commits-unconfirmed", "--library", "hashicorp-raft"])
+    assert code == (1 if is_shown else 4)
+
+
 def test_a_budget_that_ends_after_the_runs_loses_no_finding(checked, monkeypatch):
     deadline, entry = Deadline(), FindingTally.entry
 

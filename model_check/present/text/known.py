@@ -14,11 +14,17 @@ from model_check.findings.known import KnownMatch, known_text
 from model_check.present.text.answer import AnswerCause, Caveat
 
 
-def marked(cause: AnswerCause, matches: Sequence[KnownMatch]) -> AnswerCause:
-    """Return ``cause`` with the names of its known bugs at the start of each wording."""
-    if not matches:
+def marked(
+    cause: AnswerCause, matches: Sequence[KnownMatch], candidates: Sequence[str] = ()
+) -> AnswerCause:
+    """Return ``cause`` with the names of its known bugs at the start of each wording, or else with
+    the ``candidates``: the known bugs among which the evidence does not decide."""
+    if matches:
+        mark = f"({known_text(matches)})"
+    elif candidates:
+        mark = f"(perhaps known bug {' or '.join(candidates)})"
+    else:
         return cause
-    mark = f"({known_text(matches)})"
     return replace(
         cause,
         mark=mark,

@@ -162,4 +162,4 @@ def _answer_cause(found: FoundCause, part: ThreadedCause, report: ThreadedReport
         ("note", "" if is_repeated else "its seed did not repeat the run"),
     ]
     cause = replace(cause, rows=rows, summary=f"{part.name}: {cause.title}", briefer=[part.name])
-    return marked(replace(cause, settings=found.run.settings), part.known)
+    return marked(replace(cause, settings=found.run.settings), part.known, part.candidates)

@@ -53,6 +53,8 @@ class FoundCause:
     """The baseline entry that matches these findings, but allows them in fewer runs."""
     known: tuple[KnownMatch, ...] = ()
     """The library's documented bugs that this group resembles."""
+    candidates: tuple[str, ...] = ()
+    """The names of the known races that it follows, if the runs do not tell which one causes it."""
     why_new: str = ""
     """The evidence that the base of ``--against`` lacks this cause, or shows it far less often."""
 
@@ -138,6 +140,11 @@ class FindingTally:
     def seen(self) -> frozenset[int]:
         """The indexes of the baseline's entries that have accepted a finding."""
         return frozenset(self._known)
+
+    @property
+    def findings(self) -> frozenset[Signature]:
+        """The signatures of all findings, whether or not the baseline accepts them."""
+        return frozenset(chain.from_iterable(self._runs))
 
     def add(self, run: HarnessRun) -> None:
         """Count the findings of a run."""

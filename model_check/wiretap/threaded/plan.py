@@ -64,7 +64,8 @@ class ThreadedPlan:
     base: ThreadedBase | None = None
     """The build whose findings do not count."""
     wanted: Baseline = ()
-    """If not empty, only the findings that these entries accept count."""
+    """If not empty, only the findings that these entries accept count. After another race, a
+    finding must fit an entry exactly."""
     known: Baseline = ()
     """The signatures of the library's known bugs, whose settings are reduced last."""
 
@@ -89,6 +90,8 @@ class ThreadedOutcome:
     """The seeds of the examples whose finding did not show when the run was repeated."""
     old: OldViolations = field(default_factory=Counter)
     """The findings that the base has too."""
+    findings: frozenset[Signature] = frozenset()
+    """The signatures of the findings of all runs."""
 
 
 def seeds_from(seed: int) -> Iterator[int]:
@@ -166,6 +169,7 @@ def carry_out(
                 inconclusive_reasons=reasons,
                 unrepeated=frozenset(unrepeated),
                 old=comparison.old if comparison else Counter(),
+                findings=tally.findings,
             )
 
 
@@ -177,8 +181,13 @@ def _counts_as_last(
     def is_among(entries: Baseline, found: Signature) -> bool:
         return any(accepts(entry, found, plan.unusual) for entry in entries)
 
+    def is_wanted(found: Signature) -> bool:
+        races = found.needs & plan.unusual
+        own = tuple(entry for entry in plan.wanted if races <= entry.needs or entry.covers(found))
+        return is_among(own, found)
+
     if plan.wanted:
-        wanted = [finding for finding in run.findings if is_among(plan.wanted, finding.signature)]
+        wanted = [finding for finding in run.findings if is_wanted(finding.signature)]
         run = replace(run, findings=wanted)
     tally.add(run)
     if comparison is None:

@@ -75,6 +75,9 @@ class ThreadedCause(ReportPart, frozen=True, kw_only=True):
     promise: LibraryPromise | None = None
     """The library's own promise, if the finding is that it is broken."""
     known: Sequence[KnownMatch] = ()
+    candidates: Sequence[str] = ()
+    """The names of the known races whose conditions the run had met, if the runs do not tell which
+    one is at fault, if any. `known` is then empty."""
     why_new: str | None = None
     """With `--against`, the runs of both builds by which it counts as new."""
 
@@ -168,6 +171,7 @@ def _cause_part(
         settings=changed_settings(cause.run.settings),
         promise=finding.promise,
         known=cause.known,
+        candidates=cause.candidates,
         why_new=cause.why_new or None,
         judge=finding.judge,
         line=finding.line,
