@@ -14,6 +14,7 @@ from model_check.wiretap.threaded.against import (
     PairedTest,
     ThreadedBase,
 )
+from model_check.wiretap.threaded.runs import varied
 
 PLAIN = Signature("VOTE-ONCE", "key")
 RACE = replace(PLAIN, needs=frozenset({"race"}))
@@ -122,6 +123,26 @@ def test_an_unknown_kind_is_judged_early_and_once(shows, why, runs):
     comparison, made = scripted(shows, hits=1)
     assert [comparison.has_new_kind(), comparison.has_new_kind()] == [bool(why), False]
     assert (why in comparison.why_new(PLAIN), len(made)) == (True, runs)
+
+
+def test_one_run_of_the_base_does_not_excuse_what_the_pairs_show_far_more_often():
+    comparison, _ = scripted(lambda build, seed: build == "changed" or seed == varied(0, 9), hits=1)
+    comparison.judge_all()
+    assert "over 3 times as often" in comparison.why_new(PLAIN)
+
+
+def test_a_new_kind_is_tested_again_if_the_base_shows_it_later():
+    other = Signature("TERM-ADOPT")
+
+    def make_runs(runs):
+        for build, seed in runs:
+            yield frozenset([PLAIN, other] * (build == "changed" or seed == 2))
+
+    comparison = FrequencyComparison("changed", ThreadedBase("main", "base"), RACE.needs, make_runs)
+    for seed, found in enumerate([[], [PLAIN], [other]]):
+        comparison.add(seed, found)
+    comparison.judge_all()
+    assert "over 3 times as often" in comparison.why_new(PLAIN)
 
 
 def test_the_lead_is_what_the_margin_does_not_allow():

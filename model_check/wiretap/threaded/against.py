@@ -100,6 +100,8 @@ class _KindRecord:
     why_new: str = ""
     is_absent: bool = False
     """Whether it was called new because the base had never shown it."""
+    lead: int = 0
+    """Its findings beyond `MARGIN` in the pairs that were run until the base first showed it."""
 
 
 class FrequencyComparison:
@@ -167,7 +169,7 @@ class FrequencyComparison:
 
     def _judge(self, kind: _Kind, record: _KindRecord, sample: Sequence[int]) -> None:
         """Decide whether ``kind`` is new, and note that in ``record``. It is tested if the base has
-        never shown it, or shows it far less often on the seeds in ``sample``."""
+        never shown it, or shows it far less often in that test or on the seeds in ``sample``."""
         record.why_new, record.is_absent = "", False
         for seed in record.seeds[:OWN_SEEDS]:
             if not self._in_base(kind, self._of_base):
@@ -177,11 +179,14 @@ class FrequencyComparison:
             test = self._tested(
                 kind, record, PairedTest(1), pairs if record.is_known else MOST_PAIRS
             )
+            record.lead = max(0, test.changed - MARGIN * max(1, test.base))
             if not test.base and (test.evidence >= SIGNIFICANT or not record.is_known):
                 record.why_new, record.is_absent = self._describe(kind, test), True
         # Scale the base's sample up to all runs. A sample without the kind counts as half a hit.
         expected = SAMPLED * (self._in_base(kind, sample) or 0.5)
-        if self._in_base(kind, self._of_base) and len(record.seeds) > MARGIN * expected:
+        is_suspect = record.lead > 0 or len(record.seeds) > MARGIN * expected
+        if is_suspect and self._in_base(kind, self._of_base):
+            pairs += PAIRS_PER_HIT * record.lead
             test = self._tested(kind, record, PairedTest(MARGIN), pairs)
             record.why_new = self._describe(kind, test) if test.evidence >= SIGNIFICANT else ""
         record.is_judged = True
