@@ -58,7 +58,7 @@ class ScriptedComparison(BaseComparison):
     def replay(self, occurrence, servers, _):
         self.last_replay = Fake(
             occurrence=occurrence,
-            run=Fake(servers=servers, label=self.label),
+            run=Fake(servers=servers, label=self.label, failure=None),
             is_literal=self.is_literal,
             shows_violation=lambda: self._tries("replay", occurrence),
         )
@@ -79,7 +79,8 @@ class ScriptedComparison(BaseComparison):
 
     def _repeated(self, occurrence):
         known = Fake(base=Fake(last_new=replace(occurrence, moves=[])))
-        return Fake(label="short", checker=Fake(known=known)) if self.repeats_itself else None
+        run = Fake(label="short", moves=occurrence.moves, checker=Fake(known=known))
+        return run if self.repeats_itself else None
 
     def begun_run(self, shown_by=None):
         self.shown_by, self.tried, run = shown_by, [], self.of_new_run()

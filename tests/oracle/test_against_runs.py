@@ -314,3 +314,45 @@ def test_a_new_violation_comes_with_its_shortened_run(monkeypatch):
     judge.follow(run)
     assert not judge.shows(crash)
     assert [len(short.moves) for short, _ in comparison.new_runs.values()] == [2]
+
+
+def evidence_for_last(script, base, changed):
+    """Return why the last violation in a run of the build with the ``changed`` edits is old."""
+    run, found = taken(build(*changed), script)
+    comparison = compared(build(*base), build(*changed))
+    judge = comparison.of_new_run()
+    judge.is_thorough = True
+    judge.follow(run)
+    judge.shows(found[-1])
+    return [evidence for _, evidence in comparison.old]
+
+
+@pytest.mark.parametrize(
+    ("script", "old", "changed", "evidence"),
+    [
+        pytest.param(f"1r {COMMITTED}", [lying(commits)], lying(commits), ["presumed"], id="old"),
+        pytest.param(f"1r {COMMITTED}", [], lying(commits), [], id="new"),
+        pytest.param("1r", [lying(commits)], lying(gets(Restart)), [], id="in place of the crash"),
+        pytest.param(
+            f"{COMMITTED} 1r",
+            [lying(commits)],
+            lying(lambda step: commits(step) or (gets(Restart)(step) and step.before.commit_index)),
+            [],
+            id="after an old one",
+        ),
+    ],
+)
+def test_the_fix_of_a_crash_is_not_blamed_for_an_old_bug_after_it(
+    script, old, changed, evidence, monkeypatch
+):
+    monkeypatch.setattr(nearby, "MOST_TRIES", 4)
+    base = failing(gets(Restart)), *old
+    assert evidence_for_last(script, base, [changed]) == evidence
+
+
+def test_a_violation_is_not_shown_by_shortening_its_run_to_an_earlier_one(monkeypatch):
+    monkeypatch.setattr(nearby, "LITERAL_TRIES", 1)
+    new = lying(lambda step: gets(ClientRequest)(step) and step.before.commit_index, to=3)
+    builds = [lying(acknowledged_again)], [lying(commits), new]
+    assert evidence_for_last(COMMITTED, *builds) == ["similar run"]
+    assert evidence_for_last(f"{COMMITTED} 1c", *builds) == ["presumed"]

@@ -21,7 +21,8 @@ An occurrence that passes all three steps without showing on the base is new. St
 so its shortening is sampled. If the base cannot follow a run move by move, and step 3 has already
 found an occurrence with the same conditions to be old, only the 1st, 2nd, 4th, 8th... repetition is
 shortened. The others are *presumed* old, and the verdict says so. Without a literal replay, a
-violated property is also presumed old if old breaches of rules explain it.
+violated property is also presumed old if old breaches of rules explain it. So is a violation after
+a crash that the change has fixed, if the base shows it in a shorter run without that crash.
 """
 
 from __future__ import annotations
@@ -113,6 +114,8 @@ class BaseComparison:
         self._takes_inputs = True
         """Whether step 1 is possible: the base has not failed to read the other build's
         messages."""
+        self._is_suspended = False
+        """Whether every violation counts as new, so that a run is shortened as without a base."""
         self._live: Run[Any] | None = None
         """The `_Inputs.run` whose states the base's process still holds, so that it can go on
         without a replay."""
@@ -129,6 +132,8 @@ class BaseComparison:
     def is_old(self, occurrence: Occurrence, run: RunComparison, *, follows_old: bool) -> bool:
         """Return whether the base shows ``occurrence``. ``follows_old`` says that it violates a
         property, and that old violations of rules earlier in its run explain that."""
+        if self._is_suspended:
+            return False
         evidence = self._evidence(occurrence, run, follows_old=follows_old)
         if evidence and run.is_thorough:
             self.old[kind_of(occurrence.signature), evidence] += 1
@@ -277,17 +282,44 @@ class BaseComparison:
             # The changed build does not repeat its own run. That is reported as a fault of the
             # adapter when the finding is confirmed.
             return None
+        # The run may have ended at an earlier violation, which only a variation shows on the base.
+        is_whole = len(run.moves) >= len(occurrence.moves)
         # Shortening accepts a shorter run only if a replay on the base still misses the violation.
         run, is_minimal = shortened_within(run, self.deadline)
-        short = cast(RunComparison, run.checker.known.base).last_new
-        again = self._replay(short) if short else None
-        evidence = self._evidence_by(again) if again else None
-        if again and (evidence or self._is_found_near(again, NEARBY_STEPS)):
+        short = _last_new_in(run)
+        evidence = self._evidence_when_short(short) if short else None
+        if short and evidence and (is_whole or self._presumes):
             # Adding 0 enters these conditions in the counter, and keeps a count that they have.
-            earlier[_conditions_of(again.occurrence.signature)] += 0
-            return "presumed" if evidence == "presumed" else "similar run"
+            earlier[_conditions_of(short.signature)] += 0
+            return evidence if is_whole else "presumed"
         self.new_runs.setdefault(run.label, (run, is_minimal))
         return None
+
+    def _evidence_when_short(self, short: Occurrence) -> OldEvidence | None:
+        """Return why the violation of a shortened run is old; None if it is new."""
+        if (replay := self._replay(short)) is None:
+            return None
+        if (evidence := self._evidence_by(replay)) or self._is_found_near(replay, NEARBY_STEPS):
+            return "presumed" if evidence == "presumed" else "similar run"
+        has_crashed = replay.run.failure is not None
+        return "presumed" if self._presumes and has_crashed and self._is_masked(short) else None
+
+    def _is_masked(self, short: Occurrence) -> bool:
+        """Return whether the base, which crashes in this run, has the violation in a shorter one.
+
+        Shortening has kept the moves that crash the base even if the violation does not need them,
+        since the violation is old without them. So it is repeated without regard to the base.
+        """
+        self._is_suspended = True
+        try:
+            run = self._repeated(short)
+            if run is None or len(run.moves) < len(short.moves):
+                return False  # it ends at an earlier, old violation, which says nothing of this one
+            shorter = _last_new_in(shortened_within(run, self.deadline)[0])
+        finally:
+            self._is_suspended = False
+        replay = self._replay(shorter) if shorter and short.is_like(shorter.signature) else None
+        return replay is not None and replay.shows_violation()
 
     def _is_found_near(self, replay: TolerantReplay, steps: int) -> bool:
         if (changed := self._changed.like(replay.occurrence.servers)) is None:
@@ -303,6 +335,10 @@ class BaseComparison:
         run = Run.of(servers, (move.action for move in occurrence.moves), name)
         run = with_phase_of(stall, run, self.deadline.check)
         return None if run.violated is None or run.is_known() else run
+
+
+def _last_new_in(run: Run[Any]) -> Occurrence | None:
+    return cast(RunComparison, run.checker.known.base).last_new
 
 
 def _conditions_of(signature: Signature) -> Signature:
