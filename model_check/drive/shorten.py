@@ -41,6 +41,9 @@ replay."""
 ELECTION_REMOVAL_BUDGET = 3_000
 """The number of replayed moves without success after which `_remove_elections` gives up on a costly
 run. Its attempts grow quadratically with the number of elections."""
+HASTY_BUDGET = 1_000
+"""The number of replayed moves after its first pass at which `hastily` gives up on a costly run.
+Each further pass takes quadratic time, and seldom removes much."""
 MOST_HANGS = 30
 """Shortening is given up once crashed or hung servers have cost as much time as this many hangs."""
 LARGE_RUN_MOVES = 150
@@ -66,7 +69,7 @@ def shortened_within(
     run: Run[MessageT], deadline: Deadline, *, is_hasty: bool = False
 ) -> tuple[Run[MessageT], bool]:
     """Return ``run`` shortened and with the simplest settings, and whether that work was completed.
-    With ``is_hasty``, the attempts that seldom succeed are omitted, so the run may stay a little
+    With ``is_hasty``, the attempts that seldom succeed are omitted, so the run may stay
     longer."""
     order: _RemovalOrder = _Shortener.hastily if is_hasty else _Shortener.coarse_to_fine
     run, is_minimal = _with_same_settings(run, deadline, order)
@@ -177,6 +180,7 @@ class _Shortener(Generic[MessageT]):
     ) -> None:
         self._first: Run[MessageT] = run
         self._deadline = deadline
+        self._most_costly_steps = inf
         self._most_waste = run.servers.waste + MOST_HANGS * HANG_COST
         self._removal: MoveRemoval[MessageT] = MoveRemoval(
             self._before_move, trusts_fingerprints=trusts_fingerprints
@@ -199,18 +203,20 @@ class _Shortener(Generic[MessageT]):
 
     def hastily(self) -> None:
         """Remove pieces in one pass, then elections and small pieces until nothing works."""
-        if self._bursts:
+        if self._is_large:
             self.coarse_to_fine()
             return
+        self._remove_repetitions()
         self._remove_irrelevant_moves()
         self._remove_growing_pieces()
+        self._simplify()
+        self._most_costly_steps = self._removal.steps + HASTY_BUDGET
         while (
             self._remove_servers()
             | self._remove_elections()
             | self._remove_pieces(2, is_hasty=True)
             | self._remove_pieces(1, is_hasty=True)
-            or self._shortening.accept(self._removal.with_a_server_revived(self._run))
-            or self._shortening.accept(self._removal.with_a_simpler_event(self._run))
+            or self._simplify()
             or self._remove_pieces(1, is_literal=True)
         ):
             self._remove_irrelevant_moves()
@@ -280,9 +286,19 @@ class _Shortener(Generic[MessageT]):
 
     def _leave_out(self, positions: Collection[int], **how: bool) -> bool:
         """Try the run without the moves at ``positions``. Returns whether the result was kept."""
+        if self._removal.steps > self._most_costly_steps and self._is_costly:
+            return False
         return bool(positions) and self._shortening.accept(
             self._removal.without(self._run, positions, **how)
         )
+
+    def _simplify(self) -> bool:
+        """Revive servers and simplify events while that works. Return whether the run changed."""
+        before, removal = self._run, self._removal
+        for attempt in (removal.with_a_server_revived, removal.with_a_simpler_event):
+            while self._shortening.accept(attempt(self._run)):
+                pass
+        return self._run is not before
 
     def _remove_irrelevant_moves(self) -> bool:
         """In a costly run, remove at once all moves that did not influence the last step. If that
