@@ -122,6 +122,15 @@ SCRIPTS: Mapping[SimulationScript, float] = {
     _FOLLOWER + _ISOLATE + (_at_once("choose", "other") + _settled("change")) * 2: 0.5,
     # A transfer overlaps the second half of a joint change (§6).
     _begun("change", "leader") + _at_once("change", "leader") + _settled("transfer"): 1,
+    # A server's membership changes while it catches up for a transfer (dissertation §3.10).
+    **{
+        earlier
+        + _FOLLOWER
+        + _at_once("change", "any_leader")
+        + _at_once("propose", "any_leader")
+        + _settled("transfer", "any_leader"): 0.5
+        for earlier in (_COMMIT, _LEADER + _settled("change"))
+    },
     # A server that is cut off campaigns in vain, and gets ahead in terms (dissertation §9.6).
     _FOLLOWER + _ISOLATE + _at_once("election_timeout") * 3: 0.3,
     _FOLLOWER + _ISOLATE + _at_once("election_timeout") * 3 + _CHANGE + _REPLACE: 0.7,
@@ -185,7 +194,10 @@ THEME_FACTOR = 6
 FRESH_MOVES, EXTENDING_MOVES = 45, 30
 """The number of moves for each server in a new run, and in the extension of a run."""
 EXTENDING_SHARE = 0.5
-"""The share of the runs that continue an earlier run from a rare step."""
+"""The share of the runs that continue an earlier run from a rare step, brief runs aside."""
+BRIEF_SHARE = 0.33
+"""The share of the runs that are *brief*: one long script in a new cluster, and a fault-free phase.
+Amid a longer run, earlier faults mostly thwart such a script, and later scripts undo its result."""
 _WORKLOADS: Mapping[HealingWorkload | None, float] = {
     None: 7,
     "none": 4,
@@ -209,6 +221,11 @@ def draw_mix(chance: Random, servers: int, events: Collection[EventDeclaration])
     factors[0] = factors[0] or 0.25  # some script must have a weight
     share = chance.choice((0, *SUBSET_SIZES)) / (sum(event.weight for event in events) or 1)
     extends = chance.random() < EXTENDING_SHARE
+    length = servers * (chance.randint(1, EXTENDING_MOVES) if extends else FRESH_MOVES)
+    workload = chance.choices([*_WORKLOADS], [*_WORKLOADS.values()])[0]
+    if chance.random() < BRIEF_SHARE:
+        factors = [len(script) ** 2 for script in SCRIPTS]
+        extends, length, workload = False, 1, workload or "none"
     return MixPart(
         scripts=[weight * factor for weight, factor in zip(SCRIPTS.values(), factors, strict=True)],
         # A listed event is seldom possible, so it does not crowd out the others.
@@ -216,7 +233,7 @@ def draw_mix(chance: Random, servers: int, events: Collection[EventDeclaration])
             int(chance.random() < event.weight * (0.4 if event.listed_only else share))
             for event in events
         ],
-        length=servers * (chance.randint(1, EXTENDING_MOVES) if extends else FRESH_MOVES),
+        length=length,
         extends=extends,
         delivery=chance.choice((0.6, 0.8, 0.9, 0.97)),
         reordering=chance.choice((0, 0.1, 0.5)),
@@ -224,5 +241,5 @@ def draw_mix(chance: Random, servers: int, events: Collection[EventDeclaration])
         writing=chance.choice((0.15, 0.5, 0.9)),
         curiosity=chance.choice((0, 0.2, 0.5)),
         custom=chance.choice((0, 0.02, 0.06, 0.15)),
-        workload=chance.choices([*_WORKLOADS], [*_WORKLOADS.values()])[0],
+        workload=workload,
     )

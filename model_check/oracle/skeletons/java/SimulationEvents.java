@@ -135,7 +135,9 @@ final class SimulationEvents {
     } else {
       voters = leaving.isEmpty() ? goal : voters.without(sim.oneOf(leaving));
     }
-    SimulationSet learners = old.learners().or(old.voters().and(sim.some(0.5)));
+    // A machine that is replaced does not stay as a learner.
+    SimulationSet demoted = goal.size() == 1 ? sim.some(0.5) : SimulationSet.NONE;
+    SimulationSet learners = old.learners().or(old.voters().and(demoted));
     return new SimulationMembers(voters, outgoing, learners.without(voters));
   }
 }

@@ -78,7 +78,9 @@ impl Run<'_> {
         } else {
             goal
         };
-        next.learners = (next.learners | (old.voters & self.sim.random.half())) - next.voters;
+        // A machine that is replaced does not stay as a learner.
+        let demoted = if goal.size() == 1 { self.sim.random.half() } else { Set::EMPTY };
+        next.learners = (next.learners | (old.voters & demoted)) - next.voters;
         next
     }
 }
