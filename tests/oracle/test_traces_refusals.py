@@ -13,4 +13,4 @@ def test_refusals_that_no_departure_concerns_displace_no_others(monkeypatch):
     other = Fake(broken=[(RULES_BY_ID["TERM-MONOTONIC"], None), *tolerable.broken])
     monkeypatch.setattr(refusals, "_may_tolerate", lambda *pair: pair == (departure, tolerable))
     kept.add([tolerable, Fake(broken=[]), *[other] * refusals.MAX_REFUSALS])
-    assert kept.tolerating() == {departure}
+    assert kept.tolerating(Fake()) == {departure}

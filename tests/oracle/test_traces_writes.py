@@ -31,6 +31,7 @@ from tests.support.trace_lines import (
     TIMEOUT,
     UNKNOWN_MESSAGE,
     Json,
+    applies,
     encoded,
     receives,
     request,
@@ -55,6 +56,7 @@ CONFLICT = request(2, [SECOND], 0)
 TWO = [request(1, [ENTRY, ENTRY], 0), persists(current_term=1, last_log_index=2)]
 REPLACED: Json = {"log": {"from": 1, "entries": [SECOND]}}
 IN_TERM: Json = {"current_term": 1}
+COMPACTED = [request(1, [ENTRY], 1), applies(1), WRITTEN, showing(persists(**BASE), **BASE)]
 
 LOSSES = {
     "entry": ([FILLED, WRITTEN], ONE, IN_TERM | NOTHING, "LOG"),
@@ -75,7 +77,9 @@ LOSSES = {
     ),
     "truncation": ([FILLED, CONFLICT, persists(current_term=2, **REPLACED)], REPLACED, ONE, "LOG"),
     "snapshot": ([SNAPSHOT, persists(current_term=1, **BASE)], BASE, NOTHING, "LOG"),
-    "compaction": ([request(1, [ENTRY], 1), WRITTEN, persists(**BASE)], ONE, NO_BASE | ONE, "LOG"),
+    "compaction": (COMPACTED, NO_BASE | ONE, NO_BASE | NOTHING, "LOG"),
+    "compacted-command": (COMPACTED, NO_BASE, NO_BASE | OTHER, "LOG"),
+    "installed": ([SNAPSHOT, persists(current_term=1, **BASE)], BASE, NO_BASE, "LOG"),
     "term": ([TIMEOUT, persists(current_term=1)], IN_TERM, {"current_term": 0}, "TERM"),
     "vote": ([ASKED, STORES_VOTE], {"voted_for": 2}, IN_TERM | {"voted_for": None}, "VOTE"),
     "vote-alone": (
@@ -98,7 +102,11 @@ def outcome(header: Json, *lines: Json) -> str:
     [
         (name, claims)
         for name in LOSSES
-        for claims in (HEADERS if name in ("entry", "snapshot", "term", "vote") else ["all-writes"])
+        for claims in (
+            HEADERS
+            if name in ("entry", "snapshot", "compaction", "term", "vote")
+            else ["all-writes"]
+        )
     ],
 )
 def test_a_completed_write_survives_a_restart(name, claims):
@@ -162,3 +170,81 @@ def test_a_departure_may_change_what_is_stored(claims):
     lines = encoded([header, START, FILLED, WRITTEN, request(2, [], 0), EMPTY])
     assert verdict_on(lines, "ra").verdict == "conforms"
     assert verdict_on(lines).violation.name == "RESTART-LOG"
+
+
+def test_the_last_entry_of_a_snapshot_survives_whatever_lines_are_missing():
+    other = {"log": {"from": 1, "entries": [SECOND, SECOND]}}
+    for lost in (NOTHING, other, {"last_log_index": 1, "last_log_term": 2}):
+        assert outcome(HEADER, *COMPACTED, showing(RESTART, **NO_BASE, **lost)) == "RESTART-LOG"
+    assert outcome(HEADER, *COMPACTED, showing(RESTART, **NO_BASE, **ONE)) == "conforms"
+
+
+def voted(line: Json, vote: int | None, term: int = 1) -> Json:
+    return showing(line, current_term=term, voted_for=vote)
+
+
+HEARS = request(1, [], 0)
+STANDS = [showing(voted(TIMEOUT, 1), role="candidate"), persists(current_term=1, voted_for=1)]
+CAMPAIGNS = [STANDS[0], sends("RequestVote", term=1, last_log_index=0, last_log_term=0)]
+VOTES = [asks(1), persists(current_term=1, voted_for=3)]
+RESUMES = showing(voted(RESTART, 1), role="follower", **NOTHING)
+GRANTS = sends("RequestVoteReply", 3, term=1, vote_granted=True)
+
+HIDDEN_DEPARTURES = {
+    "cleared": [*STANDS, HEARS, voted(RESTART, None)],
+    "cleared-without-writes": [*CAMPAIGNS, HEARS, voted(RESTART, None)],
+    "cleared-and-given-again": [*STANDS, HEARS, *VOTES, GRANTS],
+    "moved": [*VOTES, HEARS, voted(RESTART, 2)],
+    "moved-without-a-restart": [*STANDS, HEARS, voted(BEAT, 2)],
+    "recorded": [HEARS, voted(BEAT, 2)],
+    "kept-in-a-new-term": [*VOTES, request(2, [], 0), voted(BEAT, 3, term=2)],
+}
+LOST_VOTES = {
+    "no-leader": [*STANDS, voted(RESTART, None)],
+    "for-another": [*VOTES, HEARS, voted(RESTART, None)],
+    "given-again": [*STANDS, HEARS, *VOTES, voted(RESTART, None)],
+    "no-longer-a-candidate": [*STANDS, RESUMES, HEARS, voted(RESTART, None)],
+    "second-restart": [*CAMPAIGNS, HEARS, RESUMES, voted(RESTART, None)],
+    "not-to-the-leader": [*VOTES, HEARS, voted(RESTART, 1)],
+}
+
+
+@pytest.mark.parametrize("synchronous", [True, False])
+@pytest.mark.parametrize("name", HIDDEN_DEPARTURES)
+def test_a_departure_may_change_a_vote_that_its_step_hides(name, synchronous):
+    verdict, profile = judged(*HIDDEN_DEPARTURES[name], synchronous=synchronous)
+    assert verdict == "conforms"
+    assert profile != "paper"
+
+
+@pytest.mark.parametrize("synchronous", [True, False])
+@pytest.mark.parametrize("name", LOST_VOTES)
+def test_a_hidden_departure_excuses_no_other_loss_of_a_vote(name, synchronous):
+    assert judged(*LOST_VOTES[name], synchronous=synchronous)[0] == "RESTART-VOTE"
+
+
+def test_a_vote_may_be_cleared_after_its_step_only_if_steps_come_apart():
+    lines = *STANDS, voted(HEARS, 1), voted(RESTART, None)
+    assert judged(*lines, synchronous=False)[0] == "conforms"
+    assert judged(*lines)[0] == "RESTART-VOTE"
+
+
+def test_a_vote_may_be_cleared_in_a_step_without_a_line():
+    leads = showing(voted(START, 2), role="leader", commit_index=0, **NOTHING) | {"server": 2}
+    lines = leads, *CAMPAIGNS, voted(RESTART, None)
+    assert judged(*lines, synchronous=False, complete=[])[0] == "inconclusive"
+    assert judged(*lines, synchronous=False)[0] == "RESTART-VOTE"
+
+
+@pytest.mark.parametrize(
+    ("restart", "later", "rule"),
+    [
+        (EMPTY, voted(BEAT, None, term=0), "TERM-MONOTONIC"),
+        (showing(EMPTY, **IN_TERM), voted(ASKED, 2), "VOTE-ONCE"),
+    ],
+)
+def test_a_restart_may_hide_the_loss_of_an_unwritten_term_or_vote(restart, later, rule):
+    votes = voted(asks(1), 3)
+    assert outcome(WRITES, votes, restart, later) == "inconclusive"
+    assert outcome(WRITES, votes, restart, voted(BEAT, 3), later) == rule
+    assert outcome(WRITES, *VOTES, restart, later) == rule

@@ -52,8 +52,10 @@ from raft_ref import (
     Term,
     TimeoutNow,
 )
+from spec.monitor.profiles import Profile
 from spec.observation.events import ObservedEvent, UnknownMessage
 from spec.observation.shared_log import Chain, Chains
+from spec.rules.vote import vote_once, vote_requested
 
 X = TypeVar("X")
 
@@ -98,13 +100,13 @@ class StepContext:
         return self.event.message if isinstance(self.event, Receive) else None
 
 
-def candidates(context: StepContext, before: Belief) -> Iterator[Belief]:
+def candidates(context: StepContext, before: Belief, profile: Profile) -> Iterator[Belief]:
     """The states after the step that agree with the observation, without evidence."""
     seen = context.step.observed
     terms = _choices(seen.current_term, _terms(context, before))
     roles = _choices(seen.role, GUESSED_ROLES)
     for term, role in product(terms, roles):
-        votes = _choices(seen.voted_for, _votes(context, before, term))
+        votes = _choices(seen.voted_for, _votes(context, before, term, profile))
         for vote, log in product(votes, tuple(_logs(context, before, term, role))):
             commits = _choices(seen.commit_index, _commits(context, before, log))
             is_installed = before.is_installed or log.beginning is not before.log.beginning
@@ -133,7 +135,9 @@ def _terms(context: StepContext, before: Belief) -> Iterator[Term]:
     yield from (term for term in named if term > before.current_term)
 
 
-def _votes(context: StepContext, before: Belief, term: Term) -> Iterator[NodeId | None]:
+def _votes(
+    context: StepContext, before: Belief, term: Term, profile: Profile
+) -> Iterator[NodeId | None]:
     yield before.voted_for if term == before.current_term else None
     match context.received:
         case RequestVote(source=candidate):
@@ -145,6 +149,12 @@ def _votes(context: StepContext, before: Belief, term: Term) -> Iterator[NodeId 
         case ReadIndex() | ReadIndexReply():
             pass
     yield context.server
+    if any(profile.departing_from(vote_once)):
+        yield None
+    if any(profile.departing_from(vote_requested)):
+        yield before.voted_for
+        if isinstance(context.received, AppendEntries | InstallSnapshot):
+            yield context.received.source
 
 
 def _commits(context: StepContext, before: Belief, log: Chain) -> Iterator[Index]:

@@ -86,7 +86,7 @@ class EstimatedServer:
         return [
             self._checked(context, before, after, checker, all_broken)
             for before in self.beliefs
-            for after in candidates(context, before)
+            for after in candidates(context, before, checker.profile)
         ]
 
     def _checked(

@@ -31,6 +31,9 @@ def judge_with_fallbacks(
             return False
         verdict = judged(other)
         is_back = any(_is_same(each, fault) for each in _faults(verdict))
+        if fault is found_in.violation and not trace.claims_of(fault.step.server).has_all_steps:
+            # The step that departs may have no line, which leaves a potential violation.
+            is_back = verdict.violation is not None and _is_same(verdict.violation, fault)
         # If time runs out before that step, the trace is inconclusive.
         is_reached = _checked(verdict) >= _checked(found_in) or deadline.ended is not None
         return is_reached and not is_back

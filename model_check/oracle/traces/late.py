@@ -26,7 +26,7 @@ from model_check.oracle.traces.belief import Belief, as_observed
 from model_check.oracle.traces.candidates import StepContext
 from model_check.oracle.traces.estimator import CheckedStep, EstimatedServer
 from model_check.oracle.traces.outputs import outputs_of
-from model_check.oracle.traces.promises import last_index
+from model_check.oracle.traces.promises import Promises, last_index
 from model_check.oracle.traces.steps import (
     ElidedEntries,
     ObservedMessage,
@@ -84,6 +84,8 @@ VOTES_LATER = Departure(
 class Past:
     """The past of a server, as far as it may still show."""
 
+    doubtful_term: Term = 0
+    """A term that a crash may have lost, or whose vote, without a line showing it yet; else 0."""
     _received: deque[Receive] = field(default_factory=lambda: deque(maxlen=MAX_MESSAGES))
     """The last messages, the latest first."""
     _snapshots: deque[Receive] = field(default_factory=lambda: deque(maxlen=MAX_SNAPSHOTS))
@@ -113,6 +115,18 @@ class Past:
             self._roles[key] = beliefs
         while len(self._roles) > MAX_ROLES:
             del self._roles[next(iter(self._roles))]
+
+    def update_doubt(self, step: TraceStep, beliefs: Sequence[Belief], promises: Promises) -> None:
+        """Update `doubtful_term` for a step that has led to ``beliefs``."""
+        term, vote = step.observed.current_term, step.observed.voted_for
+        if UNSET not in (term, vote) or max(term or 0, promises.term) > self.doubtful_term:
+            self.doubtful_term = 0
+        if isinstance(step.cause, Restart):
+            latest = max(each.current_term for each in beliefs)
+            kept = promises.voted_for if latest == promises.term else None
+            may_lose_vote = vote is UNSET and all(each.voted_for != kept for each in beliefs)
+            if may_lose_vote or (term is UNSET and latest > promises.term):
+                self.doubtful_term = latest
 
     def _promise(self, log: Chain, promised: Index) -> None:
         """The log is now as given, and its entries up to ``promised`` must be durable."""

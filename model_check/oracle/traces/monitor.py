@@ -308,7 +308,7 @@ class TraceMonitor:
             found = TraceViolation(
                 step, broken.rule.id, str(broken.mismatch), mismatch=broken.mismatch
             )
-        suspected = server.refusals.tolerating()
+        suspected = server.refusals.tolerating(step)
         found = replace(found, suspected=suspected, has_all_suspects=server.is_exact)
         if not (server.is_exact if broken is None else broken.is_proven):
             self._note_potential(found, context.event)

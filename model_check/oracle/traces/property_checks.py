@@ -44,6 +44,7 @@ from raft_ref import (
 from raft_ref.types import Members
 from spec.monitor.checker import RuleChecker
 from spec.monitor.departures import Departure
+from spec.monitor.fallbacks import FALLBACKS
 from spec.monitor.profiles import Profile
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import observe
@@ -76,7 +77,7 @@ class PropertyChecks:
         if broken is not None and broken[0] in (vote_once, restart_vote):
             suspected = self._changing_vote(step)
         if not suspected.isdisjoint(self.profile.departures):
-            server.promises.changed_votes |= {step.observed.voted_for or None}
+            server.vote.take_over(server.promises, step)
             broken, suspected = server.promises.broken_by(step), frozenset()
         if broken is not None:
             rule, mismatch = broken
@@ -96,9 +97,10 @@ class PropertyChecks:
         """The departures that explain why a line shows another vote than the promised one."""
         promised, new = self.servers[step.server].promises, step.observed.voted_for or None
         leader = self.cluster.leader_of(promised.term)
-        if promised.voted_for is None or (isinstance(step.cause, Restart) and new != leader):
+        if promised.voted_for is None:
             return frozenset()
-        return changing_a_vote(promised.term, step.server, leader, promised.voted_for, new)
+        among = *FALLBACKS, *self.profile.departures
+        return changing_a_vote(promised.term, step.server, leader, promised.voted_for, new, among)
 
     def check_base(self, step: TraceStep) -> TraceViolation | None:
         """Check a snapshot that a line shows against the commits of all servers."""

@@ -11,25 +11,41 @@ from collections import deque
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 
+from msgspec import UNSET
+
 from model_check.oracle.traces.estimator import CheckedStep
-from raft_ref import AppendEntries, Members, NodeId, NodeState, PersistentState, Receive, Term
+from model_check.oracle.traces.steps import TraceStep
+from raft_ref import (
+    AppendEntries,
+    Members,
+    NodeId,
+    NodeState,
+    PersistentState,
+    Receive,
+    RequestVoteReply,
+    Term,
+)
 from spec.monitor.checker import atomic_steps
 from spec.monitor.departures import Departure
 from spec.monitor.fallbacks import FALLBACKS
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import BARE_ROLES, observe
-from spec.rules.vote import vote_once
+from spec.rules.vote import vote_once, vote_requested
 
 MAX_REFUSALS = 1024
 """The number of refused ways to take a step that are remembered of a server."""
 
 _WEAKENED = frozenset(each.rule.id for each in FALLBACKS)
+_OF_VOTES = frozenset(each for each in FALLBACKS if each.rule in (vote_once, vote_requested))
 
 
 @dataclass(slots=True)
 class Refusals:
     """The ways to take its steps that the rules have refused a server."""
 
+    may_hide_votes: bool = False
+    """Whether a step may have changed the vote without showing it. The votes that only a departure
+    allows are not tried before it is in force, so no refusal points to it."""
     _unexamined: deque[CheckedStep] = field(default_factory=lambda: deque(maxlen=MAX_REFUSALS))
     _tolerating: frozenset[Departure] = frozenset()
 
@@ -37,13 +53,21 @@ class Refusals:
         """Add those of ``ways`` that first break a rule from which there is a departure."""
         self._unexamined.extend(it for it in ways if it.broken and it.broken[0][0].id in _WEAKENED)
 
-    def tolerating(self) -> frozenset[Departure]:
-        """The departures that may tolerate one of them."""
+    def tolerating(self, step: TraceStep) -> frozenset[Departure]:
+        """The departures that may tolerate one of them, or explain the vote that ``step`` shows."""
         while self._unexamined:
             way = self._unexamined.pop()
             others = (each for each in FALLBACKS if each not in self._tolerating)
             self._tolerating |= {each for each in others if _may_tolerate(each, way)}
+        if self.may_hide_votes and _shows_vote(step):
+            return self._tolerating | _OF_VOTES
         return self._tolerating
+
+
+def _shows_vote(step: TraceStep) -> bool:
+    sent = (each.message for each in step.sent)
+    grants = any(isinstance(each, RequestVoteReply) and each.vote_granted for each in sent)
+    return grants or step.observed.voted_for is not UNSET
 
 
 def _may_tolerate(departure: Departure, way: CheckedStep) -> bool:
@@ -56,13 +80,20 @@ def _may_tolerate(departure: Departure, way: CheckedStep) -> bool:
 
 
 def changing_a_vote(
-    term: Term, server: NodeId, leader: NodeId | None, old: NodeId, new: NodeId | None
+    term: Term,
+    server: NodeId,
+    leader: NodeId | None,
+    old: NodeId,
+    new: NodeId | None,
+    among: Iterable[Departure] = FALLBACKS,
+    *,
+    may_be_candidate: bool = True,
 ) -> frozenset[Departure]:
     """The departures by which a vote may have become ``new`` once the ``leader`` of the term was
     heard, in a step that need not have a line. A vote that was cleared may be given again."""
     if leader is None or leader == server:
         return frozenset()
-    role = BARE_ROLES["candidate" if old == server else "follower"]
+    role = BARE_ROLES["candidate" if old == server and may_be_candidate else "follower"]
     state = NodeState(PersistentState(term, old), role)
     before = MonitorState(server, Members.all_voting((server, leader)), state)
     heartbeat = AppendEntries(
@@ -77,5 +108,5 @@ def changing_a_vote(
     afters = (NodeState(PersistentState(term, vote)) for vote in (new, None))
     steps = [observe(before, Receive(heartbeat), after, ()) for after in afters]
     return frozenset(
-        each for each in FALLBACKS if each.rule is vote_once and any(map(each.tolerates, steps))
+        each for each in among if each.rule is vote_once and any(map(each.tolerates, steps))
     )

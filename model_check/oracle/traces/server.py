@@ -98,12 +98,12 @@ class TracedServer:
     """Whether a crash may undo steps that its lines have shown."""
     has_writes: bool
     """Whether the trace has ``persist`` lines."""
+    vote: StoredVote
+    _log: StoredLog
     promises: Promises = field(default_factory=Promises)
     offered: Index = 0
     """The highest index of a snapshot that has arrived."""
     refusals: Refusals = field(default_factory=Refusals)
-    _vote: StoredVote = field(default_factory=StoredVote)
-    _log: StoredLog = field(default_factory=StoredLog)
     _past: Past = field(default_factory=Past)
     _earlier: EarlierStates = field(default_factory=EarlierStates)
     _running: RuleChecker | None = None
@@ -136,6 +136,8 @@ class TracedServer:
             first_base=step.observed.base,
             first_term=step.observed.current_term,
             has_writes=trace.steps.has_writes,
+            vote=StoredVote(step.server, profile),
+            _log=StoredLog(belief.unshown),
             may_lose_writes=(
                 claims.has_all_writes or trace.steps.has_torn_writes or not claims.is_synchronous
             ),
@@ -149,7 +151,8 @@ class TracedServer:
     def allowed_steps(self, context: StepContext) -> list[CheckedStep]:
         """The ways to take a step that obey the rules, and lose no completed write."""
         allowed = self._obeying(context)
-        if not (self.has_writes and isinstance(context.event, Restart)):
+        has_stored = self.has_writes or self.promises.changed_votes
+        if not (has_stored and isinstance(context.event, Restart)):
             return allowed
         if self._lost_write(context.step.observed):
             return []
@@ -221,7 +224,8 @@ class TracedServer:
             return False
         if not self.is_certain or self.claims.is_synchronous:
             return self.is_certain
-        return rule not in WHOLE_STEP_RULES and not may_only_be_late(rule, step)
+        may_be_late = rule in WHOLE_STEP_RULES or may_only_be_late(rule, step)
+        return not (may_be_late or self._past.doubtful_term)
 
     def prepare(self, context: StepContext) -> None:
         """Note what the cause of its next step changes, before the rules look at that step."""
@@ -271,7 +275,7 @@ class TracedServer:
         """Its disk has completed a write."""
         stored, beliefs = context.step.stored, self.estimated.beliefs
         self.promises.add_stored(stored)
-        self._vote.store(stored, beliefs, self.first_term or 0)
+        self.vote.store(stored, beliefs, self.first_term or 0)
         base = stored.base
         logs = [durable.log for durable in self.durable] or [*map(SharedLog, self._log.logs)]
         if (
@@ -294,11 +298,10 @@ class TracedServer:
         """The rule that a restart in this state breaks since it lacks what a write has stored."""
         term, vote = seen.current_term, seen.voted_for
         if isinstance(term, UnsetType):  # the latest excuses the most
-            term = max(self._vote.term, *(each.current_term for each in self.estimated.beliefs))
-        if lost := self._vote.lost_term(term):
+            term = max(self.vote.term, *(each.current_term for each in self.estimated.beliefs))
+        if lost := self.vote.lost_term(term):
             return BrokenRule(restart_term, lost, is_proven=True)
-        is_open = isinstance(vote, UnsetType) or vote in self.promises.changed_votes
-        if not is_open and (lost := self._vote.lost_vote(term, vote or None)):
+        if vote is not UNSET and (lost := self.vote.lost_vote(term, vote or None)):
             is_proven = self.is_exact if seen.current_term is UNSET else self.is_certain
             return BrokenRule(restart_vote, lost, is_proven)
         if lost := self._log.lost_snapshot(seen):
@@ -309,7 +312,7 @@ class TracedServer:
 
     def _keeps_writes(self, left: Belief) -> bool:
         term = left.current_term
-        lost = self._vote.lost_term(term) or self._vote.lost_vote(term, left.voted_for)
+        lost = self.vote.lost_term(term) or self.vote.lost_vote(term, left.voted_for)
         return not lost and self._log.is_kept_in(left.log)
 
     def premature(
@@ -347,9 +350,7 @@ class TracedServer:
 
     def take(self, context: StepContext, allowed: Sequence[CheckedStep]) -> None:
         """The server has taken one of the ``allowed`` steps."""
-        if self.has_writes:
-            self._vote.add(allowed)
-            self._log.add(context, self.estimated.beliefs, allowed)
+        self._follow_disk(context, allowed)
         if len(allowed) == 1:
             self.estimated = replace(self.estimated, beliefs=(allowed[0].after,))
         else:
@@ -361,6 +362,7 @@ class TracedServer:
         if self.claims.is_synchronous:
             return
         self._past.add(context, allowed, self.estimated)
+        self._past.update_doubt(context.step, self.estimated.beliefs, self.promises)
         if isinstance(context.event, Restart) and isinstance(context.step.observed.log, UnsetType):
             self.is_certain = False  # it may have lost entries that it had not acknowledged
         if isinstance(context.event, Restart) and self.estimated.may_decide_alone:
@@ -379,10 +381,19 @@ class TracedServer:
     def go_on_from(self, context: StepContext) -> None:
         """Take the server to be in the state that a step shows, however it came there."""
         self.is_certain = False
-        if self.has_writes:
-            self._log.add(context, self.estimated.beliefs, ())
+        self._follow_disk(context, ())
         self.estimated = self.estimated.as_observed(context.step, context.event, context.chains)
         self._restore(context.event, context.step.observed)
+
+    def _follow_disk(self, context: StepContext, allowed: Sequence[CheckedStep]) -> None:
+        """Note what a step may have begun to write."""
+        step = context.step
+        self.refusals.may_hide_votes |= step.observed.voted_for is UNSET or not self.is_exact
+        self.vote.add(step, allowed)
+        if not self.is_exact:
+            self.vote.add_arrival(step, self.estimated.beliefs)
+        if self.has_writes:
+            self._log.add(context, self.estimated.beliefs, allowed)
 
     def _restore(self, event: ObservedEvent, seen: ObservedFields) -> None:
         """After a crash, the server has what is on its disk."""

@@ -3,7 +3,8 @@
 A write may complete long after the step that made it, and no state need show what it stores. So the
 stored log is sought among all logs that the server has held, was sent, or may have made as leader.
 A crash may also keep writes that have no line yet. These may raise the term, and remove the entries
-that conflict with the log of a later leader. Everything else must stay.
+that conflict with the log of a later leader. A departure may also change the vote. Everything else
+must stay, though an older snapshot and the entries after it may stand for the stored snapshot.
 """
 
 from __future__ import annotations
@@ -16,26 +17,41 @@ from msgspec import UNSET, UnsetType
 from model_check.oracle.traces.belief import Belief
 from model_check.oracle.traces.candidates import MAX_GROWTH, StepContext, new_entries
 from model_check.oracle.traces.estimator import CheckedStep
-from model_check.oracle.traces.promises import last_index, last_term
+from model_check.oracle.traces.promises import Promises, last_index, last_term
+from model_check.oracle.traces.refusals import changing_a_vote
 from model_check.oracle.traces.shown_logs import changed_log, holds_entry
-from model_check.oracle.traces.steps import LogBase, LogChange, ObservedFields
+from model_check.oracle.traces.steps import (
+    ElidedEntries,
+    LogBase,
+    LogChange,
+    MessageArrival,
+    ObservedFields,
+    TraceStep,
+)
 from raft_ref import AppendEntries, Index, InstallSnapshot, NodeId, Receive, Restart, Term
 from spec.describe import entry_text
 from spec.extensions.disk.evidence import last_common_index
+from spec.monitor.profiles import Profile
 from spec.observation.events import UnknownMessage
 from spec.observation.shared_log import Chain, Chains, SharedLog
 from spec.rule_forms import Mismatch
 from spec.rule_text import candidate_text
+
+_NO_BASE = LogBase(0, 0)
 
 
 @dataclass(slots=True)
 class StoredVote:
     """The term and the vote that a server has stored."""
 
+    server: NodeId
+    profile: Profile
     term: Term = 0
-    _votes: dict[Term, NodeId] = field(default_factory=dict)
-    _changed: set[Term] = field(default_factory=set)
-    """The terms in which a departure may have changed its vote."""
+    _votes: dict[Term, NodeId | None] = field(default_factory=dict)
+    _changes: set[tuple[Term, NodeId | None, NodeId | None]] = field(default_factory=set)
+    """The term, the old vote and the new one, wherever a departure may have changed its vote."""
+    _heard: dict[Term, tuple[NodeId, bool]] = field(default_factory=dict)
+    """By term: the leader that it has heard, and whether it may have been a candidate then."""
 
     def store(self, stored: ObservedFields, beliefs: Iterable[Belief], first: Term) -> None:
         """Add a write. A vote without its term counts if only one, from ``first`` on, fits."""
@@ -49,11 +65,38 @@ class StoredVote:
         if isinstance(stored.voted_for, int):
             self._votes[term] = stored.voted_for
 
-    def add(self, allowed: Iterable[CheckedStep]) -> None:
+    def add(self, step: TraceStep, allowed: Iterable[CheckedStep]) -> None:
         """Add a step that was taken in one of the ``allowed`` ways."""
-        for way in allowed:
-            if way.observed.keeps_term and way.before.voted_for not in (None, way.after.voted_for):
-                self._changed.add(way.after.current_term)
+        term, vote = step.observed.current_term, step.observed.voted_for
+        if not isinstance(step.cause, Restart):
+            for way in allowed:
+                old, new = way.before.voted_for, way.after.voted_for
+                if old not in (None, new) and way.observed.keeps_term:
+                    self._changes.add((way.after.current_term, old, new))
+        elif not isinstance(term, UnsetType) and not isinstance(vote, UnsetType):
+            self._changes, self._heard = set(), {}  # no write is outstanding any more
+            if term in self._votes:
+                self._votes[term] = vote
+
+    def add_arrival(self, step: TraceStep, beliefs: Iterable[Belief]) -> None:
+        """Add the message of a step from one of ``beliefs``, whose effect no state need show."""
+        message = step.cause.message if isinstance(step.cause, MessageArrival) else None
+        request = message.request if isinstance(message, ElidedEntries) else message
+        if isinstance(request, AppendEntries | InstallSnapshot) and request.term not in self._heard:
+            stands = any(it.role == "candidate" or it.current_term < request.term for it in beliefs)
+            self._heard[request.term] = request.source, stands
+
+    def take_over(self, promises: Promises, step: TraceStep) -> None:
+        """Relieve ``promises`` of a vote that a departure may have changed to the one in ``step``.
+
+        A restart changes no vote itself, so `lost_vote` must find an earlier step that did.
+        """
+        new = step.observed.voted_for or None
+        promises.changed_votes |= {new}
+        if isinstance(step.cause, Restart):
+            self._votes[promises.term] = promises.voted_for
+        else:
+            self._changes.add((promises.term, promises.voted_for, new))
 
     def lost_term(self, term: Term) -> Mismatch | None:
         """How a restart in ``term`` has lost the stored one, if it has."""
@@ -63,20 +106,32 @@ class StoredVote:
 
     def lost_vote(self, term: Term, vote: NodeId | None) -> Mismatch | None:
         """How a restart with this term and vote has lost the stored vote, if it has."""
-        stored = self._votes.get(term, vote)
-        if stored == vote or term in self._changed:
+        stored = self._votes.get(term)
+        if stored is None or stored == vote or self._may_have_changed(term, stored, vote):
             return None
         return _lost("the vote", candidate_text(stored), candidate_text(vote), key="restart-vote")
+
+    def _may_have_changed(self, term: Term, old: NodeId, new: NodeId | None) -> bool:
+        # A vote that was cleared may be given again.
+        if (term, old, new) in self._changes or (term, old, None) in self._changes:
+            return True
+        leader, stands = self._heard.get(term, (None, False))
+        among = self.profile.departures
+        return bool(
+            changing_a_vote(term, self.server, leader, old, new, among, may_be_candidate=stands)
+        )
 
 
 @dataclass(slots=True)
 class StoredLog:
     """The log and the snapshot that a server has stored."""
 
+    unshown: Index
+    """The last index of the entries from before the trace, which it may still have."""
     logs: tuple[Chain, ...] = ()
     """The logs that the last write may have stored; empty if no line explains it."""
     _end: Index = 0
-    _base: Index = 0
+    _base: LogBase = _NO_BASE
     _least_term: Term = 0
     """The highest term shown since it started. It rejects the requests of earlier ones."""
     _offered: dict[tuple[Term, Chain], Chain] = field(default_factory=dict)
@@ -98,7 +153,7 @@ class StoredLog:
     ) -> None:
         """Add a write of a server that is in one of the states ``beliefs``."""
         if isinstance(stored.base, LogBase):
-            self._base = stored.base.index
+            self._base = stored.base
         if (end := last_index(stored)) is None:
             return
         grown = (
@@ -150,7 +205,7 @@ class StoredLog:
     def _restart(self, seen: ObservedFields) -> None:
         self._least_term = 0
         if self.lost_snapshot(seen) or self.lost_entries(seen):
-            self.logs, self._end, self._base = (), 0, 0  # a loss is reported once
+            self.logs, self._end, self._base = (), 0, _NO_BASE  # a loss is reported once
         if seen.log is not UNSET:  # which shows what has become of the outstanding writes
             self.logs = tuple(
                 kept if _lacking(log, seen) else log
@@ -164,12 +219,12 @@ class StoredLog:
         self._offered = {
             key: log
             for key, log in self._offered.items()
-            if key[0] >= term and log.last_index >= self._base
+            if key[0] >= term and log.last_index >= self._base.index
         }
         self._replaced = {
             (at, log): kept
             for (at, log), kept in self._replaced.items()
-            if at > term or (log.last_term == term and log.last_index >= self._base)
+            if at > term or (log.last_term == term and log.last_index >= self._base.index)
         }
         self._led = {at: logs for at, logs in self._led.items() if at >= term}
 
@@ -190,18 +245,31 @@ class StoredLog:
             yield log.until(min(ends))
 
     def lost_snapshot(self, seen: ObservedFields) -> Mismatch | None:
-        """How a restart in this state has lost the stored snapshot, if it has."""
-        if not isinstance(seen.base, LogBase):
-            return _shorter(self._base, seen)
-        if seen.base.index >= self._base:
+        """How a restart in this state has lost the last entry of the stored snapshot, if it has."""
+        index, term = self._base.index, self._base.term
+        if isinstance(seen.base, LogBase) and seen.base.index >= index:
             return None
-        least = f"at least {self._base}"
-        return _lost("the last index of the snapshot", least, seen.base.index, key="log-snapshot")
+        if isinstance(seen.log, LogChange) and 0 <= index - seen.log.start < len(seen.log.entries):
+            found = seen.log.entries[index - seen.log.start].term
+            if found != term:
+                return _lost(f"the term of entry {index}", str(term), found, key="entry")
+        return _ends_before(index, term, seen) if index else None
 
     def lost_entries(self, seen: ObservedFields) -> Mismatch | None:
         """How a restart in this state has lost entries, whichever of `logs` was stored."""
-        found = [_lacking(log, seen) for log in self.required()] or [_shorter(self._end, seen)]
+        found = [_lacking(log, seen) or self._gap(log, seen) for log in self.required()]
+        found = found or [_shorter(self._end, seen)]
         return found[0] if all(found) else None
+
+    def _gap(self, log: Chain, seen: ObservedFields) -> Mismatch | None:
+        """How a state without a log lacks the entries that ``log`` only ever had as a snapshot."""
+        installed = min(log.beginning.last_index, self._base.index)
+        if not isinstance(seen.base, LogBase) or seen.log is not UNSET:
+            return None
+        if installed <= max(seen.base.index, self.unshown):
+            return None
+        least = f"at least {installed}"
+        return _lost("the last index of the snapshot", least, seen.base.index, key="log-snapshot")
 
     def is_kept_in(self, log: Chain) -> bool:
         """Whether a crash may leave ``log``."""
@@ -240,16 +308,21 @@ def _agreed(log: Chain, other: Chain) -> Index:
 
 def _lacking(log: Chain, seen: ObservedFields) -> Mismatch | None:
     """How a state shows that its log does not begin with ``log``, if it does."""
-    if shorter := _shorter(log.last_index, seen):
-        return shorter
     if isinstance(seen.log, LogChange):
         for index, entry in enumerate(seen.log.entries, seen.log.start):
             if (stored := log.entry_at(index)) and stored != entry:
                 return _lost(f"entry {index}", entry_text(stored), entry_text(entry), key="entry")
-    term, is_as_long = last_term(seen), last_index(seen) == log.last_index
-    if term is None or term == log.last_term or (term > log.last_term and not is_as_long):
+    return _ends_before(log.last_index, log.last_term, seen)
+
+
+def _ends_before(index: Index, least: Term, seen: ObservedFields) -> Mismatch | None:
+    """How the end of a log shows that it lacks the entry with this index and term, if it does."""
+    if shorter := _shorter(index, seen):
+        return shorter
+    term, is_as_long = last_term(seen), last_index(seen) == index
+    if term is None or term == least or (term > least and not is_as_long):
         return None
-    expected = str(log.last_term) if is_as_long else f"at least {log.last_term}"
+    expected = str(least) if is_as_long else f"at least {least}"
     return _lost("the term of the last entry", expected, term, key="entry")
 
 
