@@ -202,7 +202,8 @@ class _Shortener(Generic[MessageT]):
         return shortest, deadline.ended is None
 
     def hastily(self) -> None:
-        """Remove pieces in one pass, then elections and small pieces until nothing works."""
+        """Remove pieces in one pass, then elections and small pieces until nothing works or
+        `HASTY_BUDGET` is spent."""
         if self._is_large:
             self.coarse_to_fine()
             return

@@ -58,6 +58,25 @@ def test_a_guided_run(network, is_hasty, monkeypatch):
     assert [*needless(setup, confirmed(setup, shortest))] == []
 
 
+@pytest.mark.parametrize(
+    ("costly_length", "is_hasty", "is_cut"), [(1, True, True), (60, True, False), (1, False, False)]
+)
+def test_only_a_hasty_shortening_of_a_long_run_has_a_budget(
+    forgotten_vote, costly_length, is_hasty, is_cut, monkeypatch
+):
+    def recording(removal, run, positions, **how):
+        literal_attempts.append(how.get("is_literal"))
+        return without(removal, run, positions, **how)
+
+    without, literal_attempts = MoveRemoval.without, []
+    monkeypatch.setattr(MoveRemoval, "without", recording)
+    monkeypatch.setattr(shortening, "COSTLY_LENGTH", costly_length)
+    monkeypatch.setattr(shortening, "HASTY_BUDGET", -1)
+    shortest, _ = shortened_within(forgotten_vote, Deadline(), is_hasty=is_hasty)
+    assert (len(shortest.moves), shortest.label) == (2, "RESTART-VOTE")
+    assert any(literal_attempts) != is_cut
+
+
 def test_a_run_whose_progress_stops():
     setup = setup_of(f"core mutant={NO_RETRY}")
     with opaque(setup) as servers:

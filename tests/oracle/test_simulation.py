@@ -3,6 +3,7 @@ adapter that really simulates."""
 
 import json
 from contextlib import closing
+from random import Random
 from types import SimpleNamespace as Fake
 
 import pytest
@@ -17,6 +18,7 @@ from model_check.oracle.adapter.simulation import ReturnedRun, SuspectedStall
 from model_check.oracle.guided.adapter import AdapterServers
 from model_check.oracle.self_test import simulation as self_test
 from model_check.oracle.simulation import requests, search
+from model_check.oracle.simulation.mixes import draw_mix
 from model_check.oracle.simulation.search import SUSPECT, VERY_SURPRISING, SimulationSearch
 from tests.support.conversations import setup_of
 
@@ -240,3 +242,10 @@ def test_a_reply_must_have_done_the_requested_work(steps, runs, least, returned,
     reply = Fake(steps=steps, runs=runs, returned=returned)
     unmet = SimulateRequest.unmet_by(Fake(steps=10, min_surprise=least), reply)
     assert complaint in unmet if complaint else unmet is None
+
+
+def test_some_runs_heal_a_new_cluster_after_any_one_script():
+    mixes = [draw_mix(Random(seed), 3, ()) for seed in range(100)]
+    brief = [mix for mix in mixes if mix.length == 1]
+    assert 0 < len(brief) < len(mixes) / 2
+    assert all(mix.workload and not mix.extends and all(mix.scripts) for mix in brief)
