@@ -245,7 +245,7 @@ def test_a_reply_must_have_done_the_requested_work(steps, runs, least, returned,
 
 
 def test_some_runs_heal_a_new_cluster_after_any_one_script():
-    mixes = [draw_mix(Random(seed), 3, ()) for seed in range(100)]
+    mixes = [draw_mix(Random(seed), 3, ()) for seed in range(100)]  # noqa: S311
     brief = [mix for mix in mixes if mix.length == 1]
     assert 0 < len(brief) < len(mixes) / 2
     assert all(mix.workload and not mix.extends and all(mix.scripts) for mix in brief)
