@@ -29,7 +29,7 @@ from raft_ref import NodeId
 
 PASSING_STEPS = 800
 """The number of random steps with which findings are compared."""
-_WITH_STACKS = 'export RAFT_REF_STACKS=1; exec "$@" 2>>"$0"'
+_WITH_STACKS = 'export RAFT_REF_STACKS=1 RUST_BACKTRACE=1; exec "$@" 2>>"$0"'
 """A shell script that asks the adapter for stacks, and appends its standard error to ``$0``."""
 
 

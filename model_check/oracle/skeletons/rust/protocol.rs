@@ -733,15 +733,16 @@ impl<S: Server> Cluster<S> {
 static PANIC: Mutex<Option<String>> = Mutex::new(None);
 
 fn record_panics() {
-    panic::set_hook(Box::new(|info| {
+    let print_stack = panic::take_hook(); // Rust 1.63 has no std::backtrace
+    panic::set_hook(Box::new(move |info| {
         let formatted = info.payload().downcast_ref::<String>().map(String::as_str);
         let text = formatted.or_else(|| info.payload().downcast_ref().copied()).unwrap_or("");
         let (path, line) = info.location().map_or(("", 0), |at| (at.file(), at.line()));
         let file = path.rsplit(['/', '\\']).next().unwrap_or(path); // the same on every machine
         PANIC.lock().unwrap().get_or_insert(format!("panic at {file}:{line}: {text}"));
-        // Not RUST_BACKTRACE, which many CI jobs set: a search may meet thousands of panics.
+        // Many CI jobs set RUST_BACKTRACE alone, and a search may meet thousands of panics.
         if std::env::var_os("RAFT_REF_STACKS").is_some() {
-            eprintln!("{}", std::backtrace::Backtrace::force_capture());
+            print_stack(info);
         }
     }));
 }

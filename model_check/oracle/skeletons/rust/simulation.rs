@@ -26,7 +26,7 @@ mod view;
 
 pub use kinds::Counts;
 
-use super as protocol;
+use crate::protocol;
 use healing::{Healing, Workload};
 use protocol::{malformed, About, Cluster, Effects, Event, Id, Line, Outcome, Position};
 use protocol::{Server, State, NOT_SUPPORTED, PANIC};

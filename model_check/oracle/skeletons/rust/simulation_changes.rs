@@ -42,7 +42,11 @@ impl Run<'_> {
     /// Changes the members, as an operator does, until one server is the only voter or, if it adds
     /// servers, the only voter that remains. The messages of the last change are left in flight.
     pub fn reconfigure(&mut self, kept: Id, adds_servers: bool) {
-        let (sim, Some(leader)) = (self.sim, self.leader()) else { return };
+        let sim = self.sim;
+        let leader = match self.leader() {
+            Some(leader) => leader,
+            None => return,
+        };
         let others = sim.everyone - self.views[leader].latest.voters;
         let goal = Set::of(kept) | if adds_servers { others } else { Set::EMPTY };
         for _ in 0..=sim.everyone.size() {

@@ -39,7 +39,10 @@ impl Run<'_> {
             None => (workload, self.serve(everyone - down, workload)),
             symptom => (Workload::None, symptom),
         };
-        let Some(symptom) = symptom.filter(|_| !self.has_ended) else { return };
+        let symptom = match symptom.filter(|_| !self.has_ended) {
+            Some(symptom) => symptom,
+            None => return,
+        };
         let symptom = hash([workload as u64, symptom]);
         let surprise = self.sim.counts.borrow_mut().of_suspect(symptom) / 2.0;
         if surprise > self.best.surprise {
@@ -141,9 +144,12 @@ impl Run<'_> {
 
     /// Returns a hash of how the servers that are up fall short of an idle cluster.
     fn symptom(&self, up: Set) -> Option<u64> {
-        let Some(leader) = self.leader() else {
-            let state = bits([self.leaders().meets(up), up == self.sim.everyone]);
-            return Some(hash([text("no leader"), state]));
+        let leader = match self.leader() {
+            Some(leader) => leader,
+            None => {
+                let state = bits([self.leaders().meets(up), up == self.sim.everyone]);
+                return Some(hash([text("no leader"), state]));
+            }
         };
         let view = &self.views[leader];
         let members = view.in_force;

@@ -215,7 +215,10 @@ impl Run<'_> {
 
     /// Suspects a step that sends a client to another server than its term's leader.
     fn classify_redirect(&mut self, step: &Step) {
-        let Some(named) = step.out.redirect else { return };
+        let named = match step.out.redirect {
+            Some(named) => named,
+            None => return,
+        };
         let terms = self.history.elections.iter().filter(|it| it.1 == named).map(|it| it.0);
         let led = terms.filter(|&term| term <= step.now.term).max();
         if led != Some(step.now.term) {

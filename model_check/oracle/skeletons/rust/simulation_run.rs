@@ -274,7 +274,10 @@ impl<'a> Run<'a> {
     /// delayed.
     fn merge(&mut self, message: &Message) -> bool {
         let equal = self.on_link(message).find(|it| it.content == message.content).cloned();
-        let Some(equal) = equal else { return false };
+        let equal = match equal {
+            Some(equal) => equal,
+            None => return false,
+        };
         self.remove(&equal);
         self.pending.push(equal);
         true

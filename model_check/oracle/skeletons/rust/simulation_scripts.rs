@@ -300,7 +300,10 @@ impl Run<'_> {
     /// Returns the servers of a quiet cluster whose lost request may hold up replication.
     fn overdue(&self) -> Set {
         let retries = !self.choices.is_healing && self.sim.declares("request_timeout");
-        let Some(leader) = retries.then(|| self.leader()).flatten() else { return Set::default() };
+        let leader = match retries.then(|| self.leader()).flatten() {
+            Some(leader) => leader,
+            None => return Set::default(),
+        };
         let view = &self.views[leader];
         let linked = self.sim.everyone.filter(|id| !self.cut[id].has(leader)) - self.cut[leader];
         linked.filter(|id| {
@@ -316,7 +319,7 @@ impl Run<'_> {
     fn only_polls(&self) -> bool {
         let mut recent = self.moves.iter().rev().take(POLLING * self.sim.everyone.size());
         self.pending.iter().all(|message| message.is_poll)
-            && recent.all(|each| each.input.message().is_some_and(|message| message.is_poll))
+            && recent.all(|each| matches!(each.input.message(), Some(message) if message.is_poll))
     }
 
     /// Returns a message that can arrive. It delays messages on links that are cut.
