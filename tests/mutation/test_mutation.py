@@ -18,7 +18,8 @@ from tests.mutation.places import Project
 from tests.mutation.reach import Reach
 from tests.mutation.score import interval
 from tests.mutation.search import Fate, KillerSearch
-from tests.mutation.workspace import Failure, Workspace
+from tests.mutation.workspace import Failure, Workspace, sources_of_compiled_code
+from tests.support.paths import ROOT
 
 JUDGE = "spec/judge.py"
 SOURCE = """\
@@ -141,6 +142,12 @@ def test_a_planted_fault_leaves_neither_source_nor_bytecode_behind(project: Path
         (bytecode,) = project.rglob("judge.*.pyc")
     assert (project / JUDGE).read_text() == SOURCE
     assert not bytecode.exists()
+
+
+def test_only_a_fault_that_may_reach_compiled_code_needs_compiling() -> None:
+    names = {Path(file).stem for file in sources_of_compiled_code(ROOT)}
+    assert names >= {"kernels", "layout", "compiling", "tarjan"}
+    assert names.isdisjoint({"search", "storage"})
 
 
 def test_a_test_that_is_gone_or_ignored_kills_nothing(project: Path) -> None:

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import shutil
 from collections.abc import Collection, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import AbstractContextManager, contextmanager, suppress
 from dataclasses import dataclass
+from functools import cache
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from threading import Event
@@ -50,6 +52,8 @@ import hypothesis.strategies, pytest
 pytest.main(["--collect-only", "{_IMPORTED_EARLY}", *files])
 hypothesis.find(hypothesis.strategies.text(), bool, settings=hypothesis.settings(database=None))
 """
+_KEEP_COMPILED = "from model_check.kernel.engine.prepared import marker; marker().touch()"
+"""Without this, the engine compiles itself again after an edit in any of its files."""
 
 interrupted = Event()
 """Set to end the tests of all threads."""
@@ -66,6 +70,25 @@ def threads(workers: int) -> Iterator[ThreadPoolExecutor]:
             pool.shutdown(cancel_futures=True)
             interrupted.clear()
             raise
+
+
+@cache
+def sources_of_compiled_code(root: Path) -> frozenset[str]:
+    """The files below `COMPILED` that have compiled functions, those that they import, and those
+    that choose what is compiled."""
+    texts = {
+        path.relative_to(root).as_posix(): path.read_text("utf-8")
+        for folder in COMPILED
+        for path in (root / folder).glob("*.py")
+    }
+    has_compiled_code = re.compile(r"^(@compiled|@inlined|\s*(import|from) numba)", re.MULTILINE)
+    choosing = {file for file in texts if Path(file).stem in ("compiling", "prepared")}
+    sources = [file for file in texts.keys() - choosing if has_compiled_code.search(texts[file])]
+    for source in sources:  # which grows
+        modules = re.findall(r"(?m)^from (\S+) import", texts[source])
+        imported = {module.replace(".", "/") + ".py" for module in modules}
+        sources += imported.intersection(texts).difference(sources)
+    return frozenset({*sources, *choosing})
 
 
 class CannotMeasure(Exception):
@@ -103,9 +126,9 @@ class Workspace:
     def planted(self, fault: Fault) -> Iterator[Workspace]:
         """This copy with ``fault``, which is removed afterwards. No other thread may use it.
 
-        That saves a copy, except for a fault in the engine, which discards the compiled code.
+        That saves a copy, except for a fault that may change the compiled code, and discards it.
         """
-        if fault.change.file.startswith(COMPILED):
+        if fault.change.file in sources_of_compiled_code(self.root):
             with self.copy(fault) as faulty:
                 yield faulty
             return
@@ -113,6 +136,9 @@ class Workspace:
         original = path.read_text("utf-8")
         self._plant(fault)
         try:
+            if fault.change.file.startswith(COMPILED):
+                with self._python(_KEEP_COMPILED) as process:
+                    process.wait()
             yield self
         finally:
             self._rewrite(path, original)

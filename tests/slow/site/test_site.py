@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import os
+import shutil
 import subprocess
 import sys
 from collections.abc import Iterator
-from contextlib import contextmanager
 from functools import partial
 from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
@@ -15,7 +15,8 @@ from threading import Thread
 import pytest
 from playwright.sync_api import Browser, Page, expect
 
-from docs.site.browser import TOOLS
+from docs.site.browser import TOOLS, write_explorer
+from docs.site.links import broken_links
 from docs.site.redirects import redirects
 from model_check.explorer.recordings import finding_files
 from model_check.explorer.scenarios import SCENARIOS
@@ -54,11 +55,11 @@ AXE = """async () => {
 }"""
 
 
-@contextmanager
-def built(*options: str) -> Iterator[str]:
+@pytest.fixture(scope="module")
+def site() -> Iterator[str]:
     """The URL of a new site, which is not at the root of its server."""
     path = {"PATH": f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"}
-    subprocess.run([ROOT / "docs/build-site", *options], check=True, env=os.environ | path)  # noqa: S603
+    subprocess.run([ROOT / "docs/build-site"], check=True, env=os.environ | path)  # noqa: S603
     handler = partial(SimpleHTTPRequestHandler, directory=str(SITE.parent))
     with ThreadingHTTPServer(("127.0.0.1", 0), handler) as server:
         Thread(target=server.serve_forever).start()
@@ -68,20 +69,23 @@ def built(*options: str) -> Iterator[str]:
             server.shutdown()
 
 
-@pytest.fixture(scope="module")
-def site() -> Iterator[str]:
-    with built() as url:
-        yield url
+@pytest.mark.usefixtures("site")
+def test_without_pyodide_no_link_is_broken(tmp_path: Path) -> None:
+    """``--no-pyodide`` changes only the explorer, so the other pages are not built again."""
+    copy = shutil.copytree(SITE, tmp_path / "site")
+    shutil.rmtree(copy / "explorer")
+    write_explorer(tmp_path, copy, with_python=False)
+    assert "built without Python" in (copy / "explorer/index.html").read_text("utf-8")
+    assert broken_links(copy) == []
 
 
-def test_without_pyodide_a_diagram_leads_to_its_rule_and_that_to_the_source(page: Page) -> None:
-    with built("--no-pyodide") as url:
-        page.goto(url)
-        page.get_by_role("link", name="breaks VOTE-ONCE").first.click()
-        expect(page.get_by_text("ElectionSafety is violated")).to_be_visible()
-        page.get_by_role("link", name="may_grant_vote").click()
-        expect(page.locator(":target")).to_contain_text("def may_grant_vote")
-        page.wait_for_load_state()
+def test_a_diagram_leads_to_its_rule_and_that_to_the_source(page: Page, site: str) -> None:
+    page.goto(site)
+    page.get_by_role("link", name="breaks VOTE-ONCE").first.click()
+    expect(page.get_by_text("ElectionSafety is violated")).to_be_visible()
+    page.get_by_role("link", name="may_grant_vote").click()
+    expect(page.locator(":target")).to_contain_text("def may_grant_vote")
+    page.wait_for_load_state()
 
 
 def test_the_old_address_of_a_finding_leads_to_its_page(page: Page, site: str) -> None:
