@@ -62,8 +62,9 @@ def test_without_this_property_a_mutant_survives(name: str) -> None:
 TOO_LARGE = "snapshot-acknowledges-old-log"
 """Within its bounds, the core has more states than a quarter of an hour suffices for."""
 WITHIN = {(each.bounds, each.beam): name for name, each in MUTANTS.items() if name != TOO_LARGE}
-MOST_STATES = sized(300_000, full=None)
-"""The limit on a search of the core, which the part `proofs` shows to be safe without bounds."""
+MOST_STATES = sized(6_000_000, full=None)
+"""The limit on a search of the core, which the part `proofs` shows to be safe without bounds.
+It lets the search find the bug of Figure 8, which shows after 5.6 million stored states."""
 
 
 def test_where_the_bounds_are_too_large_the_core_holds_as_deep_as_the_mutant_fails() -> None:

@@ -25,11 +25,12 @@ def most_states(scope: SearchScope) -> int | None:
     """The states after which the search of ``scope`` may end; None if it must be complete.
 
     The part `proofs` shows without bounds that the rules are enough, except for leases, follower
-    reads and redirects. Where it does, a search is only a second opinion.
+    reads and redirects. Where it does, a search is only a second opinion. It needs some size: a
+    missing VOTE-STORED-WITH-TERM shows only after 335,000 stored states.
     """
     if scope.leases or scope.requests or scope.redirects:
         return None
-    return sized(100_000, full=300_000 if scope in LARGEST else None)
+    return sized(100_000, full=300_000) if scope in LARGEST else sized(500_000, full=None)
 
 
 def test_the_largest_scopes_are_among_those_that_are_claimed() -> None:
