@@ -71,7 +71,7 @@ def profile_notes(result: PlanResult[CounterexampleT]) -> Iterator[Note]:
         if rule not in harmful:
             yield Note(
                 f"a run breaks {rule} in a way that is known to be safe; "
-                "--profile paper shows such a run as a finding",
+                "--profile strict shows such a run as a finding",
                 is_verbose_only=True,
             )
     yield from notes_on_departures(result.subject.profile, harmful)

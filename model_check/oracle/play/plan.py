@@ -48,7 +48,11 @@ class Plan:
 
     kinds: tuple[ScheduleKind, ...] = DEFAULT_KINDS
     walks: int = option(WALKS, least=1, help="Number of runs of each random kind.")
-    seed: int = option(0, least=0, help="Seed of the random walks.")
+    seed: int = option(
+        0,
+        least=0,
+        help="Seed of the random runs. Without --depth or --library, it selects conform play.",
+    )
     workers: int | None = option(
         None,
         least=1,

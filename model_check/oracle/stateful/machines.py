@@ -55,7 +55,7 @@ def step_machine(
         only: the properties and rules to assert; by default, all.
         ignore: those not to assert.
         profile: the name or file of the departures from the rules that are allowed. By default,
-            the harmless ones that ``raft-ref check`` tolerates; ``paper`` allows none.
+            the harmless ones that ``raft-ref check`` tolerates; ``strict`` allows none.
 
     Raises:
         ImportError: if hypothesis is not installed.

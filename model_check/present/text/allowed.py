@@ -131,7 +131,7 @@ def _source(profile: Profile) -> str:
     """
     name, *added = PurePath(profile.name).name.split("+")
     if name == PAPER.name or name in ALLOWED:
-        return "default, but not by --profile paper"
+        return "default, but not by --profile strict"
     return f"the profile {name}{' or by default' if added else ''}"
 
 
