@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import ast
-import re
 
 import libcst as cst
 import pytest
@@ -72,9 +71,9 @@ def test_known_runs_show_the_harm_that_is_too_deep_for_random_ones(tmp_path):
 
 @pytest.mark.parametrize("trial", record.TRIALS)
 def test_the_manual_gives_the_recorded_rate_on_all_harmful_mutants(trial):
-    lines = record.read(record.HELD_OUT)
+    safe = "a2124c310aff"  # the false positive, which the page lists separately
+    lines = [each for each in record.read(record.HELD_OUT) if each.key != safe]
     found, tried = record.rate(lines, trial)
     assert tried == sum(trial in each.harm for each in lines)
-    page = (ROOT / "docs/reference/ladder.md").read_text("utf-8").replace("`", "")
-    (row,) = re.findall(rf"^\| {trial} \| (.*) \|$", page, re.MULTILINE)
-    assert row == f"{tried} | {found} | {100 * found // tried} %"
+    page = (ROOT / "docs/reference/detection.md").read_text("utf-8").replace("`", "")
+    assert f"| {trial} | {found} of {tried} | yes |" in page

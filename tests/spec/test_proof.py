@@ -70,11 +70,11 @@ def test_there_are_obligations_for_every_property() -> None:
     assert list(PROPERTY_LAYERS) == [each for each in PROPERTY_NAMES if each not in not_proved]
 
 
-def test_the_readme_has_the_numbers_of_obligations_and_invariants() -> None:
-    readme = " ".join((ROOT / "README.md").read_text("utf-8").split())
-    assert f"into {len(UNSAT_CORES) + len(EXTENDED_UNSAT_CORES):,} formulas" in readme
+def test_the_manual_has_the_numbers_of_obligations_and_invariants() -> None:
+    page = " ".join((ROOT / "docs/explanation/proof.md").read_text("utf-8").split())
+    assert f"into {len(UNSAT_CORES) + len(EXTENDED_UNSAT_CORES):,} formulas" in page
     names = {each.name for each in (*INVARIANTS, *EXTENDED_INVARIANTS)}
-    assert f"{len(names)} invariants" in readme
+    assert f"{len(names)} invariants" in page
 
 
 def test_every_obligation_has_an_unsat_core() -> None:

@@ -1,4 +1,4 @@
-"""Measures which known bugs the stateful tests find, for ``docs/how-to/test-with-hypothesis.md``.
+"""Measures which known bugs the stateful tests find, for ``docs/reference/detection.md``.
 
     python -m tests.support.measure_machines sample toy controls
 

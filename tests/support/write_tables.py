@@ -107,7 +107,7 @@ def rungs() -> Rows:
 def bug_counts() -> Rows:
     yield "count", "of", "used by"
     yield len(MUTANTS), "mutants: bugs, controls, and equivalents of the core", "`raft-ref mutants`"
-    yield len(BUGS), "bugs", "the line `detection` of the [default plan](ladder.md#of-known-bugs)"
+    yield len(BUGS), "bugs", "the line `detection` of the [default plan](ladder.md#detection-power)"
     yield (
         len(recorded_runs()),
         "bugs that need no asynchronous disk",

@@ -1,4 +1,4 @@
-"""The figures of ``docs/reference/measurements.md#wires``."""
+"""The figures of ``docs/reference/measurements.md#wires``, and the detection rates of wires."""
 
 from __future__ import annotations
 
@@ -30,13 +30,12 @@ def test_no_correct_run_is_accused(batch):
     assert reached["inconclusive"] < RUNS // 5, reached
 
 
-@pytest.mark.parametrize(("is_one_way", "words"), [(False, "finds {} of the"), (True, "and {} in")])
+@pytest.mark.parametrize(("is_one_way", "words"), [(False, "calls"), (True, "one-way messages")])
 def test_the_bugs_that_are_found_survive_noise_and_their_number_is_published(is_one_way, words):
     wires = {bug: found for bug in BUGS if (found := wire_of(bug, is_one_way=is_one_way))}
     assert [it for it, each in wires.items() if verdicts_with_noise(each, 20) != {"violates"}] == []
-    page = (ROOT / "docs/reference/measurements.md").read_text("utf-8")
-    assert words.format(len(wires)) in page
-    assert f"of the {len(BUGS)} bugs" in page
+    page = (ROOT / "docs/reference/detection.md").read_text("utf-8")
+    assert f"| `wire`, {words} | {len(wires)} of {len(BUGS)} |" in page
 
 
 @pytest.mark.parametrize("seed", [0, 2, 4, 10])
