@@ -14,6 +14,8 @@ from tests.compatibility.record_cluster import described, server_of
 RELEASES = Path(__file__).with_name("releases")
 COMMITS = sorted(path.parent.name for path in RELEASES.glob("*/cluster.zip"))
 FORMAT_1 = "d06e224"
+MIGRATED = (FORMAT_1, "2b9d725", "fe6c759")
+"""The releases whose storage has an earlier format."""
 
 
 def unpack(commit, directory):

@@ -10,12 +10,16 @@ import shutil
 import pytest
 
 from raft_ref.cluster.torture.power import VolatileDisk, can_record, write_image
-from tests.compatibility.stored_clusters import COMMITS, unpack
+from tests.compatibility.stored_clusters import MIGRATED, unpack
 from tests.support import cluster_power as power
 
 pytestmark = pytest.mark.skipif(not can_record(), reason="strace is missing, or may not trace")
 
-CASES = [(power.writes, None), (power.snapshots, None), *((power.writes, each) for each in COMMITS)]
+CASES = [
+    (power.writes, None),
+    (power.snapshots, None),
+    *((power.writes, each) for each in MIGRATED),
+]
 """A script, and the release whose killed server it begins with."""
 
 

@@ -18,6 +18,7 @@ from tests.compatibility.record_cluster import new_cluster, replies_to, routes, 
 from tests.compatibility.stored_clusters import (
     COMMITS,
     FORMAT_1,
+    MIGRATED,
     RELEASES,
     content_of,
     dump,
@@ -66,7 +67,7 @@ def test_a_stored_cluster_continues_with_its_keys_sessions_and_traces(tmp_path, 
             assert wait_for(lambda member=member: answers(member, requests), "replies") == wanted
     for member in cluster.members.values():
         events = [line["event"] for line in logged(member)]
-        assert events.count("database migrated") == 1
+        assert events.count("database migrated") == (commit in MIGRATED)
         assert events.count("settings should be changed") == (commit == FORMAT_1)
     for path, before in traces.items():
         assert path.read_bytes().startswith(before)
