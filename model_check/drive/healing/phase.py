@@ -110,6 +110,16 @@ def with_phase_of(
     return heal(run, stall.down, workload=stall.workload, before_each=before_each).run
 
 
+def with_replayed_phase(run: Run[MessageT], before_each: Callable[[], None]) -> Run[MessageT]:
+    """Return ``run`` with the phase that a replay of its saved actions takes, if that has the same
+    stall. A saved run names no workload, and another workload may number the actions otherwise."""
+    if (stall := run.stall) is None or stall.workload == workloads(run)[0]:
+        return run
+    faulty = Run.of(run.servers, (move.action for move in run.moves[: stall.begins]))
+    replayed = heal(faulty, stall.down, before_each=before_each).run
+    return replayed if replayed.can_replace(run) else run
+
+
 def stalled(run: Run[MessageT]) -> Run[MessageT] | None:
     """Return ``run`` with a healing phase if progress stops in it; otherwise None. See `heal`."""
     healing = heal(run)
