@@ -8,7 +8,7 @@ Features are turned off too, and `AgeReduction` lowers the run's *age*, its star
 The result is *1-minimal*: without any one move the violation is gone, whether the later moves are
 replayed literally or adapted to the gap (a delivery then takes the most similar message). A
 *burst*, a block of moves that repeats many times, counts as one move, and its number of repetitions
-is bisected.
+is bisected. Only a *hasty* shortening of a long run may stop before that (`HASTY_BUDGET`).
 
 The functions nest in this order: `shortened_within` simplifies settings, `_with_same_settings`
 lowers the age, and `_with_fewest_moves` removes moves. For speed, attempts first *trust

@@ -1,4 +1,4 @@
-"""What only a ``persist`` line shows to be stored must survive a restart."""
+"""Stored state must survive a restart, even if only a ``persist`` line has shown it."""
 
 from __future__ import annotations
 

@@ -297,7 +297,7 @@ class TracedServer:
     def _lost_write(self, seen: ObservedFields) -> BrokenRule | None:
         """The rule that a restart in this state breaks since it lacks what a write has stored."""
         term, vote = seen.current_term, seen.voted_for
-        if isinstance(term, UnsetType):  # the latest excuses the most
+        if isinstance(term, UnsetType):  # assume the latest possible term, to report no false loss
             term = max(self.vote.term, *(each.current_term for each in self.estimated.beliefs))
         if lost := self.vote.lost_term(term):
             return BrokenRule(restart_term, lost, is_proven=True)

@@ -1,4 +1,4 @@
-"""What a server's ``persist`` lines show to be stored, and how much of it a crash must leave.
+"""Tracks the state that a server's ``persist`` lines have stored, and finds losses at a restart.
 
 A write may complete long after the step that made it, and no state need show what it stores. So the
 stored log is sought among all logs that the server has held, was sent, or may have made as leader.
@@ -234,7 +234,7 @@ class StoredLog:
         return [*dict.fromkeys((*held, *self._offered.values(), *self.logs))]
 
     def required(self) -> Iterator[Chain]:
-        """Of each of `logs`, the prefix that no outstanding write can remove."""
+        """Yield, for each log in `logs`, the prefix that no outstanding write can remove."""
         for log in self.logs:
             later = (new for (term, _), new in self._offered.items() if term > log.last_term)
             ends = [log.last_index, *(_agreed(log, new) for new in later)]
