@@ -52,7 +52,7 @@ def check_replay_command(*, path: Path, show: Rendering, json_path: Path | None)
     if healing is None:
         run = replay(setup.system(), actions)
     else:
-        run = replay_healed(setup, actions[: healing.begins], healing.down)
+        run = replay_healed(setup, actions[: healing.begins], healing.down, healing.workload)
     if write_json(replay_report(run), json_path):
         if run.violation is None:
             click.echo(describe_unreproduced(run), err=show != "table")

@@ -25,7 +25,6 @@ from typing import Any, Generic, NamedTuple, Self
 from model_check.drive.against.comparison import BaseComparison
 from model_check.drive.consequences.guides import ClusterShape
 from model_check.drive.guided.variants import VariantRun
-from model_check.drive.healing.phase import with_replayed_phase
 from model_check.drive.run import Run
 from model_check.drive.servers import Servers
 from model_check.drive.shorten import shortened_within
@@ -235,11 +234,6 @@ class Subject(ABC, Generic[CounterexampleT]):
 
         def attempt(*, is_hasty: bool) -> RungFinding[CounterexampleT]:
             shortest, is_minimal = shortened_within(run, deadline, is_hasty=is_hasty)
-            try:
-                if not deadline.ended:
-                    shortest = with_replayed_phase(shortest, deadline.check)
-            except KeyboardInterrupt as interrupt:
-                deadline.interrupted(interrupt)
             with deadline.finishing():
                 return replace(confirmed(shortest), is_shortened=is_minimal)
 

@@ -149,7 +149,9 @@ def schedule_of(setup: ForeignSetup, run: ForeignReplay) -> Schedule:
         network=NetworkPart(name=space.network, max_in_flight=space.max_in_flight, loss=space.loss),
         finding="" if violation is None else f"{violation.property}: {violation.explanation}",
         actions=tuple(moment.action for moment in run.moments[: stall.begins if stall else None]),
-        heal=HealPart(without=tuple(sorted(stall.down))) if stall else None,
+        heal=HealPart(without=tuple(sorted(stall.down)), workload=stall.workload)
+        if stall
+        else None,
     )
 
 

@@ -39,7 +39,9 @@ def as_pytest(setup: Setup, run: RaftReplay) -> str:
     function, call = "kernel.counterexample import replay", "replay(setup.system(), actions)"
     if stall is not None:
         function = "drive.healing.replay import replay_healed"
-        call = f"replay_healed(setup, actions, down={sorted(stall.down)})"
+        call = (
+            f"replay_healed(setup, actions, down={sorted(stall.down)}, workload={stall.workload!r})"
+        )
     if any(isinstance(action, Occur) and action.event == WriteCompleted() for action in actions):
         imports.append("from raft_ref.disk import WriteCompleted")
     return _TEST.format(

@@ -9,6 +9,7 @@ import sys
 from contextlib import closing
 from dataclasses import replace
 from pathlib import Path
+from unittest.mock import patch
 
 import msgspec
 import pytest
@@ -16,8 +17,10 @@ import pytest
 from model_check.cli.main import run as command
 from model_check.drive.guided.search import GuidedSearch
 from model_check.drive.healing import exemptions
+from model_check.drive.healing.healer import PhaseHealer
 from model_check.drive.healing.limits import PERIODS
 from model_check.drive.healing.phase import heal, lacking, stalled
+from model_check.drive.healing.replay import replay_healed
 from model_check.drive.run import Run, RunMove
 from model_check.drive.shorten import shortened
 from model_check.kernel.deadline import Deadline
@@ -310,6 +313,50 @@ def test_a_finding_of_an_adapter_is_bounded_shortened_and_replayed(adapter):
     assert replay_healed_schedule(adapter(), schedule).verdict is None
 
 
+def test_a_saved_run_shows_the_stall_of_its_workload(adapter):
+    setup = adapter(mutant=NO_RETRY)
+    with opaque(setup) as servers:
+        faulty = played(servers, *START, *LOST_ENTRY)
+        found = heal(faulty, workload="none").run
+        assert heal(faulty.resume()).stall != found.stall
+    text = write_schedule(schedule_of(setup, confirmed(setup, found).run))
+    stall = replay_healed_schedule(setup, parse_schedule(text.encode())).run.violation
+    assert (stall.workload, stall.cycle) == ("none", found.stall.cycle)
+
+
+@pytest.mark.parametrize(
+    ("phase", "code", "verdict"),
+    [({"workload": "transfer"}, 4, "inconclusive"), ({"without": [2, 3]}, 0, "not_reproduced")],
+)
+def test_a_replay_passes_only_if_no_progress_is_left_unjudged(adapter, phase, code, verdict):
+    saved = {"servers": 3, "options": {}, "network": {"name": "once"}, "actions": [], "heal": phase}
+    Path("run.json").write_text(json.dumps(saved))
+    replay = ["conform", "replay", "run.json", "--json", "report.json"]
+    assert command([*replay, "--", sys.executable, toy.__file__]) == code
+    assert json.loads(Path("report.json").read_text())["verdict"] == verdict
+
+
+def test_each_form_of_a_finding_keeps_its_workload(finding, adapter):
+    setup, stall, workload = finding.setup, finding.counterexample.violation, "none"
+    actions = [moment.action for moment in finding.counterexample.moments[: stall.begins]]
+    run = replay_healed(setup, actions, stall.down, workload)
+    assert f"workload={workload!r}" in as_pytest(setup, run)
+    Path("run.txt").write_text(core_schedule_text(setup, run))
+    stored = report(replace(finding, counterexample=run))
+    Path("report.json").write_bytes(msgspec.json.encode(stored))
+    for replay in (f"schedule run.txt --mutant {setup.mutant}", "check replay report.json"):
+        with patch("model_check.drive.healing.phase.PhaseHealer", wraps=PhaseHealer) as healer:
+            assert command(replay.split()) == 1
+        assert {call.args[2] for call in healer.call_args_list} == {workload}
+
+
+def test_a_workload_that_passes_hides_no_other():
+    mutant, features, steps, down, _ = CASES["next change"]
+    run = led(features, *steps, mutant=mutant)
+    assert heal(run, frozenset(down), workload="none").stall is None
+    assert heal(run.resume(), frozenset(down), first="none").stall.workload == "all"
+
+
 def test_the_toy_commits_as_the_only_server(tmp_path):
     (schedule := tmp_path / "alone.txt").write_text("servers 1\nheal\nexpect commit 1 > 0\n")
     assert command(["schedule", str(schedule), "--", sys.executable, toy.__file__]) == 0
@@ -379,6 +426,8 @@ def test_each_form_of_a_finding_is_replayed_and_passes_once_the_bug_is_mended(fi
         ("heal\nexpect commit 3 > 0", 0),
         ("heal without 3\nexpect commit 3 = 0", 0),
         ("heal without 2 3", 4),
+        ("heal without 3 workload command\nexpect commit 3 = 0", 0),
+        ("heal workload transfer", 4),
     ],
 )
 def test_a_schedule_goes_on_after_healing(adapter, lines, code):
@@ -386,7 +435,18 @@ def test_a_schedule_goes_on_after_healing(adapter, lines, code):
     assert command(["schedule", "run.txt"]) == code
 
 
-@pytest.mark.parametrize("line", ["heal 2", "heal without", "heal without 4"])
+@pytest.mark.parametrize(
+    "line",
+    [
+        "heal 2",
+        "heal without",
+        "heal without 4",
+        "heal workload",
+        "heal workload any",
+        "heal without workload all",
+        "heal workload all without 3",
+    ],
+)
 def test_a_wrong_line_heal_is_refused(line):
     with pytest.raises(ScheduleError, match="line 1"):
         parse_text_schedule(line)

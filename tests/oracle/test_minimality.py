@@ -10,7 +10,7 @@ import pytest
 
 from model_check.drive import shorten as shortening
 from model_check.drive.guided.search import GuidedSearch
-from model_check.drive.healing.phase import heal, with_replayed_phase
+from model_check.drive.healing.phase import heal
 from model_check.drive.move_removal import MoveRemoval
 from model_check.drive.run import Run
 from model_check.drive.shorten import shortened_within
@@ -84,13 +84,6 @@ def test_a_run_whose_progress_stops():
         shortest, is_minimal = shortened_within(run, Deadline())
     assert (is_minimal, shortest.label) == (True, "Progress: entries-not-sent")
     assert [*needless(setup, confirmed(setup, shortest))] == []
-
-
-def test_a_stall_is_reported_with_the_phase_of_its_replay():
-    with opaque(setup_of(f"core mutant={NO_RETRY}")) as servers:
-        faulty = played(servers, *START, *LOST_ENTRY)
-        found, replayed = heal(faulty, workload="none").run, heal(faulty.resume()).run
-        assert with_replayed_phase(found, lambda: None).stall == replayed.stall != found.stall
 
 
 @pytest.mark.parametrize("is_misled", [False, True])

@@ -58,6 +58,7 @@ def heal(
     down: frozenset[NodeId] = frozenset(),
     *,
     workload: HealingWorkload | None = None,
+    first: HealingWorkload = "all",
     is_reported: Callable[[Run[MessageT]], bool] | None = None,
     trusts_fingerprints: bool = False,
     before_each: Callable[[], None] = lambda: None,
@@ -70,13 +71,16 @@ def heal(
     digest by which an adapter reports a state may omit a timer. ``before_each`` is called before
     each move, and may raise an exception.
 
-    A ``workload`` names the requests that the recovered cluster must serve. By default, each that
-    applies is tried in a phase of its own. The result is the first phase with a violation, or else
-    one that cannot be judged, or else that of the workload ``all``. A phase that heads for a stall
-    which ``is_reported`` already ends early, with that stall unconfirmed.
+    A ``workload`` names the requests that the recovered cluster must serve. If it is None,
+    ``first`` and each other workload that applies get a phase each. A replay thus shows
+    the stall that was saved, and passes only if no workload stalls. The result is the first phase
+    with a violation, or else a phase that cannot be judged, or else the first phase. A phase that
+    heads for a stall which ``is_reported`` already ends early, with that stall unconfirmed.
     """
     if missing := lacking(run.servers):
         return Healing(run.copy(), 0, f"the adapter does not provide {', '.join(missing)}")
+    if first == "transfer" and first not in workloads(run):
+        return Healing(run.copy(), 0, "the workload transfer needs the feature transfer")
     ends_at_cycle = trusts_fingerprints or run.servers.is_white_box
 
     def phase(start: Run[MessageT], chosen: HealingWorkload) -> Healing[MessageT]:
@@ -90,7 +94,7 @@ def heal(
         shown = healing.run if again.stall else again.run
         return Healing(shown, healing.steps + again.steps, undecided)
 
-    first, *others = [workload] if workload else workloads(run)
+    first, *others = [workload] if workload else dict.fromkeys([first, *workloads(run)])
     healing = phase(run, first)
     for other in () if healing.run.violated else others:
         if (further := phase(run.resume(), other)).run.violated:
@@ -108,16 +112,6 @@ def with_phase_of(
     if stall is None or run.violated is not None:
         return run
     return heal(run, stall.down, workload=stall.workload, before_each=before_each).run
-
-
-def with_replayed_phase(run: Run[MessageT], before_each: Callable[[], None]) -> Run[MessageT]:
-    """Return ``run`` with the phase that a replay of its saved actions takes, if that has the same
-    stall. A saved run names no workload, and another workload may number the actions otherwise."""
-    if (stall := run.stall) is None or stall.workload == workloads(run)[0]:
-        return run
-    faulty = Run.of(run.servers, (move.action for move in run.moves[: stall.begins]))
-    replayed = heal(faulty, stall.down, before_each=before_each).run
-    return replayed if replayed.can_replace(run) else run
 
 
 def stalled(run: Run[MessageT]) -> Run[MessageT] | None:

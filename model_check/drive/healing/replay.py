@@ -14,6 +14,7 @@ from typing import cast
 from model_check.drive.core import CoreServers, Swarm
 from model_check.drive.healing.phase import heal
 from model_check.drive.run import Run
+from model_check.findings.stall import HealingWorkload
 from model_check.kernel.actions import Action
 from model_check.kernel.counterexample import replay
 from model_check.raft.bounds import ASYNC_DISK
@@ -24,11 +25,15 @@ from raft_ref.event_kinds import EnvironmentEvent
 
 
 def replay_healed(
-    setup: Setup, actions: Sequence[AnyDiskAction], down: Iterable[NodeId] = ()
+    setup: Setup,
+    actions: Sequence[AnyDiskAction],
+    down: Iterable[NodeId] = (),
+    workload: HealingWorkload = "all",
 ) -> RaftReplay:
     """Take ``actions`` on a core, and then a healing phase without the servers that are ``down``.
 
-    The run ends early at any other violation, or at an action that is not enabled.
+    The phase with ``workload`` is tried first. The run ends early at any other violation, or at an
+    action that is not enabled.
     """
     before = replay(setup.system(), actions)
     if before.violation is not None or before.not_enabled is not None:
@@ -37,7 +42,7 @@ def replay_healed(
     features = bounds.features.union([ASYNC_DISK] if bounds.disk == "async" else [])
     servers = CoreServers(setup, Swarm(features=features, required=features))
     taken = cast("Sequence[Action[EnvironmentEvent, Message]]", actions)
-    healed = heal(Run.of(servers, taken), frozenset(down)).run
+    healed = heal(Run.of(servers, taken), frozenset(down), first=workload).run
     whole = cast("list[AnyDiskAction]", [move.action for move in healed.moves])
     run = replay(servers.setup.system(), whole)
     return replace(run, violation=run.violation or healed.stall)

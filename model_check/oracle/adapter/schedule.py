@@ -13,6 +13,7 @@ import msgspec
 from msgspec import UNSET, Meta, Struct, UnsetType
 
 from model_check.drive.configurations import is_requestable
+from model_check.findings.stall import HealingWorkload
 from model_check.kernel.actions import Action, Deliver, Lose, Occur
 from model_check.oracle.adapter.observed import Arrival, ForeignEvent, foreign_message
 from model_check.oracle.adapter.requests import REPEATED_EVENTS, StandardEventPart, like_part
@@ -123,6 +124,8 @@ class HealPart(ScheduleValue, frozen=True, kw_only=True):
 
     without: tuple[NodeNumber, ...] = ()
     """The servers that stay down."""
+    workload: HealingWorkload = "all"
+    """The requests that are tried first."""
 
 
 class SchedulePart(ScheduleValue, frozen=True, kw_only=True):

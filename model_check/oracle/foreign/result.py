@@ -73,6 +73,8 @@ class ReplayResult(ForeignResult):
     """The run with the actions after that, too."""
     undeclared: str = ""
     """Why the adapter lacks the custom event at which the run has stopped, if it has."""
+    undecided_healing: str = ""
+    """Why the healing phase cannot be judged, if it cannot."""
 
     @classmethod
     def of(
@@ -111,6 +113,6 @@ class ReplayResult(ForeignResult):
         If the run cannot be taken to its end, nothing is known: the implementation may still have
         the fault, and only name a field differently.
         """
-        if not self.findings and self.run.not_enabled is None:
+        if not self.findings and self.run.not_enabled is None and not self.undecided_healing:
             return None
         return verdict_on(self.findings, conforms=False)

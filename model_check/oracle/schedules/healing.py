@@ -7,9 +7,11 @@ from contextlib import closing
 from dataclasses import replace
 from typing import cast
 
+from model_check.drive.healing.exemptions import NOT_OWED
 from model_check.drive.healing.healer import Healing
 from model_check.drive.healing.phase import heal
 from model_check.drive.run import Run
+from model_check.findings.stall import HealingWorkload
 from model_check.kernel.actions import Action
 from model_check.oracle.adapter.schedule import ForeignAction, Schedule
 from model_check.oracle.foreign.result import ReplayResult
@@ -22,24 +24,30 @@ from raft_ref.event_kinds import EnvironmentEvent
 
 
 def foreign_healing(
-    setup: ForeignSetup, actions: Iterable[ForeignAction], down: Iterable[NodeId]
+    setup: ForeignSetup,
+    actions: Iterable[ForeignAction],
+    down: Iterable[NodeId],
+    workload: HealingWorkload = "all",
 ) -> Healing[ForeignMessage]:
-    """The healing phase after ``actions``, which must be possible, on a new process.
+    """The healing phase after ``actions``, which must be possible, on a new process. The phase
+    with ``workload`` is tried first.
 
     Raises:
         AdapterFailed: if the adapter is at fault.
     """
     taken = cast("Iterable[Action[EnvironmentEvent, ForeignMessage]]", actions)
     with closing(AdapterServers(setup)) as servers:
-        return heal(Run.of(servers, taken), frozenset(down))
+        return heal(Run.of(servers, taken), frozenset(down), first=workload)
 
 
 def replay_healed_schedule(setup: ForeignSetup, schedule: Schedule) -> ReplayResult:
     """As `replay_schedule`, with the healing phase if the schedule has one."""
-    if schedule.heal is not None:
-        without_rules = replace(setup, space=replace(setup.space, rules=False))
-        if replay_schedule(without_rules, schedule).verdict is None:
-            healed = foreign_healing(setup, schedule.actions, schedule.heal.without).run
-            actions = cast("tuple[ForeignAction, ...]", tuple(it.action for it in healed.moves))
-            return replay_schedule(setup, replace(schedule, actions=actions), healed.stall)
-    return replay_schedule(setup, schedule)
+    without_rules = replace(setup, space=replace(setup.space, rules=False))
+    if schedule.heal is None or replay_schedule(without_rules, schedule).verdict is not None:
+        return replay_schedule(setup, schedule)
+    healed = foreign_healing(setup, schedule.actions, schedule.heal.without, schedule.heal.workload)
+    actions = cast("tuple[ForeignAction, ...]", tuple(move.action for move in healed.run.moves))
+    result = replay_schedule(setup, replace(schedule, actions=actions), healed.run.stall)
+    if healed.undecided is None or healed.undecided in NOT_OWED:
+        return result
+    return replace(result, undecided_healing=healed.undecided)

@@ -17,7 +17,7 @@ from model_check.drive.goals import RunEnded
 from model_check.drive.polling import only_repeats
 from model_check.drive.run import RunMove, SentMessage, delivery_of, loss_of
 from model_check.drive.stabilize import Stabilized, never, take_moves
-from model_check.findings.stall import Stall
+from model_check.findings.stall import HealingWorkload, Stall
 from model_check.kernel.actions import Deliver, Lose
 from model_check.oracle.coverage import Coverage
 from model_check.oracle.describe import describe_message
@@ -210,8 +210,8 @@ class _Interpreter:
                     self._take_in_link_order(move_of(self._in_network(message)))
             case SettleStep(nodes):
                 self._settle(nodes)
-            case HealStep(down):
-                self._heal(down)
+            case HealStep(down, workload):
+                self._heal(down, workload)
             case ExpectStep(node, test):
                 field, observe = OBSERVATIONS[test.name]
                 if field in self._hidden:
@@ -314,11 +314,11 @@ class _Interpreter:
             self._driver.take(due)
         raise _EndOfRun("inconclusive", f"events are still due after {MOST_SETTLED:,} of them")
 
-    def _heal(self, down: frozenset[int]) -> None:
+    def _heal(self, down: frozenset[int], workload: HealingWorkload) -> None:
         """Play a fault-free phase without the servers that are ``down``, and check for progress.
         Another process finds its actions; here they are checked like any other."""
         before = [moment.action for moment in self._driver.moments]
-        healing = foreign_healing(self._setup, before, down)
+        healing = foreign_healing(self._setup, before, down, workload)
         for move in healing.run.moves[len(before) :]:
             if own := self._driver.move_of(move.action):
                 self._driver.take_alone(own)

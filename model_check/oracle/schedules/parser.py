@@ -6,8 +6,10 @@ import json
 import re
 from dataclasses import replace
 from functools import partial
+from typing import get_args
 
 from model_check.drive.configurations import is_requestable
+from model_check.findings.stall import HealingWorkload
 from model_check.oracle.adapter.schedule import NetworkPart
 from model_check.oracle.schedules.steps import (
     APPLIES,
@@ -68,6 +70,7 @@ def _form(kind: EventKind) -> str:
     return f"SERVER -> {argument}" if kind.argument_kind is Kind.SERVER else f"SERVER [{argument}]"
 
 
+_WORKLOADS: dict[str, HealingWorkload] = {name: name for name in get_args(HealingWorkload)}
 _FORMS = {
     **{word: _form(kind) for word, kind in EVENT_WORDS.items()},
     **dict.fromkeys(
@@ -75,7 +78,7 @@ _FORMS = {
     ),
     "custom": "SERVER NAME [ARGUMENT] [as EVENT ...]",
     "settle": "[SERVER]...",
-    "heal": "[without SERVER...]",
+    "heal": f"[without SERVER...] [workload {'|'.join(_WORKLOADS)}]",
     "expect": "leader|candidate|pre_candidate|follower SERVER, or "
     "term|vote|commit|last|log|snapshot|reads|voters|outgoing|learners SERVER = VALUE",
     **_SETTINGS,
@@ -249,7 +252,10 @@ def _step(words: list[str], servers: int) -> ScheduleStep:
     match words:
         case ["settle", *nodes]:
             return SettleStep(frozenset(map(server, nodes) if nodes else range(1, servers + 1)))
-        case ["heal"] | ["heal", "without", _, *_]:
+        case ["heal", "workload", name] | ["heal", "without", _, *_, "workload", name]:
+            if name in _WORKLOADS:
+                return HealStep(frozenset(map(server, words[2:-2])), _WORKLOADS[name])
+        case ["heal"] | ["heal", "without", _, *_] if "workload" not in words:
             return HealStep(frozenset(map(server, words[2:])))
         case ["expect", _, node, *_]:
             return ExpectStep(server(node), _expectation(words))

@@ -9,6 +9,7 @@ from functools import partial
 from typing import Literal, NamedTuple, TypeAlias
 
 from model_check.drive.configurations import change_towards
+from model_check.findings.stall import HealingWorkload
 from model_check.oracle.adapter.observed import ObservedState
 from model_check.oracle.adapter.schedule import NetworkPart
 from model_check.oracle.wire.messages import ADAPTER_TYPES, ForeignMessage
@@ -178,6 +179,8 @@ class HealStep:
     """A healing phase, without the servers that are ``down``."""
 
     down: frozenset[NodeId]
+    workload: HealingWorkload = "all"
+    """The requests that are tried first."""
 
 
 @dataclass(frozen=True)

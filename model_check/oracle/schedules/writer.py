@@ -100,7 +100,8 @@ def _text(space: Setup, settings: Iterable[str], run: RaftReplay | ForeignReplay
         manual |= {message.kind for message in sent if message.kind not in FIGURE_2_KINDS}
     if isinstance(stall := run.violation, Stall):
         down = ["without", *map(str, sorted(stall.down))] if stall.down else []
-        steps[stall.begins :] = [" ".join(["heal", *down])]
+        workload = [] if stall.workload == "all" else ["workload", stall.workload]
+        steps[stall.begins :] = [" ".join(["heal", *down, *workload])]
     # The rungs of a ladder differ in their servers.
     space = replace(
         space,

@@ -280,6 +280,8 @@ class ScheduleReport(Report, frozen=True, kw_only=True):
     actions_taken: Count
     not_enabled: ScheduledAction | None
     """The action that could not happen. The verdict is then inconclusive."""
+    undecided_healing: str = ""
+    """Why the fault-free phase cannot be judged. That makes the verdict inconclusive, too."""
     library: CheckedLibrary = None
     baseline: Sequence[KnownPart] = ()
     locations: Sequence[CauseLocation] = ()
@@ -369,7 +371,7 @@ def conform_replay_report(replay: ReplayResult) -> ScheduleReport:
     """Return the report of ``conform replay``."""
     run = replay.run
     otherwise: Literal["not_reproduced", "inconclusive"]
-    otherwise = "not_reproduced" if run.not_enabled is None else "inconclusive"
+    otherwise = "not_reproduced" if replay.verdict is None else "inconclusive"
     return ScheduleReport(
         verdict="violates" if replay.findings else otherwise,
         failed_step=replay.verdict == "failed-step",
@@ -377,6 +379,7 @@ def conform_replay_report(replay: ReplayResult) -> ScheduleReport:
         library=choice_of(replay.setup.adapter),
         actions_taken=len(run.moments),
         not_enabled=None if run.not_enabled is None else encode_action(run.not_enabled),
+        undecided_healing=replay.undecided_healing,
     )
 
 

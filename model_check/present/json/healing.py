@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from model_check.findings.stall import Stall
+from model_check.findings.stall import HealingWorkload, Stall
 from model_check.kernel.monitor import Violation
 from model_check.present.json.report import Count, Positive, ReportPart, part_from
 
@@ -34,6 +34,8 @@ class StallPart(ReportPart, frozen=True, kw_only=True):
     """The stable name of the way in which the cluster is stuck; empty if only the goal is known."""
     obstacle: str = ""
     """The symptom in words."""
+    workload: HealingWorkload = "all"
+    """The requests that the cluster got during the phase."""
 
 
 def stall_part(violation: Violation) -> StallPart | None:

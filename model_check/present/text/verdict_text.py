@@ -342,7 +342,7 @@ def describe_rules(
 def text_of_replay(replay: ReplayResult, *, shows_length: bool = True) -> VerdictText:
     """Return the text for a replayed schedule; with a row on its length if ``shows_length``."""
     setup, run = replay.setup, replay.run
-    reason = replay.undeclared or why_unreproduced(run)
+    reason = replay.undeclared or replay.undecided_healing or why_unreproduced(run)
     if run.not_enabled is not None and not replay.undeclared:
         reason += "; run raft-ref conform again, which adapts its runs to what your servers send"
     length = [("done again", f"{len(run.moments)} actions of a schedule")] if shows_length else []
