@@ -337,7 +337,7 @@ def test_a_replay_passes_only_if_no_progress_is_left_unjudged(adapter, phase, co
 
 
 def test_each_form_of_a_finding_keeps_its_workload(finding, adapter):
-    setup, stall, workload = finding.setup, finding.counterexample.violation, "none"
+    setup, stall, workload = finding.setup, finding.counterexample.violation, "command"
     actions = [moment.action for moment in finding.counterexample.moments[: stall.begins]]
     run = replay_healed(setup, actions, stall.down, workload)
     assert f"workload={workload!r}" in as_pytest(setup, run)
