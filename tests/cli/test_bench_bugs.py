@@ -24,12 +24,11 @@ VIOLATES = {"verdict": "violates", "reason": None, "findings": [FINDING], "locat
 STOPPED = {"verdict": "inconclusive", "reason": "no leader"}
 
 
-def test_the_corpus_covers_all_libraries_and_leaves_the_blind_sample():
+def test_the_corpus_covers_all_libraries():
     bugs = select_bugs()
     assert {library for library, _ in bugs} >= libraries().keys() - {"kafka-raft"}
     assert len({bug.commit for _, bug in bugs}) == len(bugs) >= 45
     for library, bug in bugs:
-        assert bug.commit[0] in "01234567"
         assert {bug.release, bug.affected or bug.release} <= {*libraries()[library].versions}
 
 

@@ -342,7 +342,8 @@ def test_each_form_of_a_finding_keeps_its_workload(finding, adapter):
     run = replay_healed(setup, actions, stall.down, workload)
     assert f"workload={workload!r}" in as_pytest(setup, run)
     Path("run.txt").write_text(core_schedule_text(setup, run))
-    stored = report(replace(finding, counterexample=run))
+    exploration = replace(finding.exploration, violation=run.violation)
+    stored = report(replace(finding, exploration=exploration))
     Path("report.json").write_bytes(msgspec.json.encode(stored))
     for replay in (f"schedule run.txt --mutant {setup.mutant}", "check replay report.json"):
         with patch("model_check.drive.healing.phase.PhaseHealer", wraps=PhaseHealer) as healer:
