@@ -219,7 +219,7 @@ def _named(names: BugNames, seen: frozenset[Signature], cause: FoundCause) -> Fo
 
     def is_shown_by(command: tuple[str, ...]) -> bool:
         shown = findings_of_seed(Path(command[0]), run.seed, None, run.unusual, run.options)
-        return kind_of(found) in map(kind_of, shown)
+        return kind_of(found) in map(kind_of, shown or ())
 
     known, candidates = names.of_threaded_cause(found, run.settings, seen, is_shown_by)
     return replace(cause, known=known, candidates=candidates)

@@ -151,3 +151,20 @@ def test_the_lead_is_what_the_margin_does_not_allow():
         test.add(in_changed=True, in_base=in_base)
         leads.append(test.lead)
     assert leads == [0, 0, 1, 2]
+
+
+@pytest.mark.parametrize("known", [(), (PLAIN,)])
+@pytest.mark.parametrize("are_other_seeds_judged", [False, True])
+def test_an_unjudged_run_of_the_base_is_no_pass(known, are_other_seeds_judged):
+    def make_runs(runs):
+        for build, seed in runs:
+            of_base = frozenset() if seed and are_other_seeds_judged else None
+            yield frozenset([PLAIN]) if build == "changed" else of_base
+
+    base = ThreadedBase("main", "base", known)
+    comparison = FrequencyComparison("changed", base, RACE.needs, make_runs)
+    comparison.add(0, [PLAIN])
+    comparison.judge_all()
+    reason = "seed 0 violates VOTE-ONCE, and its run with main cannot be judged"
+    assert comparison.undecided == ([] if are_other_seeds_judged else [reason])
+    assert (bool(comparison.why_new(PLAIN)), comparison.old) == (are_other_seeds_judged, {})

@@ -14,7 +14,8 @@ For example, if only the changed build shows the kind, each such pair multiplies
 1.9, so 11 are enough.
 
 A kind is new if its evidence reaches `SIGNIFICANT`. It is also new if it is no known bug, and the
-base shows it in no run at all. Every other kind is *old*, and does not fail the check.
+base shows it in no run at all. Every other kind is *old*, and does not fail the check. But if the
+base has never shown a kind, and cannot be judged on that kind's seeds, the check is inconclusive.
 """
 
 from __future__ import annotations
@@ -46,8 +47,9 @@ MOST_PAIRS, PAIRS_PER_HIT, PAIRS_AT_ONCE = 300, 16, 2
 """The maximum number of pairs in one test, the further pairs for each unit of `PairedTest.lead`,
 and the pairs that run in parallel."""
 
-MakeRuns: TypeAlias = Callable[[Sequence[tuple[Path, int]]], Iterable[frozenset[Signature]]]
-"""Makes a run for each harness and seed, and returns the signatures of each run's findings."""
+MakeRuns: TypeAlias = Callable[[Sequence[tuple[Path, int]]], Iterable[frozenset[Signature] | None]]
+"""Makes a run for each harness and seed, and returns the signatures of each run's findings;
+None for a run that has no finding and cannot be judged."""
 
 
 class ThreadedBase(NamedTuple):
@@ -119,7 +121,7 @@ class FrequencyComparison:
         )
         self._seeds: list[int] = []
         self._kinds = defaultdict[_Kind, _KindRecord](_KindRecord)
-        self._of_base: dict[int, frozenset[Signature]] = {}
+        self._of_base: dict[int, frozenset[Signature] | None] = {}
         """The findings of all runs of the base, by seed."""
         self._variations = count(1)
 
@@ -142,10 +144,29 @@ class FrequencyComparison:
         ("same run"), with another seed ("similar run"), or never ("presumed")."""
         old: OldViolations = Counter()
         for kind, record in self._kinds.items():
+            if self._is_undecided(kind, record):
+                continue
             other: OldEvidence = "similar run" if self._in_base(kind, self._of_base) else "presumed"
             for seed in record.seeds if record.is_judged and not record.why_new else ():
                 old[kind.violation, "same run" if self._in_base(kind, [seed]) else other] += 1
         return old
+
+    @property
+    def undecided(self) -> list[str]:
+        """For each kind that may be old or new, the reason why the check is inconclusive."""
+        return [
+            f"seed {record.seeds[0]} violates {kind.violation.violates}, and its run with "
+            f"{self._base.name} cannot be judged"
+            for kind, record in self._kinds.items()
+            if self._is_undecided(kind, record)
+        ]
+
+    def _is_undecided(self, kind: _Kind, record: _KindRecord) -> bool:
+        is_settled = record.why_new or self._in_base(kind, self._of_base)
+        return record.is_judged and not is_settled and not self._has_judged_base_run(record)
+
+    def _has_judged_base_run(self, record: _KindRecord) -> bool:
+        return any(self._of_base.get(seed) is not None for seed in record.seeds)
 
     def has_new_kind(self) -> bool:
         """Judge the kinds that are no known bugs now, and return whether one is new."""
@@ -180,7 +201,8 @@ class FrequencyComparison:
                 kind, record, PairedTest(1), pairs if record.is_known else MOST_PAIRS
             )
             record.lead = max(0, test.changed - MARGIN * max(1, test.base))
-            if not test.base and (test.evidence >= SIGNIFICANT or not record.is_known):
+            needs_no_test = not record.is_known and self._has_judged_base_run(record)
+            if not test.base and (test.evidence >= SIGNIFICANT or needs_no_test):
                 record.why_new, record.is_absent = self._describe(kind, test), True
         # Scale the base's sample up to all runs. A sample without the kind counts as half a hit.
         expected = SAMPLED * (self._in_base(kind, sample) or 0.5)
@@ -202,6 +224,7 @@ class FrequencyComparison:
             found = iter(self._make_runs([(build, seed) for seed in seeds for build in builds]))
             for seed in seeds:
                 in_changed, self._of_base[seed] = self._has(kind, next(found)), next(found)
+                in_changed &= self._of_base[seed] is not None  # or else the pair is no evidence
                 test.add(in_changed=in_changed, in_base=self._has(kind, self._of_base[seed]))
             # A test of "just as often" (margin 1) also ends once the base shows the kind.
             if not FUTILE < test.evidence < SIGNIFICANT or (test.base and test.margin == 1):
@@ -228,11 +251,12 @@ class FrequencyComparison:
     def _kind_of(self, found: Signature) -> _Kind:
         return _Kind(kind_of(found), bool(found.needs & self._unusual))
 
-    def _has(self, kind: _Kind, findings: Iterable[Signature]) -> bool:
+    def _has(self, kind: _Kind, findings: Iterable[Signature] | None) -> bool:
         """Whether a run shows ``kind``. A violation without a known race also counts for the kind
         with a race, but not the reverse."""
-        return any(self._kind_of(found) in (kind, (kind.violation, False)) for found in findings)
+        fitting = kind, (kind.violation, False)
+        return any(self._kind_of(found) in fitting for found in findings or ())
 
     def _in_base(self, kind: _Kind, seeds: Iterable[int]) -> int:
         """Return the number of the base's runs with these seeds that show ``kind``."""
-        return sum(self._has(kind, self._of_base.get(seed, ())) for seed in seeds)
+        return sum(self._has(kind, self._of_base.get(seed)) for seed in seeds)

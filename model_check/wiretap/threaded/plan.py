@@ -142,6 +142,7 @@ def carry_out(
         is_complete = not reasons
         if unjudged:
             reasons.append(f"{len(unjudged):,} of the runs cannot be judged: {unjudged[0]}")
+        reasons += comparison.undecided if comparison else ()
         with deadline.finishing():
             causes = _new_causes(tally, comparison)
         # A plan that ends after one run is taken for the replay of a seed, which is shown
@@ -249,7 +250,7 @@ class _Runner:
         seeds = islice(seeds_from(self.plan.seed), self.plan.runs)
         return self._results(run_and_check, ((self.plan.harness, seed) for seed in seeds))
 
-    def findings(self, runs: Iterable[tuple[Path, int]]) -> Iterator[frozenset[Signature]]:
+    def findings(self, runs: Iterable[tuple[Path, int]]) -> Iterator[frozenset[Signature] | None]:
         """Yield the findings of a run for each harness and seed."""
         for found in self._results(findings_of_seed, runs):
             self.deadline.check()
@@ -275,10 +276,13 @@ def findings_of_seed(
     directory: Path | None,
     unusual: frozenset[str],
     options: Mapping[str, str],
-) -> frozenset[Signature]:
-    """Return the signatures of one run's findings, and keep none of its files."""
+) -> frozenset[Signature] | None:
+    """Return the signatures of one run's findings, and keep none of its files. Return None for a
+    run that has no finding and cannot be judged."""
     with tempfile.TemporaryDirectory(dir=directory) as own:  # another build may have the same seed
         run = run_and_check(harness, seed, Path(own), unusual, options)
+    if run.inconclusive_reason and not run.findings:
+        return None
     return frozenset(finding.signature for finding in run.findings)
 
 
