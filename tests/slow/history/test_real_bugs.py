@@ -81,7 +81,7 @@ def passes_in_rust(tools: Toolchain, files: Files, test: str) -> bool:
     project["adapter.rs"] = b"fn main() {}"  # Cargo builds all programs before a test
     project["Cargo.toml"] += (
         '[[test]]\nname = "history"\npath = "history/history.rs"\n[profile.test]\ndebug = false\n'
-        f'[patch.crates-io]\n{library.package} = {{ path = "../source" }}\n'
+        f'[patch.crates-io.{library.package}]\npath = "../source"\n'
     ).encode()
     mirror(project, tools.work / "adapter")
     mirror(files, tools.work / "source")
