@@ -70,7 +70,7 @@ def test_a_vote_may_change_once_the_leader_is_heard(lines, claims) -> None:
         (*VOTED, voting(asks(2), 2), grants(2)),
         (*VOTED, asks(2), grants(2)),
         (*VOTED, voting(HEARS, None)),
-        (*STANDS, voting(asks(2), 2), grants(2)),
+        (*STANDS, asks(3), voting(asks(2), 2), grants(2)),  # all stand, so none leads
     ],
     ids=["shown", "sent", "cleared by a follower", "of a candidate"],
 )

@@ -55,8 +55,8 @@ def outcome(lines, profile=PAPER, *, by_rules_alone=False):
     """The steps that are read, the verdict, and all that the monitor then knows of the servers."""
     monitors = []
 
-    def remembered(*arguments):
-        monitors.append(TraceMonitor(*arguments))
+    def remembered(*arguments, **named):
+        monitors.append(TraceMonitor(*arguments, **named))
         return monitors[0]
 
     is_plain = (lambda _: False) if by_rules_alone else reader.shows_everything

@@ -41,8 +41,8 @@ grows only with elections and potential violations.
 Read the modules in this order: `claims`, `steps`, `whole`, `native.lines`, `native.reader`,
 `delivery`, `order`, `shown_logs`, `belief`, `candidates`, `outputs`, `estimator`, `lookahead`,
 `late`, `promises`, `refusals`, `earlier_states`, `writes`, `server`, `inconclusive`,
-`cluster_properties`, `reads`, `state_machines`, `single_steps`, `property_checks`, `monitor`,
-`judge`, `fallbacks`.
+`unshown_leaders`, `cluster_properties`, `reads`, `state_machines`, `single_steps`,
+`property_checks`, `monitor`, `judge`, `fallbacks`.
 
 **To add a format**, write a reader like `etcd`. Name it in `files`, and its default profile in
 `model_check.cli.trace`. A reader must never make a correct server look wrong. So give ``UNSET`` for

@@ -149,6 +149,8 @@ def _votes(
         case ReadIndex() | ReadIndexReply():
             pass
     yield context.server
+    if isinstance(context.event, UnknownMessage):  # it may be a request of either kind
+        yield context.event.source
     if any(profile.departing_from(vote_once)):
         yield None
     if any(profile.departing_from(vote_requested)):

@@ -33,6 +33,7 @@ from model_check.oracle.traces.steps import (
     is_elided,
     is_to_itself,
 )
+from model_check.oracle.traces.unshown_leaders import ChangedVote
 from raft_ref import (
     AppendEntries,
     Entry,
@@ -63,6 +64,7 @@ class PropertyViolation(NamedTuple):
     explanation: str
     suspected: frozenset[Departure] | None = None
     """All built-in departures that may explain it, if these are known."""
+    change: ChangedVote | None = None
 
 
 class LogPosition(NamedTuple):
@@ -341,6 +343,7 @@ class ClusterProperties:
                 VoteOncePerTerm().name,
                 f"S{server} voted for S{first} and for S{candidate} in term {term}",
                 changing_a_vote(term, server, self.leader_of(term), first, candidate),
+                ChangedVote(term, server, first, candidate),
             )
 
     def _leader_completeness(self, elected: LeaderOfTerm) -> Iterator[PropertyViolation]:

@@ -23,7 +23,7 @@ def judge_with_fallbacks(
 ) -> TraceVerdict:
     """As `judge_trace`, which is repeated as long as another fallback clears a step."""
     deadline = deadline or Deadline()
-    judged = cache(lambda each: judge_trace(trace, each, deadline, on_progress))
+    judged = cache(lambda each: judge_trace(trace, each, deadline, on_progress, fallbacks))
 
     def is_cleared(fault: TraceViolation, found_in: TraceVerdict, other: Profile) -> bool:
         old, new = {*found_in.profile.departures}, {*other.departures}

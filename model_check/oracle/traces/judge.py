@@ -11,6 +11,7 @@ from model_check.oracle.traces.order import NextStep, in_order_with_plain
 from model_check.oracle.traces.steps import TraceStep
 from model_check.oracle.traces.verdict import InconclusiveStep, TraceVerdict, TraceViolation
 from model_check.oracle.traces.whole import Trace
+from spec.monitor.fallbacks import Fallbacks
 from spec.monitor.profiles import PAPER, Profile
 
 
@@ -19,11 +20,13 @@ def judge_trace(
     profile: Profile = PAPER,
     deadline: Deadline | None = None,
     on_progress: Callable[[int], None] = lambda _: None,
+    fallbacks: Fallbacks = (),
 ) -> TraceVerdict:
     """Check the steps of ``trace`` against rules and properties, up to the first violation.
 
     ``on_progress`` is called now and then with the number of steps checked. At the deadline, or an
-    interrupt, the rest of the trace is inconclusive.
+    interrupt, the rest of the trace is inconclusive. So is a vote that one of ``fallbacks`` may
+    have changed in a step without a line.
     """
     deadline = deadline or Deadline()
     potential: list[TraceViolation] = []
@@ -31,7 +34,7 @@ def judge_trace(
     current: NextStep | None = None
     found: TraceViolation | InconclusiveStep | None = None
     try:
-        monitor = TraceMonitor(trace, profile, Delivery.of(trace), potential)
+        monitor = TraceMonitor(trace, profile, Delivery.of(trace), potential, fallbacks=fallbacks)
         for current in in_order_with_plain(trace):
             _, _, _, _, step, plain = current
             if plain is None or checked % 16 == 0:

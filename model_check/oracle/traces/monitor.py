@@ -71,6 +71,7 @@ from raft_ref import (
     Restart,
 )
 from raft_ref.tracing import kind_name
+from spec.monitor.fallbacks import Fallbacks
 from spec.monitor.profiles import Profile
 from spec.observation.events import ObservedEvent, UnknownMessage
 from spec.observation.shared_log import Chains
@@ -97,6 +98,8 @@ class TraceMonitor:
     """None if the trace says nothing about loading snapshots."""
     removed: set[NodeId] = field(default_factory=set)
     """If ids must be unique: the servers that a leader has removed."""
+    fallbacks: Fallbacks = ()
+    """The departures that are allowed besides those of the profile."""
 
     def __post_init__(self) -> None:
         replaced = self.profile.replaced_properties
@@ -104,7 +107,7 @@ class TraceMonitor:
             self.trace.changes_members, checks_votes="VoteOncePerTerm" not in replaced
         )
         self.properties = PropertyChecks(
-            self.trace, self.profile, self.delivery, self.servers, cluster
+            self.trace, self.profile, self.delivery, self.servers, cluster, self.fallbacks
         )
         self.lookahead = Lookahead(self.trace)
         self.reads = TracedReads(
@@ -132,7 +135,7 @@ class TraceMonitor:
         if shown is None and self.trace.steps.has_reads:
             shown = self.reads.check(step)
         if not isinstance(shown, TraceViolation):
-            return found or shown
+            return found or shown or self.properties.doubt_about(step)
         if self.potential and self.potential[-1].step is step:
             self.potential.pop()
         return shown
@@ -310,7 +313,8 @@ class TraceMonitor:
             )
         suspected = server.refusals.tolerating(step)
         found = replace(found, suspected=suspected, has_all_suspects=server.is_exact)
-        if not (server.is_exact if broken is None else broken.is_proven):
+        is_proven = server.is_exact if broken is None else broken.is_proven
+        if not is_proven or (broken and self.properties.may_follow_unread(step, broken.rule)):
             self._note_potential(found, context.event)
             return None
         before = tuple(dict.fromkeys(map(describe_belief, server.estimated.beliefs)))

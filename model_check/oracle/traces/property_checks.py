@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from itertools import chain
+
+from msgspec import UNSET
 
 from model_check.oracle.traces.cluster_properties import ClusterProperties, PropertyViolation
 from model_check.oracle.traces.delivery import Delivery
@@ -27,7 +29,8 @@ from model_check.oracle.traces.steps import (
     is_to_itself,
     source_of,
 )
-from model_check.oracle.traces.verdict import TraceViolation
+from model_check.oracle.traces.unshown_leaders import ChangedVote, PossibleLeaders
+from model_check.oracle.traces.verdict import InconclusiveStep, TraceViolation
 from model_check.oracle.traces.whole import Trace
 from raft_ref import (
     AppendEntries,
@@ -44,17 +47,18 @@ from raft_ref import (
 from raft_ref.types import Members
 from spec.monitor.checker import RuleChecker
 from spec.monitor.departures import Departure
-from spec.monitor.fallbacks import FALLBACKS
+from spec.monitor.fallbacks import FALLBACKS, Fallbacks
 from spec.monitor.profiles import Profile
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import observe
-from spec.rule_forms import Mismatch
+from spec.rule_forms import Mismatch, Rule
+from spec.rule_text import candidate_text
 from spec.rules.message import message_well_formed, with_unknown_log
 from spec.rules.restart import restart_vote
-from spec.rules.vote import vote_once
+from spec.rules.vote import vote_once, vote_requested, vote_truthful
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True)
 class PropertyChecks:
     """The checks that need no search for a step that the rules allow. Each also records what the
     step shows of the cluster."""
@@ -65,6 +69,10 @@ class PropertyChecks:
     servers: Mapping[NodeId, TracedServer]
     """The servers that have begun, as `monitor` follows them."""
     cluster: ClusterProperties
+    fallbacks: Fallbacks = ()
+    _leaders: PossibleLeaders | None = None
+    """Made when it is first needed, since it reads the whole trace."""
+    _doubt: InconclusiveStep | None = None
 
     # --- what lines say by themselves ---
 
@@ -75,10 +83,14 @@ class PropertyChecks:
             return None  # the rules say more
         broken, suspected = server.promises.broken_by(step), frozenset[Departure]()
         if broken is not None and broken[0] in (vote_once, restart_vote):
-            suspected = self._changing_vote(step)
-        if not suspected.isdisjoint(self.profile.departures):
-            server.vote.take_over(server.promises, step)
-            broken, suspected = server.promises.broken_by(step), frozenset()
+            promised, new = server.promises, step.observed.voted_for or None
+            assert promised.voted_for is not None
+            change = ChangedVote(promised.term, step.server, promised.voted_for, new)
+            suspected = self._changing_vote(change)
+            is_allowed = not suspected.isdisjoint(self.profile.departures)
+            if is_allowed or self._note_doubt(step, change, suspected):
+                server.vote.take_over(promised, step)
+                broken, suspected = promised.broken_by(step), frozenset()
         if broken is not None:
             rule, mismatch = broken
             return TraceViolation(
@@ -91,16 +103,92 @@ class PropertyChecks:
         server.promises.add_shown(step.observed)
         if isinstance(step.cause, Restart) and step.observed.role == "follower":
             server.promises.add_stored(step.observed)  # it was read from the disk
-        return _violation(step, next(self.cluster.show(step), None))
+        return self._first_proven(step, self.cluster.show(step))
 
-    def _changing_vote(self, step: TraceStep) -> frozenset[Departure]:
+    def _changing_vote(self, change: ChangedVote) -> frozenset[Departure]:
         """The departures that explain why a line shows another vote than the promised one."""
-        promised, new = self.servers[step.server].promises, step.observed.voted_for or None
-        leader = self.cluster.leader_of(promised.term)
-        if promised.voted_for is None:
-            return frozenset()
+        term, voter, old, new = change
         among = *FALLBACKS, *self.profile.departures
-        return changing_a_vote(promised.term, step.server, leader, promised.voted_for, new, among)
+        return changing_a_vote(term, voter, self.cluster.leader_of(term), old, new, among)
+
+    def _note_doubt(
+        self, step: TraceStep, change: ChangedVote, suspected: frozenset[Departure] | None
+    ) -> bool:
+        """Make the step inconclusive if a leader's request that no line has shown so far may have
+        changed the vote, and return whether it may."""
+        among = self._vote_departures()
+        if not among or (suspected and not suspected.isdisjoint(among)):
+            return False  # a suspected fallback is taken up instead
+        term, voter, first, second = change
+        promised = self.servers[step.server].promises
+        if (promised.term, step.server, promised.voted_for) == (term, voter, first):
+            heard = [*self._possible_leaders().heard(change, step.place), *self._unread(change)]
+            possible = self._explaining(change, heard)
+        else:
+            heard = [*self._possible_leaders().heard(change, None)]
+            possible = self._explaining(change, heard)
+            if second is not None:
+                possible += self._explaining(ChangedVote(term, voter, second, first), heard)
+        if possible:
+            reason = (
+                f"the vote of S{voter} in term {term} shows as {candidate_text(first)} and as "
+                f"{candidate_text(second)}; {min(possible)} allows that only if it has heard the "
+                f"leader in between: log every receive of S{voter} in that term, with voted_for"
+            )
+            self._doubt = InconclusiveStep(step, reason, is_final=False)
+        return bool(possible)
+
+    def may_follow_unread(self, step: TraceStep, rule: Rule) -> bool:
+        """Whether a step may break ``rule`` only since an unreadable message changed the vote."""
+        if rule not in (vote_once, restart_vote, vote_requested, vote_truthful):
+            return False
+        seen, sent = step.observed, (each.message for each in step.sent)
+        grants = (it for it in sent if isinstance(it, RequestVoteReply) and it.vote_granted)
+        votes: set[NodeId | None] = {each.destination for each in grants}
+        if seen.voted_for is not UNSET:
+            votes = {seen.voted_for or None}
+        changes = (
+            ChangedVote(each.current_term, step.server, each.voted_for, vote)
+            for each in self.servers[step.server].estimated.beliefs
+            if each.voted_for is not None and seen.current_term in (UNSET, each.current_term)
+            for vote in votes - {each.voted_for}
+        )
+        return any(self._explaining(each, self._unread(each)) for each in changes)
+
+    def _unread(self, change: ChangedVote) -> list[NodeId]:
+        """The possible leaders of the term from which the voter has had an unreadable message."""
+        unread = self.servers[change.voter].vote.unread
+        leaders = self._possible_leaders().elected(change) if unread else ()
+        return [each for each in leaders if (change.term, each) in unread]
+
+    def _explaining(self, change: ChangedVote, leaders: Iterable[NodeId]) -> list[str]:
+        """The ids of the allowed departures by which one of ``leaders`` may cause the change."""
+        term, voter, old, new = change
+        return [
+            each.id
+            for leader in leaders
+            if self.cluster.leader_of(term) in (None, leader)
+            for each in changing_a_vote(term, voter, leader, old, new, self._vote_departures())
+        ]
+
+    def _vote_departures(self) -> list[Departure]:
+        return [it for it in (*self.fallbacks, *self.profile.departures) if it.rule is vote_once]
+
+    def _possible_leaders(self) -> PossibleLeaders:
+        self._leaders = self._leaders or PossibleLeaders(self.trace, self.delivery)
+        return self._leaders
+
+    def doubt_about(self, step: TraceStep) -> InconclusiveStep | None:
+        """The step just checked, if it shows a change of a vote that may or may not be allowed."""
+        return self._doubt if self._doubt and self._doubt.step is step else None
+
+    def _first_proven(
+        self, step: TraceStep, violated: Iterable[PropertyViolation]
+    ) -> TraceViolation | None:
+        for each in violated:
+            if not (each.change and self._note_doubt(step, each.change, each.suspected)):
+                return _violation(step, each)
+        return None
 
     def check_base(self, step: TraceStep) -> TraceViolation | None:
         """Check a snapshot that a line shows against the commits of all servers."""
@@ -157,8 +245,8 @@ class PropertyChecks:
             case MessageArrival(message) if source_of(
                 message
             ) in self.trace.servers | self.trace.joining and not is_to_itself(message):
-                return self._check_request(step, message) or _violation(
-                    step, next(self.cluster.tell(message), None)
+                return self._check_request(step, message) or self._first_proven(
+                    step, self.cluster.tell(message)
                 )
             case _:
                 return None  # an unlisted address may be another name of a server
@@ -187,11 +275,11 @@ class PropertyChecks:
         """Check the cluster properties on what is certain of the server after the step."""
         server = self.servers[step.server]
         if not server.is_certain:
-            return _violation(step, next(self.cluster.show(step), None))
+            return self._first_proven(step, self.cluster.show(step))
         violated = self.cluster.update(
             step.server, server.estimated.beliefs, is_durable=not server.may_lose_writes
         )
-        return _violation(step, next(violated, None))
+        return self._first_proven(step, violated)
 
 
 def _violation(step: TraceStep, violated: PropertyViolation | None) -> TraceViolation | None:

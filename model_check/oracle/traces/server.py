@@ -48,7 +48,7 @@ from spec.extensions.disk.rules import ack_durable, vote_durable, vote_request_d
 from spec.extensions.snapshots.rules import snapshot_committed
 from spec.monitor.checker import RuleChecker
 from spec.monitor.profiles import Profile
-from spec.observation.events import ObservedEvent
+from spec.observation.events import ObservedEvent, UnknownMessage
 from spec.observation.observed_step import ObservedStep
 from spec.observation.shared_log import Chains, SharedLog
 from spec.rule_forms import Mismatch, Rule
@@ -232,6 +232,9 @@ class TracedServer:
         step = context.step
         if self.may_lose_writes:
             self._earlier.add(step.place, self.estimated.beliefs)
+        if isinstance(context.event, UnknownMessage):
+            source = context.event.source
+            self.vote.unread |= {(each.current_term, source) for each in self.estimated.beliefs}
         match step.cause:
             case MessageArrival(InstallSnapshot(last_included_index=index)):
                 self.offered = max(self.offered, index)
@@ -392,6 +395,8 @@ class TracedServer:
         self.vote.add(step, allowed)
         if not self.is_exact:
             self.vote.add_arrival(step, self.estimated.beliefs)
+        elif step.observed.voted_for is not UNSET:
+            self.vote.unread.clear()
         if self.has_writes:
             self._log.add(context, self.estimated.beliefs, allowed)
 

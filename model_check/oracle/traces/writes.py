@@ -47,6 +47,8 @@ class StoredVote:
     server: NodeId
     profile: Profile
     term: Term = 0
+    unread: set[tuple[Term, NodeId]] = field(default_factory=set)
+    """Its term and the sender, for each unreadable message that may have changed its vote."""
     _votes: dict[Term, NodeId | None] = field(default_factory=dict)
     _changes: set[tuple[Term, NodeId | None, NodeId | None]] = field(default_factory=set)
     """The term, the old vote and the new one, wherever a departure may have changed its vote."""
