@@ -76,3 +76,84 @@ func TestTheStatusCanBePrinted(t *testing.T) {
 func TestAProposalWithoutALeaderIsDropped(t *testing.T) {
 	require.ErrorIs(t, newTestRawNode(1, 10, 1, twoVoters()).Propose(nil), ErrProposalDropped)
 }
+
+// Server 3 missed its promotion, so it never campaigns, and no refusal tells it the current term.
+func TestAPreVoteFromAnOlderTermCounts(t *testing.T) {
+	candidate := newTestRaft(1, 10, 1, newTestMemoryStorage(withPeers(1, 2, 3)))
+	behind := newTestRaft(3, 10, 1, newTestMemoryStorage(withPeers(1, 2), withLearners(3)))
+	candidate.preVote, behind.preVote = true, true
+	candidate.becomeFollower(2, None)
+	behind.becomeFollower(1, None)
+	cluster := &network{peers: map[uint64]stateMachine{1: candidate, 2: nopStepper, 3: behind}}
+	for range 200 {
+		for _, server := range []*raft{candidate, behind} {
+			server.tick()
+			cluster.send(server.readMessages()...)
+		}
+	}
+	require.Equal(t, StateLeader, candidate.state)
+}
+
+func TestAJointConfigurationIsLeftOnce(t *testing.T) {
+	storage := newTestMemoryStorage(withPeers(1))
+	config := newTestConfig(1, 10, 1, storage)
+	config.MaxCommittedSizePerReady = 1
+	server, err := NewRawNode(config)
+	require.NoError(t, err)
+	settle := func() {
+		for server.HasReady() {
+			ready := server.Ready()
+			require.NoError(t, storage.Append(ready.Entries))
+			for _, entry := range ready.CommittedEntries {
+				if entry.Type == pb.EntryConfChangeV2 {
+					var change pb.ConfChangeV2
+					require.NoError(t, change.Unmarshal(entry.Data))
+					server.ApplyConfChange(change)
+				}
+			}
+			server.Advance(ready)
+		}
+	}
+	require.NoError(t, server.Campaign())
+	settle()
+	require.NoError(t, server.ProposeConfChange(pb.ConfChangeV2{
+		Transition: pb.ConfChangeTransitionJointImplicit,
+		Changes:    []pb.ConfChangeSingle{{Type: pb.ConfChangeAddLearnerNode, NodeID: 2}},
+	}))
+	require.NoError(t, server.Propose([]byte("behind the change")))
+	require.NotPanics(t, settle)
+	require.Empty(t, server.Status().Config.Voters[1])
+}
+
+func TestProbingFreesTheBytesInFlight(t *testing.T) {
+	config := newTestConfig(1, 10, 1, twoVoters())
+	config.MaxSizePerMsg, config.MaxInflightBytes = 8, 8
+	leader := newRaft(config)
+	leader.becomeCandidate()
+	leader.becomeLeader()
+	propose := func() {
+		entries := []pb.Entry{{Data: make([]byte, 8)}}
+		require.NoError(t, leader.Step(pb.Message{Type: pb.MsgProp, Entries: entries}))
+	}
+	acknowledge(t, leader, 1)
+	propose()
+	require.NoError(t, leader.Step(pb.Message{Type: pb.MsgUnreachable, From: 2}))
+	acknowledge(t, leader, 2)
+	propose()
+	require.NoError(t, leader.Step(pb.Message{Type: pb.MsgHeartbeatResp, From: 2, Term: leader.Term}))
+	require.EqualValues(t, 4, leader.trk.Progress[2].Next, "entry 3 was not sent")
+}
+
+func TestATermFarBeyondTheLogIsUnavailable(t *testing.T) {
+	_, err := NewMemoryStorage().Term(5)
+	require.ErrorIs(t, err, ErrUnavailable)
+}
+
+func TestAReceivedSnapshotIsNotYetApplied(t *testing.T) {
+	follower := newTestRawNode(1, 10, 1, twoVoters())
+	members := pb.ConfState{Voters: []uint64{1, 2}}
+	snapshot := &pb.Snapshot{Metadata: pb.SnapshotMetadata{Index: 5, Term: 1, ConfState: members}}
+	require.NoError(t, follower.Step(pb.Message{Type: pb.MsgSnap, From: 2, Term: 1, Snapshot: snapshot}))
+	require.EqualValues(t, 5, follower.Status().Commit)
+	require.Zero(t, follower.Status().Applied)
+}
