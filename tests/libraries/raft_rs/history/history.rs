@@ -78,6 +78,14 @@ fn read_from(sender: u64) -> Message {
     Message { entries: vec![Entry::default()].into(), ..message(MsgReadIndex, sender, 0) }
 }
 
+fn snapshot_at(index: u64) -> Message {
+    let mut request = message(MsgSnapshot, 2, 2);
+    let metadata = request.mut_snapshot().mut_metadata();
+    (metadata.index, metadata.term) = (index, 2);
+    metadata.mut_conf_state().voters = vec![1, 2, 3];
+    request
+}
+
 #[test]
 fn a_removal_releases_reads() {
     let mut node = leader(&[1, 2]);
@@ -143,13 +151,6 @@ fn a_limited_read_returns_an_entry() {
 
 #[test]
 fn an_overtaken_snapshot_is_persisted() {
-    let snapshot_at = |index| {
-        let mut request = message(MsgSnapshot, 2, 2);
-        let metadata = request.mut_snapshot().mut_metadata();
-        (metadata.index, metadata.term) = (index, 2);
-        metadata.mut_conf_state().voters = vec![1, 2, 3];
-        request
-    };
     let mut node = follower();
     deliver(&mut node, snapshot_at(4));
     let ready = node.ready();
@@ -231,4 +232,82 @@ fn the_leader_tracks_its_own_commit_index() {
 #[test]
 fn a_leader_does_not_probe_itself() {
     assert_eq!(leader(&[1, 2]).raft.prs().get(1).unwrap().state, ProgressState::Replicate);
+}
+
+#[test]
+fn a_new_leader_confirms_no_outdated_read() {
+    // Server 2 can commit this entry without telling server 1.
+    let mut node = follower();
+    let entries = vec![Entry { index: 1, term: 2, ..Entry::default() }].into();
+    deliver(&mut node, Message { entries, ..message(MsgAppend, 2, 2) });
+    persist(&mut node);
+    node.raft.become_candidate();
+    node.raft.become_leader();
+    node.read_index(vec![1]);
+    deliver(&mut node, Message { context: vec![1].into(), ..message(MsgHeartbeatResponse, 3, 3) });
+    assert!(node.ready().read_states().iter().all(|read| read.index >= 1));
+}
+
+#[test]
+fn all_confirmed_reads_are_answered() {
+    let mut node = leader(&[1, 2, 3]);
+    for sender in [2, 3] {
+        let mut read = read_from(u64::from(sender));
+        read.entries[0].data = vec![sender].into();
+        deliver(&mut node, read);
+    }
+    let confirmation = Message { context: vec![3].into(), ..message(MsgHeartbeatResponse, 2, 1) };
+    let replies = deliver(&mut node, confirmation);
+    assert_eq!(replies.iter().filter(|reply| reply.msg_type == MsgReadIndexResp).count(), 2);
+}
+
+#[test]
+fn a_learner_votes() {
+    let mut node = server(&[2, 3]);
+    let change_type = ConfChangeType::AddLearnerNode;
+    node.apply_conf_change(&ConfChange { node_id: 1, change_type, ..Default::default() }).unwrap();
+    let replies = deliver(&mut node, message(MsgRequestVote, 2, 1));
+    assert!(replies.iter().any(|reply| !reply.reject));
+}
+
+#[test]
+fn an_unwritten_snapshot_is_not_persisted() {
+    let mut node = follower();
+    deliver(&mut node, snapshot_at(4));
+    assert_eq!((node.raft.raft_log.committed, node.raft.raft_log.persisted), (4, 0));
+}
+
+#[test]
+fn an_outgoing_voter_accepts_a_snapshot() {
+    let mut request = snapshot_at(4);
+    let members = request.mut_snapshot().mut_metadata().mut_conf_state();
+    (members.voters, members.voters_outgoing) = (vec![2, 3, 4], vec![1, 2, 3]);
+    assert_eq!(deliver(&mut follower(), request)[0].index, 4);
+}
+
+#[test]
+fn an_election_spreads_the_commit_index() {
+    let holding = |length, commit| {
+        let mut node = follower();
+        let entry_at = |index| Entry { index, term: 2, ..Entry::default() };
+        let entries = (1..=length).map(entry_at).collect();
+        deliver(&mut node, Message { entries, commit, ..message(MsgAppend, 2, 2) });
+        node.campaign().unwrap();
+        node
+    };
+    let request = holding(1, 1).raft.msgs.remove(0);
+    let mut node = holding(2, 0);
+    assert!(deliver(&mut node, Message { from: 3, to: 1, ..request })[0].reject);
+    assert_eq!(node.raft.raft_log.committed, 1);
+}
+
+#[test]
+fn a_committed_change_is_announced() {
+    let mut node = leader(&[1, 2]);
+    node.skip_bcast_commit(true);
+    node.propose_conf_change(vec![], ConfChange { node_id: 3, ..Default::default() }).unwrap();
+    persist(&mut node);
+    let requests = deliver(&mut node, Message { index: 2, ..message(MsgAppendResponse, 2, 1) });
+    assert_eq!(node.raft.raft_log.committed, 2);
+    assert!(requests.iter().any(|request| request.commit == 2));
 }
