@@ -8,7 +8,7 @@ mod store;
 
 use cluster::{pass, Cluster};
 use openraft::raft::{AppendEntriesRequest, InstallSnapshotRequest};
-use openraft::{CommittedLeaderId, EmptyNode, LogId, SnapshotMeta, Vote};
+use openraft::{CommittedLeaderId, EmptyNode, Entry, EntryPayload, LogId, SnapshotMeta, Vote};
 
 /// Lets a server take a snapshot, and asks it to purge all entries that the snapshot covers.
 async fn compact(cluster: &Cluster, id: u64) {
@@ -103,4 +103,43 @@ async fn an_empty_request_is_checked() {
 async fn a_sole_voter_reads() {
     let cluster = Cluster::new(1, 1).await;
     assert!(cluster.raft(1).ensure_linearizable().await.is_ok());
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_late_request_deletes_no_matching_entries() {
+    let follower = Cluster::new(2, 2).await.raft(2);
+    let log_id = |index| LogId::new(CommittedLeaderId::new(1, 1), index);
+    let entry = |index| Entry { log_id: log_id(index), payload: EntryPayload::Blank };
+    for last in [3, 2] {
+        let request = AppendEntriesRequest {
+            vote: Vote::new_committed(1, 1),
+            prev_log_id: Some(log_id(1)),
+            entries: (2..=last).map(entry).collect(),
+            leader_commit: Some(log_id(1)),
+        };
+        assert!(follower.append_entries(request).await.unwrap().is_success());
+    }
+    pass(1).await;
+    assert_eq!(follower.metrics().borrow().last_log_index, Some(3));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_removed_leader_ignores_late_progress() {
+    let cluster = Cluster::new(4, 4).await;
+    cluster.connect(|_, to, _| to != 4); // a request to S4 is always pending
+    let removed = cluster.raft(1);
+    removed.change_membership([2, 3, 4], false).await.unwrap();
+    removed.runtime_config().tick(true); // it steps down at a tick
+    pass(1000).await;
+    assert!(removed.with_raft_state(|state| state.server_state.is_learner()).await.unwrap());
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_first_entry_can_be_purged() {
+    let cluster = Cluster::new(1, 1).await;
+    cluster.raft(1).trigger().snapshot().await.unwrap();
+    pass(1).await;
+    cluster.raft(1).trigger().purge_log(0).await.unwrap();
+    pass(1).await;
+    assert_eq!(cluster.stores[&1].data().purged.map(|it| it.index), Some(0));
 }
