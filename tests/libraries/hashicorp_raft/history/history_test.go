@@ -4,7 +4,12 @@
 package raft
 
 import (
+	"fmt"
 	"io"
+	"math/rand"
+	"os"
+	"os/exec"
+	"reflect"
 	"testing"
 	"time"
 
@@ -222,4 +227,121 @@ func TestStoppedReplicationSendsNoMore(t *testing.T) {
 	close(peer.stopCh)
 	server.replicateTo(peer, 3)
 	require.EqualValues(t, 2, peer.nextIndex)
+}
+
+func TestARivalOfTheLeaderGetsNoVote(t *testing.T) {
+	server := member(t)
+	server.setLeader("d", "d")
+	require.False(t, grantsVote(server, "b", 9))
+}
+
+func TestLeaderChKeepsTheLatestChange(t *testing.T) {
+	server := idleLeader(t)
+	server.setState(Follower)
+	server.runLeader()
+	require.Len(t, server.LeaderCh(), 1)
+	require.False(t, <-server.LeaderCh())
+}
+
+func TestATransferChoosesAVoter(t *testing.T) {
+	server := idleLeader(t)
+	server.leaderState.replState = map[ServerID]*followerReplication{"b": {nextIndex: 1}, "c": {nextIndex: 2}}
+	require.EqualValues(t, "b", server.pickServer().ID)
+}
+
+// restarted returns a new server on the stores of an old one.
+func restarted(t *testing.T, old *Raft, address ServerAddress) *Raft {
+	require.NoError(t, old.Shutdown().Error())
+	config := old.config()
+	_, transport := NewInmemTransport(address)
+	server, err := NewRaft(&config, &MockFSM{}, old.logs, old.stable, old.snapshots, transport)
+	require.NoError(t, err)
+	return server
+}
+
+func TestARestartKeepsTheLoggedAddress(t *testing.T) {
+	server := restarted(t, member(t), "elsewhere")
+	require.Equal(t, twoVotersAndANonvoter, server.GetConfiguration().Configuration())
+}
+
+// storeSnapshot stores a snapshot of a followerOfB that has applied its log up to the index.
+func storeSnapshot(t *testing.T, server *Raft, index int) string {
+	sink, err := server.snapshots.Create(1, uint64(index), 2, twoVotersAndANonvoter, 1, server.trans)
+	require.NoError(t, err)
+	commands := make([][]byte, index-1)
+	require.NoError(t, (&MockSnapshot{commands, len(commands)}).Persist(sink))
+	return sink.ID()
+}
+
+func TestARestartKeepsAMonotonicLog(t *testing.T) {
+	server := followerOfB(t)
+	server.logs = &MockMonotonicLogStore{server.logs}
+	storeSnapshot(t, server, 2)
+	require.NotPanics(t, func() { restarted(t, server, "a") })
+	require.NoError(t, server.logs.GetLog(3, &Log{}))
+}
+
+// atEnd is an empty reader that calls a function when it is read.
+type atEnd func()
+
+func (call atEnd) Read([]byte) (int, error) {
+	call()
+	return 0, io.EOF
+}
+
+func TestAnInstallationRestoresNoOtherSnapshot(t *testing.T) {
+	sender, server := followerOfB(t), followerOfB(t)
+	meta, content, err := sender.snapshots.Open(storeSnapshot(t, sender, 9))
+	require.NoError(t, err)
+	request := &InstallSnapshotRequest{
+		RPCHeader: sentBy("b"), SnapshotVersion: 1, Term: 2, LastLogIndex: 9, LastLogTerm: 2,
+		Configuration: EncodeConfiguration(meta.Configuration), ConfigurationIndex: 1, Size: meta.Size,
+	}
+	// The follower stores a snapshot of its own while it receives the leader's.
+	stream := io.MultiReader(content, atEnd(func() { storeSnapshot(t, server, 2) }))
+	server.goFunc(server.runFSM)
+	replies := make(chan RPCResponse, 1)
+	server.processRPC(RPC{Command: request, Reader: stream, RespChan: replies})
+	require.Empty(t, getMockFSM(server.fsm).Logs())
+	require.Error(t, (<-replies).Error)
+}
+
+// Timeouts come from the global generator, so the test compares its first number in two processes.
+func TestProcessesDrawDifferentTimeouts(t *testing.T) {
+	if os.Getenv("PRINT_FIRST_NUMBER") != "" {
+		fmt.Println(rand.Int63())
+		return
+	}
+	firstNumber := func() string {
+		child := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$")
+		child.Env = append(os.Environ(), "PRINT_FIRST_NUMBER=1")
+		output, err := child.Output()
+		require.NoError(t, err)
+		return string(output)
+	}
+	require.NotEqual(t, firstNumber(), firstNumber())
+}
+
+// sizeOn32Bits returns the size of a type on a 32-bit platform, if no padding is needed.
+func sizeOn32Bits(of reflect.Type) (size uintptr) {
+	switch of.Kind() {
+	case reflect.Struct:
+		for i := 0; i < of.NumField(); i++ {
+			size += sizeOn32Bits(of.Field(i).Type)
+		}
+		return size
+	case reflect.Int, reflect.Pointer, reflect.Chan, reflect.String:
+		return of.Size() / reflect.TypeOf(0).Size() * 4
+	default:
+		return of.Size()
+	}
+}
+
+// The offset is computed, since not every machine runs 32-bit programs.
+func TestTheNextIndexIsAlignedOn32Bits(t *testing.T) {
+	fields, offset := reflect.TypeOf(&followerReplication{}).Elem(), uintptr(0)
+	for i := 0; fields.Field(i).Name != "nextIndex"; i++ {
+		offset += sizeOn32Bits(fields.Field(i).Type)
+	}
+	require.Zero(t, offset%8, "offset %d", offset)
 }
