@@ -30,6 +30,7 @@ type cluster struct {
 	isRewritten bool // whether Restore or RecoverCluster has put the rules of Raft out of force
 	visits      map[callSite]int
 	away        map[int]bool // the servers that stay cut off
+	removedAt   []uint64     // by server: the index of the last configuration that made it shut down
 }
 
 // A life is a server from one start to the next crash.
@@ -49,6 +50,7 @@ type life struct {
 	isBootstrapping                       bool // it runs, but has yet to store its first entry, which no leader creates
 	isStarting                            bool // it is within NewRaft
 	isRecovering                          bool // it is within RecoverCluster
+	isRemovedAgain                        bool // it has shut down for the same configuration as an earlier life
 	// delayed counts the server's goroutines that are paused in a call to the harness. At 0, the
 	// server is idle.
 	delayed  int
@@ -96,7 +98,7 @@ func newCluster(f features, s settings) *cluster {
 		idPrefix = "host"
 	}
 	c := &cluster{features: f, settings: s, lives: make([]*life, f.voters+f.spares)}
-	c.visits, c.away = map[callSite]int{}, map[int]bool{}
+	c.visits, c.away, c.removedAt = map[callSite]int{}, map[int]bool{}, make([]uint64, len(c.lives))
 	c.network = newNetwork(c, len(c.lives), unit)
 	c.created, c.committed = map[position]*entry{}, []*entry{{}}
 	c.creators, c.tips = map[uint64]int{}, map[uint64]*entry{}
@@ -253,7 +255,32 @@ func (node *life) crash(downtime time.Duration) {
 	}
 	record("down", `"server":%d`, node.server)
 	close(node.gone)
-	time.AfterFunc(downtime, func() { node.start(node.server, raft.Configuration{}) })
+	time.AfterFunc(downtime, node.startAgain)
+}
+
+// startAgain begins the server's next life, as soon as it need not stay down.
+func (node *life) startAgain() {
+	var waits bool
+	if locked(func() { waits = node.staysDown() }); waits {
+		time.AfterFunc(unit, node.startAgain)
+	} else {
+		node.start(node.server, raft.Configuration{})
+	}
+}
+
+// noteRemoval notes that the server has shut itself down.
+func (node *life) noteRemoval() {
+	if members, index := node.disk.members(); statusOf(node.server, members) != voter {
+		node.isRemovedAgain, node.removedAt[node.server] = node.removedAt[node.server] == index, index
+	}
+}
+
+// staysDown reports whether a removed leader must wait until a successor has committed an entry.
+//
+// A restart makes it forget that its removal is committed, so it may stand (dissertation, section
+// 4.2.2), win, and shut down again. Restarting it each time would be a fault that never ends.
+func (node *life) staysDown() bool {
+	return node.isRemovedAgain && node.isFaultFree && !node.isRewritten && node.committed[len(node.committed)-1].term <= node.term
 }
 
 // leaders returns the running servers that consider themselves leader, and are not kept away.
@@ -275,6 +302,7 @@ func (c *cluster) monitor() {
 				case !c.isUp(server) || node.isAskedToStop || node.delayed > 0:
 				case node.isStopping:
 					node.checkAbandoned()
+					node.noteRemoval()
 					node.crash(c.units(0, 2))
 				case node.handling == nil && time.Now().After(node.calmSince):
 					node.checkIdle()

@@ -106,6 +106,13 @@ func (c *cluster) explainNoLeader() {
 			"is not elected: it needs the vote of a candidate that still names a former leader")
 		return
 	}
+	for _, node := range electable {
+		if time.Since(node.ledBehindAt) < progressTimeout()/2 {
+			node.reportSymptom(progress, "no-leader/non-voter-ahead", "non-voter ahead",
+				"loses the leadership again and again: it does not adopt the later term with which a non-voter replies")
+			return
+		}
+	}
 	key, text := "no-answer", "nobody answers its requests"
 	switch {
 	case time.Since(best.ledAt) < progressTimeout()/2:
@@ -123,6 +130,18 @@ func (c *cluster) explainNoLeader() {
 		key, text = "pre-votes-refused", "it is refused pre-votes"
 	}
 	best.report(progress, "no-leader/"+key, "can win an election, but there is no leader: "+text)
+}
+
+// noteLaterTerm notes a reply with a later term if it is a non-voter's. No election tells the
+// server of that term, since only voters are asked.
+func (node *life) noteLaterTerm(sent *exchange, term uint64) {
+	if members, _ := node.disk.members(); sent.isVote || statusOf(sent.to, members) == voter {
+		return
+	}
+	if node.deposedIn < sent.term && sent.term < node.deposedBy {
+		node.ledBehindAt = time.Now()
+	}
+	node.deposedIn, node.deposedBy = sent.term, term
 }
 
 // supportedCandidate returns the server for which this follower has voted so recently that it need

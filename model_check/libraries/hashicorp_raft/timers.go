@@ -27,6 +27,7 @@ type clocks struct {
 	contactAt, votedAt, heardAt time.Time
 	votedFor                    int       // at votedAt
 	stoodAt, askedAt            time.Time // its last new term as a candidate, and its last request for a vote
+	ledBehindAt                 time.Time // when a non-voter last refused a term that its earlier reply had already passed
 	oldRefusalAt                time.Time // the last refusal of a request that it has sent as the leader of an earlier term
 	// lowest and highest bound the values that the reloadable settings have had.
 	lowest, highest raft.ReloadableConfig
@@ -105,6 +106,7 @@ func (node *life) noteReply(sent *exchange, got reply) {
 		its.confirmedAt = time.Now()
 	case term > sent.term && sent.method != heartbeat:
 		node.outdated = sent
+		node.noteLaterTerm(sent, term)
 	}
 }
 

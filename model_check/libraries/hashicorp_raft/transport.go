@@ -54,6 +54,7 @@ type traffic struct {
 	pipelines                          map[*pipeline]bool // those that it has not closed
 	seenTerm                           uint64             // the highest of the messages that it has got
 	outdated                           *exchange          // its last request whose reply had a later term
+	deposedIn, deposedBy               uint64             // the terms of the last such request to a non-voter, and of its reply
 	preVoteTerm                        uint64             // the last for which it has asked for pre-votes
 	leftTerm                           uint64             // the last term in which its main loop is known to lead no more
 	snapshotsInFlight, transportCloses int

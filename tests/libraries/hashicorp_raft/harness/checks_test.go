@@ -356,3 +356,49 @@ func TestAFollowerThatVotesInsteadOfStanding(t *testing.T) {
 		})
 	}
 }
+
+// Server a leads twice. A peer replies first with term 9, and then with term 12.
+func TestALeaderThatIsDeposedAgain(t *testing.T) {
+	for _, test := range []struct {
+		peer       int
+		secondTerm uint64
+		key        string
+	}{{2, 3, "non-voter-ahead"}, {2, 2, "deposed"}, {2, 10, "deposed"}, {1, 3, "deposed"}} {
+		s := newScene(false)
+		s.a.lives, s.a.ledAt = []*life{s.a, s.b, s.c}, time.Now()
+		s.a.disk.store(changeTo(3, 2, configuration([]int{0, 1}, 2)))
+		for _, terms := range [][2]uint64{{2, 9}, {test.secondTerm, 12}} {
+			sent := &exchange{message: message{method: appendEntries, term: terms[0]}}
+			s.a.term, sent.to = sent.term, test.peer
+			s.a.noteReply(sent, reply{RPCResponse: raft.RPCResponse{Response: &raft.AppendEntriesResponse{Term: terms[1]}}})
+		}
+		s.a.explainNoLeader()
+		expectReported(t, progress+"no-leader/"+test.key)
+	}
+}
+
+func TestALeaderThatShutsDownTwiceForOneRemovalAwaitsASuccessor(t *testing.T) {
+	s, removal := newScene(false), changeTo(3, 2, configuration([]int{1, 2}))
+	expect := func(staysDown bool, when string) {
+		if s.a.staysDown() != staysDown {
+			t.Errorf("staysDown is %v %s", !staysDown, when)
+		}
+	}
+	s.a.isFaultFree = true
+	s.a.noteRemoval()
+	s.a.noteRemoval()
+	expect(false, "for a voter")
+	s.a.creates(removal)
+	s.b.copies(removal)
+	s.a.commit(positionOf(removal))
+	s.a.noteRemoval()
+	expect(false, "after the first shutdown")
+	s.a.noteRemoval()
+	expect(true, "after the second shutdown")
+	s.a.isFaultFree = false
+	expect(false, "during the faults")
+	s.a.isFaultFree = true
+	s.b.creates(command(4, 3))
+	s.b.commit(position{4, 3})
+	expect(false, "after a successor's commit")
+}
