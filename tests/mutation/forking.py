@@ -12,8 +12,9 @@ from pathlib import Path
 import psutil
 
 _CONTEXT = get_context("forkserver")
+# Not xdist: it notes `sys.path` on import, so its workers would import the original project.
 _LIBRARIES = (
-    *("pytest", "xdist.plugin", "hypothesis.strategies", "hypothesis.stateful", "jsonschema"),
+    *("pytest", "hypothesis.strategies", "hypothesis.stateful", "jsonschema"),
     *("numba", "networkx", "click", "msgspec", "psutil", "jinja2", "rich.table", "coverage"),
     *("asyncio", "anyio.pytest_plugin", "execnet"),
     # Each fork imports the main module again, which needs these.
