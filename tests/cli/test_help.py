@@ -64,7 +64,9 @@ def test_both_examples_are_parsed(words, tmp_path, monkeypatch, capsys):
         command = commands()[words]
         if isinstance(command, click.Group) and arguments and not arguments[0].startswith("-"):
             command = command.commands[arguments.pop(0)]
-        assert command.make_context(words, arguments, click.Context(cli)).args == []
+        # click caches the help option of a command: without the settings, later tests lack -h.
+        root = click.Context(cli, **cli.context_settings)
+        assert command.make_context(words, arguments, root).args == []
     assert capsys.readouterr().err == ""  # no notice of an old form
 
 

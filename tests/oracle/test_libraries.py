@@ -14,7 +14,13 @@ import pytest
 from model_check.cli.main import run
 from model_check.libraries import build, cache, catalogue
 from model_check.libraries.build import adapter_variants, built, unreleased_files
-from model_check.libraries.catalogue import LibraryError, choose, libraries
+from model_check.libraries.catalogue import (
+    LibraryChoice,
+    LibraryError,
+    ProtocolCode,
+    choose,
+    libraries,
+)
 from model_check.libraries.checkout import Checkout, mirror, read_files
 from model_check.libraries.go import Go
 from model_check.libraries.toolchain import CompileError
@@ -252,3 +258,15 @@ def test_a_new_schedule_causes_no_build(compiled):
 def test_a_known_bug_without_its_library_names_the_library(capsys):
     assert run(["conform", "replay", "sole-voter-reads"]) == 2
     assert "add --library etcd-raft" in capsys.readouterr().err
+
+
+def test_a_choice_is_named_by_its_release_or_its_checkout():
+    assert str(LibraryChoice(name="toy", version="1.2.3")) == "toy 1.2.3"
+    assert str(LibraryChoice(name="toy", source="../fork")) == "toy in ../fork"
+
+
+def test_coverage_leaves_code_out_by_its_file_or_its_function():
+    code = ProtocolCode(without_files=("*.pb.go",), without_functions=("*.String",))
+    assert code.has("raft.go", "raft.Step")
+    assert not code.has("raftpb/raft.pb.go", "Message.Size")
+    assert not code.has("raft.go", "Status.String")

@@ -35,7 +35,16 @@ from model_check.present.pytest_file import as_pytest
 from model_check.raft.age import ClusterAge, age_of, aged
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
-from raft_ref import ClientRequest, Compact, ElectionTimeout, NodeState, Restart, Transition, step
+from raft_ref import (
+    ClientRequest,
+    Compact,
+    ElectionTimeout,
+    Log,
+    NodeState,
+    Restart,
+    Transition,
+    step,
+)
 from spec.properties import PROPERTY_NAMES
 from tests.support import age_bugs
 from tests.support.conversations import setup_of
@@ -80,6 +89,10 @@ def test_a_core_without_snapshots_has_only_a_high_term():
     assert age_of(core(HIGH).initial) == HIGH
     assert age_of(core(HIGH, ()).initial) == ClusterAge(term=HIGH.term)
     assert core(replace(HIGH, term=1), ()).initial[0] == NodeState()
+
+
+def test_a_cluster_in_term_0_has_no_age_wherever_its_log_begins():
+    assert age_of([NodeState().with_log(Log((), 1000, 0))]) is None
 
 
 def test_only_a_server_at_a_boundary_has_its_detail():

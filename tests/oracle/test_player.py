@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from contextlib import closing
+from dataclasses import replace
 
 import pytest
 
@@ -18,10 +19,14 @@ from raft_ref import (
     Entry,
     HeartbeatTimeout,
     InstallSnapshot,
+    ReadIndex,
+    ReadIndexReply,
+    ReadRequest,
     RequestVote,
     RequestVoteReply,
 )
 from spec.monitor.profiles import PAPER
+from tests.oracle.test_adapter_follower_reads import OWN_KINDS
 from tests.oracle.test_adapter_snapshots_reads import CHUNKING
 from tests.oracle.test_campaign import TOY, setup
 
@@ -87,3 +92,27 @@ def test_the_delivery_of_a_snapshot_goes_on_until_the_follower_has_it(sends: str
         played = player.play(actions)
     assert (played.finding, played.coverage.left_out) == (None, 0)
     assert played.coverage.reached["snapshot_installed"] == len(played.run.moments)
+
+
+def test_a_read_index_is_delivered_in_a_kind_of_the_implementation() -> None:
+    append = AppendEntries(
+        source=1, destination=3, term=1, prev_log_index=0, prev_log_term=0,
+        entries=(Entry(1, "v1"),), leader_commit=0,
+    )  # fmt: skip
+    reply = AppendEntriesReply(source=3, destination=1, term=1, success=True, match_index=1)
+    actions: list[RaftAction] = [
+        *election(1),
+        Occur(1, ClientRequest("v1")),
+        Deliver(append),
+        Deliver(reply),
+        Occur(3, ReadRequest(1)),
+        Deliver(ReadIndex(source=3, destination=1, term=1, id=1)),
+        Deliver(replace(append, entries=(), round=1)),
+        Deliver(replace(reply, match_index=0, round=1)),
+        Deliver(ReadIndexReply(source=1, destination=3, term=1, id=1, index=1)),
+    ]
+    own = setup(OWN_KINDS, reads="index", follower_reads="true")
+    with closing(Player(own.adapter, own.space, PAPER)) as player:
+        last = player.play(actions).run.moments[-1].action
+    assert isinstance(last, Deliver)
+    assert (last.message.kind, last.message.destination) == ("MsgReadIndexResp", 3)

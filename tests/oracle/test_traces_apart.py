@@ -297,6 +297,25 @@ def test_what_no_message_has_promised_may_be_lost_in_a_crash(lost: Json) -> None
     assert found.violation is None
 
 
+@pytest.mark.parametrize(("holders", "rule"), [((2,), "RESTART-LOG"), ((2, 3), None)])
+def test_a_leader_must_keep_an_entry_if_it_has_counted_its_own_copy(
+    holders: tuple[int, ...], rule: str | None
+) -> None:
+    *earlier, last = (
+        receives("AppendEntriesReply", each, term=1, success=True, match_index=1)
+        for each in holders
+    )
+    lines = [
+        *LED,
+        showing(PROPOSE, **ONE),
+        *(showing(each, commit_index=0) for each in earlier),
+        showing(last, commit_index=1),
+        showing(RESTART, current_term=1, commit_index=0, **LOST),
+    ]
+    found = verdict_on(encoded([HEADER | {"complete": EVENTS}, START, *lines])).violation
+    assert (found and found.name) == rule
+
+
 def test_a_step_that_a_missing_line_may_explain_is_a_potential_violation() -> None:
     lines = [START, TIMEOUT, showing(BEAT, role="leader")]
     found = verdict_on(encoded([HEADER, *lines]))

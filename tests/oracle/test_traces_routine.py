@@ -206,3 +206,12 @@ def test_a_routine_commit_is_compared_with_those_of_other_terms(roles):
 def test_only_a_promise_about_replication_ends_routine_steps(name, is_routine, monkeypatch):
     lines = placed(random_trace(3, 60, 1, CALM))
     assert (checked_by_rules(monkeypatch, lines, PROFILES[name]) < 63) == is_routine
+
+
+def test_the_evidence_that_only_a_departure_reads_is_kept_up_to_date():
+    lines = [
+        json.dumps(it).encode()
+        for it in (header([1, 2, 3]), *follower(2, ("a", 0), ("b", 1), ("c", 2)))
+    ]
+    profile = PROFILES["openraft-commits"]
+    assert outcome(lines, profile) == outcome(lines, profile, by_rules_alone=True)

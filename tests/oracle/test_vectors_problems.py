@@ -179,6 +179,15 @@ def test_a_file_that_is_no_json_is_refused_with_the_reason(text, words, suite, t
         read_suite(tmp_path)
 
 
+def test_only_json_files_are_refused_for_their_nesting(suite, tmp_path):
+    nested = b"[" * 5000 + b"]" * 5000
+    (write(suite, tmp_path) / "README.md").write_bytes(nested)
+    assert read_suite(tmp_path).texts["README.md"] == nested
+    (tmp_path / "step.json").write_bytes(nested)
+    with pytest.raises(NoSuite, match=r"step\.json.*nested"):
+        read_suite(tmp_path)
+
+
 def test_the_envelope_keeps_the_bounds_of_features():
     features = {"reads": "lease", "max_rounds": 2, "snapshots": True, "membership": "joint"}
     bounds = Bounds(voters=2, learners=True, pre_vote=True, **features)
