@@ -58,6 +58,14 @@ def test_a_string_keeps_its_lines(read, text):
     assert read(maps(columns("write X")).replace("X", f'"{text}"')).lines()[0].value == text
 
 
+def test_integers_with_more_digits_than_python_converts_are_compared(read):
+    digits = "7" * 5000
+    texts = digits, f"+{digits}N", f"{digits[:-1]}8", f"-{digits}", f'"{digits}"'
+    history = read(maps(columns(*(f"write {text}" for text in texts))))
+    values = [each.value for each in history.lines()]
+    assert [*map(values.index, values)] == [0, 0, 2, 3, 4]
+
+
 def test_values_in_json_keep_their_types(read):
     values = [[1], [1.0], "[1]", True, "true", {"a": 1}, {":a": 1}]
     events = (

@@ -239,6 +239,18 @@ def test_the_base_may_need_writes_that_the_run_lacks():
     assert is_found_near(occurrence_in(build(failing(commits)), COMMITTED), base)
 
 
+@pytest.mark.parametrize(("bug", "is_old"), [(lying, True), (failing, False)])
+def test_a_try_needs_no_time_after_the_violation_or_a_crash(bug, is_old):
+    def check_deadline():
+        assert not any(map(gets(ClientRequest), steps))
+
+    steps, changed = [], build(lying(commits))
+    base = build(bug(gets(ClientRequest)), lambda _, step: steps.append(step))
+    search = NearbySearch(occurrence_in(changed, COMMITTED), changed, check_deadline)
+    assert search.finds(base, 1, is_literal=False) == is_old
+    assert gets(ClientRequest)(steps[-1])
+
+
 def test_the_same_crash_of_another_server_is_another_bug():
     occurrence = occurrence_in(build(failing(commits)), COMMITTED)
     assert not is_found_near(occurrence, build(failing(gets(AppendEntries))))

@@ -3,6 +3,7 @@ adapter that really simulates."""
 
 import json
 from contextlib import closing
+from dataclasses import replace
 from random import Random
 from types import SimpleNamespace as Fake
 
@@ -10,6 +11,9 @@ import pytest
 from msgspec import Raw, structs
 
 from model_check.drive.failures import HANG_COST, RESTART_COST
+from model_check.kernel.deadline import Deadline
+from model_check.ladder.foreign import foreign_subject
+from model_check.ladder.runs import simulations
 from model_check.oracle.adapter.cluster import Cluster
 from model_check.oracle.adapter.process import AdapterFailed, Unanswered
 from model_check.oracle.adapter.replies import SimulateOk
@@ -20,6 +24,7 @@ from model_check.oracle.self_test import simulation as self_test
 from model_check.oracle.simulation import requests, search
 from model_check.oracle.simulation.mixes import draw_mix
 from model_check.oracle.simulation.search import SUSPECT, VERY_SURPRISING, SimulationSearch
+from model_check.raft.bounds import Bounds
 from tests.support.conversations import setup_of
 
 SPEED = 200
@@ -123,6 +128,18 @@ def test_surprising_runs_get_more_steps_and_no_suspect_is_lost(adapter, surprise
     adapter.replies = [[], [run_of(CAMPAIGN, surprise=surprise)] * 12]
     simulation = searched(simulated=SPEED, steps=2)
     assert (simulation.coverage.runs, simulation.unreplayed_suspects) == (replayed, left)
+
+
+def test_a_search_is_inconclusive_only_if_suspect_runs_are_left(adapter):
+    def reason(suspects):
+        adapter.replies = [[], [run_of(CAMPAIGN, surprise=2 * SUSPECT)] * suspects]
+        result = subject.search(rung, frozenset(), Deadline(), goes_on=True)
+        assert (result.incomplete, result.findings) == (None, ())
+        return result.inconclusive_reason
+
+    rung = replace(next(simulations()), bounds=Bounds(), steps=2, simulation_seconds=1)
+    with foreign_subject(setup_of("toy"), Deadline()) as subject:
+        assert (reason(1), reason(12)) == (None, "too many suspect runs to replay")
 
 
 def test_ordinary_runs_leave_steps_for_better_runs(adapter):

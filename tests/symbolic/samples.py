@@ -826,6 +826,22 @@ def asserts_in_order_to_raise(n, xs, ids):
     return n
 
 
+@outside("a class pattern without a class")
+def matches_a_number_as_a_class(n, xs, ids):
+    match xs:
+        case n():  # here
+            return True
+    return False
+
+
+@outside("a class pattern without a class")
+def matches_a_function_as_a_class(n, xs, ids):
+    match xs:
+        case len():  # here
+            return True
+    return False
+
+
 @outside("the statement with")
 def opens_a_file(n, xs, ids):
     with open("never") as file:  # here
