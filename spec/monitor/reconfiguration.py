@@ -3,7 +3,8 @@
 One acknowledgement may commit a joint configuration, after which the leader appends the new one,
 commits that, and steps down. Each of these is judged by the members in force at its moment. A
 leader that shuts down in a step, as after a failed write, also acts as leader until then. So does
-one that sends heartbeats and then fails its quorum check.
+one that sends heartbeats and then fails its quorum check, and a removed server that wins an
+election and steps down at once.
 """
 
 from __future__ import annotations
@@ -12,15 +13,17 @@ from dataclasses import replace
 
 from raft_ref.disk import AsyncDisk
 from raft_ref.events import ClientRequest, HeartbeatTimeout, Output, QuorumCheck, Send
-from raft_ref.messages import AppendEntries, TimeoutNow
-from raft_ref.types import Index, Leader, Log, NodeState
+from raft_ref.messages import AppendEntries, RequestVoteReply, TimeoutNow
+from raft_ref.types import Candidate, Follower, Index, Leader, Log, NodeState
 from spec.extensions.snapshots.compaction import before_compaction
-from spec.observation.observed_step import ObservedStep, ShutDown, observe
+from spec.observation.observed_step import BARE_ROLES, ObservedStep, ShutDown, observe
 
 
 def split_at_reconfiguration(step: ObservedStep) -> tuple[ObservedStep, ...]:
     """The first part of a leader's step, and the rest; nothing if it is a single step."""
     before, after = step.before.state, step.after.state
+    if isinstance(before.role, Candidate) and _leads_and_leaves(step):
+        return _split(step, replace(after, role=BARE_ROLES["leader"]), step.outputs)
     if not isinstance(before.role, Leader):
         return ()
     has_committed = after.commit_index > before.commit_index
@@ -45,6 +48,13 @@ def split_at_reconfiguration(step: ObservedStep) -> tuple[ObservedStep, ...]:
         appended = after.with_log(after.log.truncate_from(new[0] + 1))
         return _split(step, replace(appended, commit_index=before.commit_index), ())
     return ()
+
+
+def _leads_and_leaves(step: ObservedStep) -> bool:
+    """Whether a candidate gets a vote, sends a leader's requests, and has left by the end."""
+    has_resigned = step.keeps_term and isinstance(step.after.state.role, Follower)
+    has_led = step.received(RequestVoteReply) is not None and any(step.sent(AppendEntries))
+    return has_resigned and has_led and _leaves(step)
 
 
 def _leaves(step: ObservedStep) -> bool:

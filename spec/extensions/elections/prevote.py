@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from raft_ref import node
+from raft_ref.events import Receive
 from raft_ref.extensions import prevote
 from raft_ref.messages import PreVote, PreVoteReply, TimeoutNow
 from raft_ref.types import Candidate, PreCandidate
@@ -114,6 +115,8 @@ def prevote_quorum(step: ObservedStep) -> Mismatch | None:
         return None
     if isinstance(step.before.state, ReportedState) and step.before.state.skips_pre_vote:
         return None
+    if _stays_candidate_in_adopted_term(step):
+        return None
     granted = (step.before.evidence.pre_votes or frozenset()) | {step.after.id}
     reply = step.received(PreVoteReply)
     if reply and reply.vote_granted and reply.term == step.before.state.current_term + 1:
@@ -126,6 +129,18 @@ def prevote_quorum(step: ObservedStep) -> Mismatch | None:
         voters_text(step.after.members, granted),
         key="prevotes",
     )
+
+
+def _stays_candidate_in_adopted_term(step: ObservedStep) -> bool:
+    """Whether a candidate only follows a message's sender into its term, and so raises no term.
+    A pre-vote and its grant carry a proposed term, which nobody need have entered."""
+    if not isinstance(step.event, Receive):
+        return False
+    message, before, after = step.event.message, step.before.state, step.after.state
+    is_grant = isinstance(message, PreVoteReply) and message.vote_granted
+    is_entered = not (is_grant or isinstance(message, PreVote))
+    stays = isinstance(before.role, Candidate) and isinstance(after.role, Candidate)
+    return stays and is_entered and message.term == after.current_term
 
 
 @rule(
