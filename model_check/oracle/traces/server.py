@@ -232,8 +232,7 @@ class TracedServer:
         step = context.step
         if self.may_lose_writes:
             self._earlier.add(step.place, self.estimated.beliefs)
-        if isinstance(context.event, UnknownMessage):
-            source = context.event.source
+        if isinstance(context.event, UnknownMessage) and (source := context.event.source):
             self.vote.unread |= {(each.current_term, source) for each in self.estimated.beliefs}
         match step.cause:
             case MessageArrival(InstallSnapshot(last_included_index=index)):
