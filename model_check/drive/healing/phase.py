@@ -72,10 +72,10 @@ def heal(
     each move, and may raise an exception.
 
     A ``workload`` names the requests that the recovered cluster must serve. If it is None,
-    ``first`` and each other workload that applies get a phase each. A replay thus shows
-    the stall that was saved, and passes only if no workload stalls. The result is the first phase
-    with a violation, or else a phase that cannot be judged, or else the first phase. A phase that
-    heads for a stall which ``is_reported`` already ends early, with that stall unconfirmed.
+    ``first`` and each other workload that applies get a phase each. A replay thus shows the stall
+    that was saved, and passes only if no workload stalls. The result is the first phase with a
+    violation, or else a phase that cannot be judged, or else the first phase. A phase that heads
+    for a stall which ``is_reported`` already ends early, with that stall unconfirmed.
     """
     if missing := lacking(run.servers):
         return Healing(run.copy(), 0, f"the adapter does not provide {', '.join(missing)}")

@@ -41,7 +41,7 @@ grows only with elections and potential violations.
 Read the modules in this order: `claims`, `steps`, `whole`, `native.lines`, `native.reader`,
 `delivery`, `order`, `shown_logs`, `belief`, `candidates`, `outputs`, `estimator`, `lookahead`,
 `late`, `promises`, `refusals`, `earlier_states`, `writes`, `server`, `inconclusive`,
-`unshown_leaders`, `cluster_properties`, `reads`, `state_machines`, `single_steps`,
+`cluster_properties`, `unshown_leaders`, `reads`, `state_machines`, `single_steps`,
 `property_checks`, `monitor`, `judge`, `fallbacks`.
 
 **To add a format**, write a reader like `etcd`. Name it in `files`, and its default profile in

@@ -33,7 +33,6 @@ from model_check.oracle.traces.steps import (
     is_elided,
     is_to_itself,
 )
-from model_check.oracle.traces.unshown_leaders import ChangedVote
 from raft_ref import (
     AppendEntries,
     Entry,
@@ -55,6 +54,15 @@ from spec.properties import (
     StateMachineSafety,
     VoteOncePerTerm,
 )
+
+
+class ChangedVote(NamedTuple):
+    """Two votes of a server in one term, in the order in which they were found."""
+
+    term: Term
+    voter: NodeId
+    first: NodeId
+    second: NodeId | None
 
 
 class PropertyViolation(NamedTuple):

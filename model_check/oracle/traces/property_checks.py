@@ -8,7 +8,11 @@ from itertools import chain
 
 from msgspec import UNSET
 
-from model_check.oracle.traces.cluster_properties import ClusterProperties, PropertyViolation
+from model_check.oracle.traces.cluster_properties import (
+    ChangedVote,
+    ClusterProperties,
+    PropertyViolation,
+)
 from model_check.oracle.traces.delivery import Delivery
 from model_check.oracle.traces.estimator import (
     CheckedStep,
@@ -29,7 +33,7 @@ from model_check.oracle.traces.steps import (
     is_to_itself,
     source_of,
 )
-from model_check.oracle.traces.unshown_leaders import ChangedVote, PossibleLeaders
+from model_check.oracle.traces.unshown_leaders import PossibleLeaders
 from model_check.oracle.traces.verdict import InconclusiveStep, TraceViolation
 from model_check.oracle.traces.whole import Trace
 from raft_ref import (

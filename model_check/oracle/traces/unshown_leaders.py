@@ -9,8 +9,8 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator
-from typing import NamedTuple
 
+from model_check.oracle.traces.cluster_properties import ChangedVote
 from model_check.oracle.traces.delivery import Delivery
 from model_check.oracle.traces.steps import (
     ElidedEntries,
@@ -31,15 +31,6 @@ from raft_ref import (
     RequestVoteReply,
     Term,
 )
-
-
-class ChangedVote(NamedTuple):
-    """Two votes of a server in one term, in the order in which they were found."""
-
-    term: Term
-    voter: NodeId
-    first: NodeId
-    second: NodeId | None
 
 
 class PossibleLeaders:
