@@ -52,3 +52,9 @@ def test_a_removed_server_may_win_and_step_down_in_one_step(members, earlier_vot
     heartbeat = append(term=2, prev=(1, 1), source=1)
     observed = step(before, vote(2), after, heartbeat, evidence=evidence)
     assert broken(observed, "single_server_changes") == rules
+
+
+def test_a_candidate_needs_pre_votes_to_stand_in_an_adopted_term():
+    before, after = server(1, 1, CANDIDATE), server(2, 1, CANDIDATE)
+    observed = step(before, vote(2, granted=False), after, request_vote(2, source=1))
+    assert broken(observed, "pre_vote") == {"PREVOTE-QUORUM"}

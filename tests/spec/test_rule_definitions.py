@@ -110,7 +110,8 @@ def _(s):
     grants = s.on == "PreVoteReply" and s.message.vote_granted and s.message.term - s.old.term == 1
     granted = s.known.pre_votes | {1, s.message.source if grants else 1}
     adopts = s.on == "PreVoteReply" and not s.message.vote_granted and s.message.term == s.new.term
-    is_excused = s.on == "TimeoutNow" or (adopts and s.old.role == s.new.role == "candidate")
+    only_stays = s.old.role == s.new.role == "candidate" and not s.out("RequestVote")
+    is_excused = s.on == "TimeoutNow" or (adopts and only_stays)
     return s.observed.starts_election and not (is_excused or s.new.in_force.is_quorum(granted))
 
 

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from raft_ref import node
 from raft_ref.events import Receive
 from raft_ref.extensions import prevote
-from raft_ref.messages import PreVote, PreVoteReply, TimeoutNow
+from raft_ref.messages import PreVote, PreVoteReply, RequestVote, TimeoutNow
 from raft_ref.types import Candidate, PreCandidate
 from spec.describe import position_text
 from spec.extensions.disk.evidence import ReportedState
@@ -132,9 +132,9 @@ def prevote_quorum(step: ObservedStep) -> Mismatch | None:
 
 
 def _stays_candidate_in_adopted_term(step: ObservedStep) -> bool:
-    """Whether a candidate only follows a message's sender into its term, and so raises no term.
+    """Whether a candidate only follows a message's sender into its term, and asks for no votes.
     A pre-vote and its grant carry a proposed term, which nobody need have entered."""
-    if not isinstance(step.event, Receive):
+    if not isinstance(step.event, Receive) or any(step.sent(RequestVote)):
         return False
     message, before, after = step.event.message, step.before.state, step.after.state
     is_grant = isinstance(message, PreVoteReply) and message.vote_granted
