@@ -13,8 +13,8 @@ from dataclasses import replace
 
 from raft_ref.disk import AsyncDisk
 from raft_ref.events import ClientRequest, HeartbeatTimeout, Output, QuorumCheck, Send
-from raft_ref.messages import AppendEntries, RequestVoteReply, TimeoutNow
-from raft_ref.types import Candidate, Follower, Index, Leader, Log, NodeState
+from raft_ref.messages import AppendEntries, TimeoutNow
+from raft_ref.types import Candidate, Index, Leader, Log, NodeState
 from spec.extensions.snapshots.compaction import before_compaction
 from spec.observation.observed_step import BARE_ROLES, ObservedStep, ShutDown, observe
 
@@ -22,7 +22,7 @@ from spec.observation.observed_step import BARE_ROLES, ObservedStep, ShutDown, o
 def split_at_reconfiguration(step: ObservedStep) -> tuple[ObservedStep, ...]:
     """The first part of a leader's step, and the rest; nothing if it is a single step."""
     before, after = step.before.state, step.after.state
-    if isinstance(before.role, Candidate) and _leads_and_leaves(step):
+    if isinstance(before.role, Candidate) and step.leads_within and _leaves(step):
         return _split(step, replace(after, role=BARE_ROLES["leader"]), step.outputs)
     if not isinstance(before.role, Leader):
         return ()
@@ -48,13 +48,6 @@ def split_at_reconfiguration(step: ObservedStep) -> tuple[ObservedStep, ...]:
         appended = after.with_log(after.log.truncate_from(new[0] + 1))
         return _split(step, replace(appended, commit_index=before.commit_index), ())
     return ()
-
-
-def _leads_and_leaves(step: ObservedStep) -> bool:
-    """Whether a candidate gets a vote, sends a leader's requests, and has left by the end."""
-    has_resigned = step.keeps_term and isinstance(step.after.state.role, Follower)
-    has_led = step.received(RequestVoteReply) is not None and any(step.sent(AppendEntries))
-    return has_resigned and has_led and _leaves(step)
 
 
 def _leaves(step: ObservedStep) -> bool:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from typing import Any, TypeVar
 
@@ -20,6 +20,7 @@ from raft_ref.messages import (
     AppendEntries,
     InstallSnapshot,
     Message,
+    RequestVoteReply,
 )
 from raft_ref.types import (
     Candidate,
@@ -197,6 +198,11 @@ class ObservedStep:
         return becomes_leader(self.before.state, self.after.state)
 
     @property
+    def leads_within(self) -> bool:
+        """Whether the server leads only within the step; see `leads_within`."""
+        return leads_within(self.before.state, self.event, self.after.state, self.outputs)
+
+    @property
     def steps_down(self) -> bool:
         """Whether a leader becomes a non-leader in the same term."""
         return isinstance(self.before.state.role, Leader) and self.keeps_term and not self.leads
@@ -331,6 +337,20 @@ def becomes_leader(before: NodeState, after: NodeState) -> bool:
     It may have led an earlier term: in a cluster of one, a leader can be elected again in one step.
     """
     return isinstance(after.role, Leader) and not stays_leader(before, after)
+
+
+def leads_within(
+    before: NodeState, event: ObservedEvent, after: NodeState, outputs: Iterable[Output]
+) -> bool:
+    """Whether a candidate wins its election and steps down in one step, as a removed server may
+    (§6). No state shows it as leader, but its requests do."""
+    if not (isinstance(before.role, Candidate) and isinstance(after.role, Follower)):
+        return False
+    if not (isinstance(event, Receive) and isinstance(event.message, RequestVoteReply)):
+        return False
+    sent = (each.message for each in outputs if isinstance(each, Send))
+    terms = (each.term for each in sent if isinstance(each, AppendEntries))
+    return before.current_term == after.current_term and after.current_term in terms
 
 
 def observe(

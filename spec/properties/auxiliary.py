@@ -17,9 +17,8 @@ from raft_ref.events import (
 )
 from raft_ref.types import NodeState
 from spec.describe import entry_in_log, indexed_entry
-from spec.observation.observed_step import becomes_leader
 from spec.observation.shared_log import differences
-from spec.properties.figure_3 import Leadership, RaftStep
+from spec.properties.figure_3 import Leadership, RaftStep, begins_leadership
 from spec.property_forms import HistoryProperty, Renaming, StepProperty
 
 
@@ -162,7 +161,7 @@ class ClientRedirection(HistoryProperty[NodeState, Event, Output, Redirections, 
 
     def fact(self, step: RaftStep) -> Redirections | None:
         term = step.after.current_term
-        led = {(term, step.node)} if becomes_leader(step.before, step.after) else ()
+        led = {(term, step.node)} if begins_leadership(step) else ()
         named = [
             (term, output.leader)
             for output in step.outputs

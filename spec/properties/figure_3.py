@@ -10,10 +10,10 @@ from operator import attrgetter, eq, itemgetter
 from typing import TypeAlias
 
 from raft_ref.events import Apply, Event, Output
-from raft_ref.types import Entry, Index, Log, NodeId, NodeState, Term
+from raft_ref.types import Entry, Index, Leader, Log, NodeId, NodeState, Term
 from spec.describe import entry_in_log, entry_text, indexed_entry, servers_text
 from spec.extensions.snapshots.compaction import before_compaction
-from spec.observation.observed_step import becomes_leader, stays_leader
+from spec.observation.observed_step import leads_within, stays_leader
 from spec.observation.sequences import (
     common_length,
     term_of,
@@ -42,11 +42,7 @@ class ElectionSafety(
         return frozenset()
 
     def fact(self, step: RaftStep) -> Leadership | None:
-        return (
-            (step.after.current_term, step.node)
-            if becomes_leader(step.before, step.after)
-            else None
-        )
+        return (step.after.current_term, step.node) if begins_leadership(step) else None
 
     def remember(self, memory: frozenset[Leadership], fact: Leadership) -> frozenset[Leadership]:
         return memory | {fact}
@@ -166,19 +162,13 @@ class LeaderCompleteness(HistoryProperty[NodeState, Event, Output, CommitHistory
 
     def fact(self, step: RaftStep) -> CommitHistory | None:
         after = step.after
-        if after.commit_index <= step.before.commit_index and not becomes_leader(
-            step.before, after
-        ):
+        if after.commit_index <= step.before.commit_index and not begins_leadership(step):
             return None
         committed = frozenset(
             CommittedEntry(index, entry, after.current_term)
             for index, entry in newly_committed(step)
         )
-        elected = (
-            {ElectedLeader(after.current_term, after.log)}
-            if becomes_leader(step.before, step.after)
-            else ()
-        )
+        elected = {ElectedLeader(after.current_term, after.log)} if begins_leadership(step) else ()
         return CommitHistory(committed, frozenset(elected)) if committed or elected else None
 
     def remember(self, memory: CommitHistory, fact: CommitHistory) -> CommitHistory:
@@ -256,6 +246,14 @@ class StateMachineSafety(HistoryProperty[NodeState, Event, Output, Applied, Appl
 
     def rename(self, memory: Applied, renaming: Renaming) -> Applied:
         return frozenset((index, rename(entry, renaming)) for index, entry in memory)
+
+
+def begins_leadership(step: RaftStep) -> bool:
+    """Whether a server begins to lead a term in a step, even if it steps down before the end."""
+    before, after = step.before, step.after
+    if isinstance(after.role, Leader):
+        return not stays_leader(before, after)
+    return leads_within(before, step.event, after, step.outputs)
 
 
 def newly_committed(step: RaftStep) -> Iterator[tuple[Index, Entry]]:

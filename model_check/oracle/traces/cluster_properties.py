@@ -129,13 +129,18 @@ class ClusterProperties:
     _last: dict[NodeId, LastCertain] = field(default_factory=dict)
 
     def update(
-        self, server: NodeId, beliefs: Sequence[Belief], *, is_durable: bool = True
+        self,
+        server: NodeId,
+        beliefs: Sequence[Belief],
+        *,
+        is_durable: bool = True,
+        has_led: bool = False,
     ) -> Iterator[PropertyViolation]:
         """Add a step of a server, and find what it violates.
 
         After it, the server is in one of the states ``beliefs``. Whatever is the same in all of
         them is certain. A vote that is not durable may be lost in a crash, unless a message tells
-        it.
+        it. ``has_led`` says that it was leader within the step, whatever its role is now.
         """
         last = self._last.setdefault(server, LastCertain())
         logs = {belief.log for belief in beliefs}
@@ -155,8 +160,8 @@ class ClusterProperties:
         votes = {(belief.current_term, belief.voted_for) for belief in beliefs}
         if is_durable and len(votes) == 1:
             yield from self._vote(term, server, beliefs[0].voted_for)
-        if len({(belief.current_term, belief.role) for belief in beliefs}) == 1:
-            if beliefs[0].role != "leader":
+        if has_led or len({(belief.current_term, belief.role) for belief in beliefs}) == 1:
+            if beliefs[0].role != "leader" and not has_led:
                 last.led = None
             else:
                 yield from self._lead(term, server)

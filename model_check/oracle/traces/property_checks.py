@@ -212,10 +212,14 @@ class PropertyChecks:
 
     def check_step(self, step: TraceStep, allowed: list[CheckedStep]) -> TraceViolation | None:
         """Check a step that the rules allow in these ways, of a server whose state is certain."""
+        ways = [each.observed for each in allowed]
+        has_led = any(it.leads_within for it in ways) and all(
+            it.leads_within or (it.becomes_leader and it.keeps_term) for it in ways
+        )
         return (
             self._check_step_properties(step, allowed)
             or self._check_applied(step, allowed)
-            or self.check_cluster(step)
+            or self.check_cluster(step, has_led=has_led)
         )
 
     def _check_step_properties(
@@ -275,13 +279,16 @@ class PropertyChecks:
             return None
         return TraceViolation(step, message_well_formed.id, str(found))
 
-    def check_cluster(self, step: TraceStep) -> TraceViolation | None:
+    def check_cluster(self, step: TraceStep, *, has_led: bool = False) -> TraceViolation | None:
         """Check the cluster properties on what is certain of the server after the step."""
         server = self.servers[step.server]
         if not server.is_certain:
             return self._first_proven(step, self.cluster.show(step))
         violated = self.cluster.update(
-            step.server, server.estimated.beliefs, is_durable=not server.may_lose_writes
+            step.server,
+            server.estimated.beliefs,
+            is_durable=not server.may_lose_writes,
+            has_led=has_led,
         )
         return self._first_proven(step, violated)
 
