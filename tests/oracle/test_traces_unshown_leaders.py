@@ -2,15 +2,23 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import pytest
 
+from model_check.oracle.traces.judge import judge_trace
+from model_check.oracle.traces.native import reader
+from model_check.oracle.traces.steps import Place
+from spec.monitor.profiles import PROFILES, parse_profile
 from tests.oracle.test_traces_oddities import judged, persists
 from tests.oracle.test_traces_shortcuts import HEARS, STANDS, VOTED, asks, grants, voting
+from tests.support.recorded_runs import placed
 from tests.support.trace_lines import (
     BEAT,
     RESTART,
     SPARSE,
     START,
+    TIMEOUT,
     UNKNOWN_MESSAGE,
     Json,
     encoded,
@@ -103,3 +111,77 @@ def test_the_lines_of_the_voter_decide_even_if_they_come_last():
     third += [arrives(STANDS[1]), arrives(grants(3))]
     assert judged(*third, *STANDS, voting(HEARS, None), *VOTED, **FIVE)[0] == "conforms"
     assert judged(*third, *STANDS, *VOTED, **FIVE)[0] == "VoteOncePerTerm"
+
+
+def votes(*candidates: int) -> list[Json]:
+    """The lines of candidates that get the vote of server 5, which has no lines. Server 1 hears
+    the request that shows its vote for itself."""
+    lines = []
+    for each in candidates:
+        own = [START | {"server": each}, TIMEOUT | {"server": each}, arrives(grants(each), 5, each)]
+        lines += [asks(5)] if each == 5 else own
+    return lines
+
+
+def under(profile, *lines, **header):
+    trace = reader.read(placed(encoded([SPARSE | FIVE | header, START, *lines])))
+    found = judge_trace(trace, PROFILES.get(profile) or parse_profile("own", profile))
+    return found.violation.name if found.violation else found.verdict
+
+
+@pytest.mark.parametrize("order", [1, -1])
+@pytest.mark.parametrize(
+    ("profile", "candidates", "leader", "verdict"),
+    [
+        ("harmless", (3, 4), None, "VoteOncePerTerm"),
+        ("harmless", (3, 4), 2, "VoteOncePerTerm"),
+        ("harmless", (5, 3), None, "inconclusive"),
+        ("harmless", (5, 3), 2, "conforms"),
+        ("harmless", (5, 3), 5, "VoteOncePerTerm"),
+        ("harmless", (5, 3, 4), 2, "VoteOncePerTerm"),
+        ("openraft", (3, 4), None, "inconclusive"),
+        ("openraft", (3, 4), 2, "VoteOncePerTerm"),
+        ("openraft", (3, 4), 4, "conforms"),
+        ("openraft", (2, 3, 4), 2, "VoteOncePerTerm"),
+        ("ra", (3, 4), 2, "VoteOncePerTerm"),
+    ],
+)
+def test_a_departure_excuses_only_its_own_changes_of_a_vote_without_lines(
+    profile, candidates, leader, verdict, order
+):
+    heard = [arrives(HEARS, leader, 1)] if leader else []
+    first, last = [heard, votes(*candidates[::order])][::order]
+    assert under(profile, *first, *last) == verdict
+
+
+def test_a_fallback_that_one_server_needs_hides_no_double_vote_of_another():
+    assert judged(*STANDS, voting(HEARS, None), *votes(3, 4), **FIVE)[0] == "VoteOncePerTerm"
+
+
+def test_a_candidate_without_its_own_vote_may_forget_its_vote_for_another():
+    both = 'includes = ["loser-forgets-its-vote", "candidate-that-does-not-ask"]'
+    assert under(both, HEARS, *votes(3, 4)) == "inconclusive"
+    assert under('includes = ["loser-forgets-its-vote"]', HEARS, *votes(3, 4)) == "VoteOncePerTerm"
+
+
+@pytest.mark.parametrize(("torn", "verdict"), [((), "violates"), ((Place(9),), "conforms")])
+def test_a_voter_with_complete_arrivals_has_heard_no_leader_unless_its_file_is_torn(torn, verdict):
+    lines = encoded([SPARSE | FIVE, START, START | {"server": 5}, HEARS, *votes(5, 3)])
+    trace = replace(reader.read(placed(lines)), torn=torn)
+    assert judge_trace(trace, PROFILES["harmless"]).verdict == verdict
+
+
+GIVES_UP = """
+[departure.gives-up]
+rule = "VOTE-ONCE"
+reason = "A candidate that gives up no longer counts its own vote."
+keeps = ["before.role == candidate", "after.role == follower"]
+"""
+
+
+def test_only_the_lines_of_the_voter_decide_a_departure_of_the_user():
+    own = *STANDS, voting(asks(2), 2), grants(2)
+    assert under(GIVES_UP, *own) == "conforms"
+    assert under(GIVES_UP, *own, synchronous=False) == "inconclusive"
+    assert under(GIVES_UP, *VOTED, *own[2:]) == "VOTE-ONCE"
+    assert under(GIVES_UP, *votes(5, 2), servers=[1, 2, 5]) == "inconclusive"

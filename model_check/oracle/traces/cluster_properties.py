@@ -64,6 +64,12 @@ class ChangedVote(NamedTuple):
     first: NodeId
     second: NodeId | None
 
+    def in_any_order(self) -> Iterator[ChangedVote]:
+        """This change and its reverse, since messages may overtake each other."""
+        yield self
+        if self.second is not None:
+            yield self._replace(first=self.second, second=self.first)
+
 
 class PropertyViolation(NamedTuple):
     """A property that is violated, and how."""
@@ -115,10 +121,12 @@ class ClusterProperties:
 
     changes_members: bool = False
     """Whether the members can change. Then a candidate may have no vote to give itself."""
-    checks_votes: bool = True
-    """Whether to check VoteOncePerTerm, which a profile may replace by rules."""
+    allowed_changes: set[ChangedVote] = field(default_factory=set)
+    """The changes of a vote that a departure explains, which are not reported again."""
     _leaders: SpillingDict[Term, NodeId] = field(default_factory=SpillingDict)
-    _votes: SpillingDict[tuple[Term, NodeId], NodeId] = field(default_factory=SpillingDict)
+    _votes: SpillingDict[tuple[Term, NodeId], tuple[NodeId, ...]] = field(
+        default_factory=SpillingDict
+    )
     _positions: NumberedDict[tuple[Index, Term], LogPosition] = field(default_factory=NumberedDict)
     _committed: NumberedDict[Index, FirstCommit] = field(default_factory=NumberedDict)
     _last_committed: Index = 0
@@ -175,7 +183,7 @@ class ClusterProperties:
         if seen.role == "leader" and not isinstance(seen.current_term, UnsetType):
             # It leads the term if it has also voted for itself in it. Otherwise, it may lead an
             # earlier one, and has not stepped down yet.
-            vote = self._votes.get((seen.current_term, step.server))
+            vote, *_ = self._votes.get((seen.current_term, step.server)) or (None,)
             if step.server == (vote if isinstance(seen.voted_for, UnsetType) else seen.voted_for):
                 yield from self._lead(seen.current_term, step.server)
         applied = [(each.index, each.entry) for each in step.applied]
@@ -350,13 +358,18 @@ class ClusterProperties:
     ) -> Iterator[PropertyViolation]:
         if candidate is None:
             return
-        first = self._votes.setdefault((term, server), candidate)
-        if first != candidate and self.checks_votes:
+        votes = self._votes.setdefault((term, server), (candidate,))
+        if candidate not in votes:
+            votes = self._votes[term, server] = (*votes, candidate)
+        for first in votes[: votes.index(candidate)]:
+            change = ChangedVote(term, server, first, candidate)
+            if change in self.allowed_changes:
+                continue
             yield PropertyViolation(
                 VoteOncePerTerm().name,
                 f"S{server} voted for S{first} and for S{candidate} in term {term}",
                 changing_a_vote(term, server, self.leader_of(term), first, candidate),
-                ChangedVote(term, server, first, candidate),
+                change,
             )
 
     def _leader_completeness(self, elected: LeaderOfTerm) -> Iterator[PropertyViolation]:

@@ -103,9 +103,7 @@ class TraceMonitor:
 
     def __post_init__(self) -> None:
         replaced = self.profile.replaced_properties
-        cluster = ClusterProperties(
-            self.trace.changes_members, checks_votes="VoteOncePerTerm" not in replaced
-        )
+        cluster = ClusterProperties(self.trace.changes_members)
         self.properties = PropertyChecks(
             self.trace, self.profile, self.delivery, self.servers, cluster, self.fallbacks
         )

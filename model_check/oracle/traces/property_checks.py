@@ -19,7 +19,7 @@ from model_check.oracle.traces.estimator import (
 )
 from model_check.oracle.traces.late import in_time
 from model_check.oracle.traces.outputs import COVERED_ENTRY
-from model_check.oracle.traces.refusals import changing_a_vote
+from model_check.oracle.traces.refusals import changing_a_vote, custom_vote_departures
 from model_check.oracle.traces.server import TracedServer
 from model_check.oracle.traces.single_steps import (
     violated_property,
@@ -118,10 +118,10 @@ class PropertyChecks:
     def _note_doubt(
         self, step: TraceStep, change: ChangedVote, suspected: frozenset[Departure] | None
     ) -> bool:
-        """Make the step inconclusive if a leader's request that no line has shown so far may have
-        changed the vote, and return whether it may."""
-        among = self._vote_departures()
-        if not among or (suspected and not suspected.isdisjoint(among)):
+        """Make the step inconclusive if a leader's request that no line has shown so far, or a
+        custom departure, may have changed the vote, and return whether it may."""
+        among, custom = self._vote_departures(), custom_vote_departures(self.profile)
+        if not among or (suspected and not suspected.isdisjoint(among) and not custom):
             return False  # a suspected fallback is taken up instead
         term, voter, first, second = change
         promised = self.servers[step.server].promises
@@ -130,17 +130,35 @@ class PropertyChecks:
             possible = self._explaining(change, heard)
         else:
             heard = [*self._possible_leaders().heard(change, None)]
-            possible = self._explaining(change, heard)
-            if second is not None:
-                possible += self._explaining(ChangedVote(term, voter, second, first), heard)
+            possible = [it for way in change.in_any_order() for it in self._explaining(way, heard)]
+        condition = "if it has heard the leader in between" if possible else "in certain steps"
+        possible = possible or custom
         if possible:
             reason = (
                 f"the vote of S{voter} in term {term} shows as {candidate_text(first)} and as "
-                f"{candidate_text(second)}; {min(possible)} allows that only if it has heard the "
-                f"leader in between: log every receive of S{voter} in that term, with voted_for"
+                f"{candidate_text(second)}; {min(possible)} allows that only {condition}: "
+                f"log every receive of S{voter} in that term, with voted_for"
             )
             self._doubt = InconclusiveStep(step, reason, is_final=False)
         return bool(possible)
+
+    def _is_allowed(self, change: ChangedVote) -> bool:
+        """Whether the profile explains two votes, by the voter's lines or by a known leader."""
+        among = [*self.profile.departing_from(vote_once)]
+        if not among:
+            return False
+        term, voter, _, _ = change
+        orders = [(each.first, each.second) for each in change.in_any_order()]
+        server = self.servers.get(voter)
+        if server and any(server.vote.may_have_changed(term, *each) for each in orders):
+            return True
+        leaders = self._possible_leaders()
+        return any(
+            changing_a_vote(term, voter, leader, old, new, among)
+            for leader in leaders.heard(change, None)
+            if leaders.has_sent(term, leader) or leader == self.cluster.leader_of(term)
+            for old, new in orders
+        )
 
     def may_follow_unread(self, step: TraceStep, rule: Rule) -> bool:
         """Whether a step may break ``rule`` only since an unreadable message changed the vote."""
@@ -190,7 +208,9 @@ class PropertyChecks:
         self, step: TraceStep, violated: Iterable[PropertyViolation]
     ) -> TraceViolation | None:
         for each in violated:
-            if not (each.change and self._note_doubt(step, each.change, each.suspected)):
+            if each.change and self._is_allowed(each.change):
+                self.cluster.allowed_changes.add(each.change)
+            elif not (each.change and self._note_doubt(step, each.change, each.suspected)):
                 return _violation(step, each)
         return None
 

@@ -28,9 +28,10 @@ from raft_ref import (
 from spec.monitor.checker import atomic_steps
 from spec.monitor.departures import Departure
 from spec.monitor.fallbacks import FALLBACKS
+from spec.monitor.profiles import PROFILES, Profile
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import BARE_ROLES, observe
-from spec.rules.vote import vote_once, vote_requested
+from spec.rules.vote import vote_once, vote_requested, vote_self
 
 MAX_REFUSALS = 1024
 """The number of refused ways to take a step that are remembered of a server."""
@@ -77,6 +78,19 @@ def _may_tolerate(departure: Departure, way: CheckedStep) -> bool:
     if any(getattr(evidence, name) is None for name in departure.keeps.evidence):
         return True  # that is recorded only once the departure is in force
     return any(map(departure.tolerates, atomic_steps(way.observed)))
+
+
+def custom_vote_departures(profile: Profile) -> list[str]:
+    """The ids of its departures from VOTE-ONCE, if it may allow changes of a vote that no built-in
+    profile does. `changing_a_vote` cannot rule those out, since it tries only one kind of step."""
+
+    def conditions(of: Profile) -> set[object]:
+        among = *of.departing_from(vote_once), *of.departing_from(vote_self)
+        return {(each.rule.id, frozenset(each.keeps.parts)) for each in among}
+
+    if any(conditions(profile) <= conditions(each) for each in PROFILES.values()):
+        return []
+    return [each.id for each in profile.departing_from(vote_once)]
 
 
 def changing_a_vote(

@@ -69,6 +69,10 @@ class PossibleLeaders:
             case _:
                 pass
 
+    def has_sent(self, term: Term, leader: NodeId) -> bool:
+        """Whether any line shows a request of this leader of the term."""
+        return leader in self._leaders[term]
+
     def heard(self, change: ChangedVote, until: Place | None) -> Iterator[NodeId]:
         """Yield the leaders that the voter may have heard in the term.
 
@@ -79,6 +83,8 @@ class PossibleLeaders:
         starts = (each.observed for each in trace.steps.starts if each.server == voter)
         is_within = any(until is not None or (it.current_term or 0) < term for it in starts)
         has_all_arrivals = is_within and "receive" in trace.claims_of(voter).complete
+        if until is None and trace.torn and self._delivery.may_lack_lines(voter, term):
+            has_all_arrivals = False  # it may have voted after the last line that was written
         for leader in self.elected(change):
             arrival = self._requests.get((term, leader, voter, voter))
             may_be_opaque = (leader, voter) in self._opaque

@@ -109,11 +109,12 @@ class StoredVote:
     def lost_vote(self, term: Term, vote: NodeId | None) -> Mismatch | None:
         """How a restart with this term and vote has lost the stored vote, if it has."""
         stored = self._votes.get(term)
-        if stored is None or stored == vote or self._may_have_changed(term, stored, vote):
+        if stored is None or stored == vote or self.may_have_changed(term, stored, vote):
             return None
         return _lost("the vote", candidate_text(stored), candidate_text(vote), key="restart-vote")
 
-    def _may_have_changed(self, term: Term, old: NodeId, new: NodeId | None) -> bool:
+    def may_have_changed(self, term: Term, old: NodeId, new: NodeId | None) -> bool:
+        """Whether its lines show a step in which a departure may have made this change."""
         # A vote that was cleared may be given again.
         if (term, old, new) in self._changes or (term, old, None) in self._changes:
             return True
