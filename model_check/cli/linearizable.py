@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Sequence
 from functools import partial
 from pathlib import Path
@@ -18,8 +17,6 @@ from model_check.cli.verbose import verbose_option
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.linearizability.check import MOST_STATES, SearchBudget
 from model_check.linearizability.files import HistoryFile, find_runs, read_history
-from model_check.linearizability.format import StoredValue
-from model_check.linearizability.jepsen.edn import NotEdn, first_form
 from model_check.linearizability.judging import (
     HistoryOutcome,
     UnreadHistory,
@@ -28,21 +25,16 @@ from model_check.linearizability.judging import (
     without_collection,
     worst_verdict,
 )
+from model_check.linearizability.values import initial_readings
 from model_check.present.text.linearizable import outcome_lines
 from model_check.present.text.linearizable_answer import linearizable_answer
 from raft_ref.files.errors import InputError
 
 
-def _initial(_context: object, _option: object, text: str | None) -> tuple[StoredValue, ...]:
-    if text is None:
-        return ()
-    try:
-        value = None if text == "null" else text and first_form(text)
-    except NotEdn:
-        value = ()
-    if not isinstance(value, StoredValue):
+def _initial(_context: object, _option: object, text: str | None) -> str | None:
+    if text is not None and not initial_readings(text):
         raise click.BadParameter("give a number, a text or nil")
-    return (value,)
+    return text
 
 
 @click.command("linearizable")
@@ -91,7 +83,7 @@ def linearizable_command(
     paths: tuple[Path, ...],
     merge: bool | None,
     independent: bool | None,
-    initial: tuple[StoredValue, ...],
+    initial: str | None,
     max_seconds: float | None,
     max_states: int,
     json_path: Path | None,
@@ -108,13 +100,14 @@ def linearizable_command(
     """
     require_writable(json_path, html_path)
     deadline = deadline_of(max_seconds)
+    readings = () if initial is None else initial_readings(initial)
 
     def judged(files: Sequence[HistoryFile], sharing: int) -> HistoryOutcome:
         try:
             with deadline.phase("reading the history"):
                 history = read_history(files, independent)
             budget = SearchBudget(max_states, deadline.left and deadline.left / sharing)
-            found = judge_history(history, budget, initial, update)
+            found = judge_history(history, budget, readings, update)
             if merge is None:
                 require_one_run(found, budget)
         except InputError as error:
@@ -143,7 +136,7 @@ def linearizable_command(
         outcomes += _not_judged(runs[len(outcomes) :], deadline, interrupt)
     flags = {"merge": merge, "independent": independent}
     options = [f"--{'' if on else 'no-'}{name}" for name, on in flags.items() if on is not None]
-    options += [f"--initial={json.dumps(each, ensure_ascii=False)}" for each in initial]
+    options += [] if initial is None else [f"--initial={initial}"]
     _present(outcomes, options, json_path, html_path)
     return EXIT_CODES[worst_verdict(outcomes)]
 

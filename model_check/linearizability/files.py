@@ -38,6 +38,8 @@ _STORED = ("history.edn", "history.txt", "jepsen.log")
 """The files of a run in Jepsen's store that have its history, the best first."""
 _EDN = re.compile(rb"(?:[\s,\[(]++|;.*+|(?:\^|#(?=\S))[^\s,\[({]*+)*+\{(?:[\s,]++|;.*+)*+:")
 """A map of keywords, after any brackets, comments, tags and metadata."""
+_MAY_BE_EDN = re.compile(rb"[\s,\[(]*+(?:;|#_|\{[^{}]*:type\s)")
+"""A comment, a discarded form, or an event whose first key is no keyword. No logger begins so."""
 _SIGNS: Sequence[tuple[HistoryFormat, re.Pattern[bytes]]] = (
     ("raft-ref", re.compile(rb'invoked\\*"\s*:(?!\s*(?:true|false))')),
     (
@@ -109,6 +111,8 @@ class HistoryFile(InputFile):
             if length > MAX_LINE // 4:
                 break
         self.has_events = has_map
+        if has_map and _MAY_BE_EDN.match(self._head[0]):
+            return "edn"
         return "edn-in-log" if has_map else "raft-ref"
 
     def events(self) -> Iterator[events.JepsenEvent]:
@@ -265,7 +269,7 @@ def read_history(files: Sequence[HistoryFile], independent: bool | None = None) 
         clock = HistoryClock()
         parts = [_read(each, clock) for each in files]
         clock.require_one(sum(map(len, parts)))
-        history = LoadedHistory(files, unified(parts, is_typed=False))
+        history = LoadedHistory(files, unified(clock.comparable(parts), is_typed=False))
     elif ours:
         cause = "it is in none of Jepsen's formats, so it cannot be merged with a file that is"
         raise ours[0].error(cause, "give them one by one")
@@ -292,7 +296,7 @@ def _read_events(files: Sequence[HistoryFile], independent: bool | None) -> Load
     parts = [each.events() for each in files]
     paths = [each.path for each in files]
     is_one_log = len(files) == 1 or (len(logs_of(paths)) == 1 and _is_log(files))
-    calls, failed, remarks = paired(chain(*parts) if is_one_log else merged(parts))
+    calls, failed, remarks = paired(chain(*parts)) if is_one_log else merged(parts)
     for file in files:
         _require_whole(file)
     history = LoadedHistory(files, (), len(failed), remarks, calls=calls, failures=failed)

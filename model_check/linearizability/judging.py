@@ -101,7 +101,7 @@ def judge_history(
     initial: Sequence[StoredValue] = (),
     on_progress: Callable[[str], None] = lambda _: None,
 ) -> JudgedHistory:
-    """The verdict on a history; ``initial`` may have the value of each key at first.
+    """The verdict on a history; ``initial`` may have the `initial_readings` of an option.
 
     Raises:
         InputError: if it would be reported only for an answer that may be cut off, or the

@@ -8,8 +8,8 @@ from typing import Any
 
 import msgspec
 
-from model_check.linearizability.clocks import HistoryClock
-from model_check.linearizability.decimals import EXACT_PARSER, LongNumber
+from model_check.linearizability.clocks import TIME_FIELDS, HistoryClock
+from model_check.linearizability.decimals import EXACT_PARSER, LongNumber, exact_number
 from model_check.linearizability.format import (
     DECODER,
     OPERATIONS,
@@ -35,9 +35,28 @@ def _is_operation(value: dict[str, Any]) -> bool:
     return len(names & _FIELDS) > 3 and (is_timed or not has_level(value))
 
 
+class _WrittenTimes(msgspec.Struct):
+    invoked: Any
+    responded: Any = None
+
+
+def _is_rounded(text: str) -> bool:
+    """Whether the float of a JSON number stands for another number."""
+    rounded = float(text)
+    return abs(rounded) >= 2**53 or (repr(rounded) != text and exact_number(text) != rounded)
+
+
+_ROUNDED_TIMES = msgspec.json.Decoder(_WrittenTimes, float_hook=_is_rounded)
+"""Gives True for each time that the fast decoder rounds."""
+
+
 def _decode(line: bytes) -> AnyOperationLine:
-    """A clean operation. The fast decoder rounds fractions, so no value may be a fraction."""
+    """A clean operation: the fast decoder has rounded no time, and no value is a fraction."""
     operation: AnyOperationLine = DECODER.decode(line)
+    if type(operation.invoked) is float or type(operation.responded) is float:
+        rounded = _ROUNDED_TIMES.decode(line)
+        if rounded.invoked is True or rounded.responded is True:
+            raise ValueError
     value = getattr(operation, "value", operation.result)
     if (
         type(value) is float
@@ -75,16 +94,24 @@ def _is_misspelt(name: str) -> bool:
 
 def _respell(fields: dict[str, Any]) -> None:
     """Rewrite times that are quoted numbers, and results such as ``true`` and ``"ok"``."""
-    for name in "invoked", "responded":
-        if isinstance(time := fields.get(name), LongNumber):
-            fields[name] = float(time)
-        elif isinstance(time, str) and re.fullmatch(r"[0-9]{1,30}(\.[0-9]+)?", time):
-            fields[name] = float(time) if "." in time else int(time)
+    for name in TIME_FIELDS:
+        if type(time := fields.get(name)) is str and re.fullmatch(
+            r"-?[0-9]{1,30}(\.[0-9]+)?", time
+        ):
+            fields[name] = exact_number(time) if "." in time else int(time)
     kind, result = fields.get("operation"), fields.get("result")
     if kind in ("cas", "del"):
         fields |= {"result": int(result)} if isinstance(result, bool) else {}
     elif kind != "get" and (result is True or result in ("ok", "Ok")):
         fields["result"] = "OK"
+
+
+def _long_times(fields: dict[str, Any]) -> dict[str, str]:
+    """The text of each time that is a number, if a float would round one of them."""
+    kinds = {name: type(fields.get(name)) for name in TIME_FIELDS}
+    if LongNumber not in kinds.values():
+        return {}
+    return {name: str(fields[name]) for name in kinds if kinds[name] in (int, float, LongNumber)}
 
 
 def _mended(record: Loose, source: InputFile, number: int, clock: HistoryClock) -> AnyOperationLine:
@@ -102,9 +129,11 @@ def _mended(record: Loose, source: InputFile, number: int, clock: HistoryClock) 
     if fields.get("responded") is None and fields.get("result", 0) is None:
         del fields["result"]  # many encoders write null for what is missing
     _respell(fields)
+    long_times = _long_times(fields)
+    fields |= {name: float(text) for name, text in long_times.items()}  # for the decoder
     try:
         clock.numbered(fields, source, number)
         line: AnyOperationLine = DECODER.decode(as_json(fields))
+        return clock.with_exact_times(line, long_times) if long_times else line
     except (msgspec.DecodeError, ValueError) as error:
         raise source.error(str(error), PAGE, number, record.line) from None
-    return line

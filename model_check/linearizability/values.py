@@ -9,6 +9,7 @@ from typing import Any, NamedTuple
 
 from msgspec.structs import replace
 
+from model_check.linearizability.decimals import exact_number
 from model_check.linearizability.format import (
     AcquireLine,
     AnyOperationLine,
@@ -20,8 +21,10 @@ from model_check.linearizability.format import (
     StoredValue,
     TransactionLine,
 )
-from model_check.linearizability.jepsen.edn_values import content, string
+from model_check.linearizability.jepsen.edn import NotEdn, first_form
+from model_check.linearizability.jepsen.edn_values import atom, content, string
 from raft_ref.files.errors import InputError
+from raft_ref.files.text import shortened
 
 _VALUES: dict[type, tuple[str, ...]] = {
     GetLine: ("result",),
@@ -30,6 +33,7 @@ _VALUES: dict[type, tuple[str, ...]] = {
     CompareAndSetLine: ("expected", "value"),
 }
 """The fields of each operation that hold a value."""
+_FRACTION = re.compile(r"-?(?:0|[1-9][0-9]*+)(?=.)(?:\.[0-9]+)?(?:[eE][+-]?[0-9]{1,3})?")
 
 
 def unified(parts: list[list[Any]], *, is_typed: bool) -> list[list[AnyOperationLine]]:
@@ -39,7 +43,7 @@ def unified(parts: list[list[Any]], *, is_typed: bool) -> list[list[AnyOperation
     there are transactions, every operation becomes one.
 
     Raises:
-        InputError: if some cannot.
+        InputError: if some cannot, or a text may or may not be a number.
     """
     kinds = {kind for part in parts for kind in set(map(type, part))}
     if AppendLine in kinds or not is_typed:
@@ -47,10 +51,28 @@ def unified(parts: list[list[Any]], *, is_typed: bool) -> list[list[AnyOperation
         keys = {type(key) for part in parts for key in set(map(attrgetter("key"), part))}
         is_mixed = not values.isdisjoint((int, float)) and (str in values or AppendLine in kinds)
         if is_mixed or (TransactionLine in kinds and not is_typed) or keys >= {int, str}:
+            if not is_typed:
+                _require_one_spelling([line for part in parts for line in part])
             parts = [[_with_texts(line, is_typed) for line in part] for part in parts]
     if TransactionLine in kinds and len(kinds) > 1:
         parts = [[_as_transaction(line, is_typed) for line in part] for part in parts]
     return parts
+
+
+def _values_in(lines: Sequence[Any]) -> set[Any]:
+    values = {getattr(line, name) for line in lines for name in _VALUES.get(type(line), ())}
+    transactions = (line for line in lines if type(line) is TransactionLine)
+    return values | {step[2] for line in transactions for step in line.value}
+
+
+def _require_one_spelling(lines: Sequence[Any]) -> None:
+    """Refuse the text "1.50" beside the number 1.5, which may have been written as 1.50."""
+    values = _values_in(lines)
+    for text in sorted(each for each in values if type(each) is str and _FRACTION.fullmatch(each)):
+        number = exact_number(text)
+        if not isinstance(number, str) and number in values and as_text(number) != text:
+            cause = f'the values are ambiguous: "{shortened(text)}" may or may not be {number}'
+            raise InputError(cause, "write all values as texts, or all as numbers")
 
 
 def _value_types(lines: Sequence[Any], kinds: set[type]) -> set[type]:
@@ -105,10 +127,31 @@ class InferredModel(NamedTuple):
     """The value of each key at first."""
 
 
+def initial_readings(text: str) -> tuple[StoredValue, ...]:
+    """The values that the text of an option may stand for; none if it is no plain value.
+
+    >>> initial_readings("007"), initial_readings("a b"), initial_readings("[1]")
+    ((7, '007'), ('a b',), ())
+    """
+    if text in ("nil", "null"):
+        return (None,)
+    if not text.startswith(tuple('"[({#\\')):
+        if not re.fullmatch(r'[^\s,"();\[\]{}\\^]+', text):
+            return (string(text),)
+        if _FRACTION.fullmatch(text) and isinstance(number := exact_number(text), str):
+            return atom(text), f"{number}M", string(number), string(text)  # as JSON is read
+        return atom(text), string(text)
+    try:
+        value = first_form(text)
+    except NotEdn:
+        return ()
+    return (value,) if isinstance(value, StoredValue) else ()
+
+
 def inferred_model(
     lines: Sequence[Any], given: Sequence[StoredValue] = (), *, is_jepsens: bool
 ) -> InferredModel:
-    """The model that has the operations of ``lines``; ``given`` may have the initial value.
+    """The model that has the operations of ``lines``; ``given`` may have the `initial_readings`.
 
     No key has a value at first, with two exceptions, for stores in which no read finds nil.
     Porcupine's store gives the empty string for an absent key, and the registers of Knossos'
@@ -136,8 +179,8 @@ def inferred_model(
             name = "compare-and-set register"
         else:
             name = "key-value store" + " with append" * (AppendLine in kinds)
-    for value in given:
-        initial = as_text(content(value)) if AppendLine in kinds else _as_written(value, lines)
+    if given:
+        initial = as_text(content(given[-1])) if AppendLine in kinds else _as_written(given, lines)
     return InferredModel(name, initial)
 
 
@@ -146,16 +189,17 @@ def _read_in_transactions(lines: Sequence[TransactionLine]) -> Iterator[StoredVa
     return (value for line in answered for kind, _, value in line.value if kind == "r")
 
 
-def _as_written(value: StoredValue, lines: Sequence[Any]) -> StoredValue:
-    """The value of an option, which was read as EDN, in the type that the history has for it."""
-    values = {getattr(line, name) for line in lines for name in _VALUES.get(type(line), ())}
-    if lines and type(lines[0]) is TransactionLine:
-        values = set(_read_in_transactions(lines))
-    text = as_text(content(value))
-    forms = [value, text, text and string(text)]
-    if isinstance(value, str) and re.fullmatch(r"-?[0-9]+\.0", value):
-        forms += [float(value), value[:-2]]
-    return next((each for each in forms if each in values), value)
+def _as_written(readings: Sequence[StoredValue], lines: Sequence[Any]) -> StoredValue:
+    """The value of an option, in the reading and the type that the history has for it."""
+    has_transactions = lines and type(lines[0]) is TransactionLine
+    values = set(_read_in_transactions(lines)) if has_transactions else _values_in(lines)
+    forms: list[StoredValue] = [*readings]
+    for value in reversed(readings):  # the text as it was typed comes before that of its number
+        text = as_text(content(value))
+        forms += [text, text and string(text)]
+        if isinstance(value, str) and re.fullmatch(r"-?[0-9]+\.0", value):
+            forms += [float(value), value[:-2]]
+    return next((each for each in forms if each in values), readings[0])
 
 
 def _writes_empty(lines: Sequence[Any]) -> bool:

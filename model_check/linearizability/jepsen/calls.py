@@ -6,10 +6,12 @@ Jepsen's ``:index``. The field ``:time`` is taken by several threads, and is not
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Sequence
+from itertools import groupby
 from typing import Any, NamedTuple, TypeAlias
 
-from model_check.linearizability.jepsen.edn_values import as_text
+from model_check.linearizability.jepsen.edn_values import as_text, atom
 from model_check.linearizability.jepsen.events import NEMESIS, JepsenEvent
 from raft_ref.files.errors import InputError
 from raft_ref.files.text import shortened
@@ -76,29 +78,42 @@ def _unpaired(event: JepsenEvent, begun: JepsenEvent | None) -> InputError:
     return event_error(event, cause, "restore the missing line, or put each run in its own file")
 
 
-def merged(parts: Sequence[Iterable[JepsenEvent]]) -> list[JepsenEvent]:
-    """The events of several files of one run, in the order of time.
+def merged(parts: Sequence[Iterable[JepsenEvent]]) -> PairedEvents:
+    """The calls in several files of one run.
 
-    Files that share a process follow one another. Otherwise they must have times.
+    Files that share a client follow one another. Otherwise they must have times, and the events of
+    a time that is in several files are concurrent.
 
     Raises:
-        InputError: if they have none.
+        InputError: if they have none, and as `paired` does.
     """
     files = [list(each) for each in parts]
     events = [event for file in files for event in file]
-    processes = [{as_text(event[0]) for event in file} for file in files]
+    processes = [{as_text(event[0]) for event in file} - {NEMESIS} for file in files]
     if len(set().union(*processes)) < sum(map(len, processes)):
-        return events
-    return sorted(events, key=_time)
+        return paired(events)
+    events.sort(key=_time)
+    earliest: dict[int, int] = {}  # the position of the first concurrent event, by position
+    of_clients = (position for position, event in enumerate(events) if event[0] != NEMESIS)
+    for _, group in groupby(of_clients, lambda position: _time(events[position])):
+        tied = list(group)
+        if len({events[position][6] for position in tied}) > 1:
+            earliest |= dict.fromkeys(tied, tied[0])
+    found = paired(events)
+    calls = [(call, earliest.get(start, start), ok, end) for call, start, ok, end in found.calls]
+    return found._replace(calls=calls)
 
 
-def _time(event: JepsenEvent) -> int | float:
+def _time(event: JepsenEvent) -> Any:
+    """The ``:time``, as an integer or a decimal."""
     time = event[5]
-    if isinstance(time, bytes) and time.isdigit() and len(time) < 100:
-        return int(time)
-    if isinstance(time, str) and time.endswith(".0") and time[:-2].isdecimal():
-        return float(time)
-    if not isinstance(time, int | float):
-        cause = "the files have different processes, and this event has no whole number as :time"
+    if isinstance(time, bytes):
+        time = atom(time.decode(errors="replace"))
+    if type(time) is int:
+        return time
+    if not re.fullmatch(r"-?[0-9]+(\.[0-9]+)?([eE][+-][0-9]{1,3})?M?", text := as_text(time)):
+        cause = "the files have different processes, and this event has no number as :time"
         raise event_error(event, cause, "add the times, or leave out --merge")
-    return time
+    from decimal import Decimal  # few histories need it
+
+    return Decimal(text.removesuffix("M"))

@@ -21,7 +21,7 @@ from raft_ref.files.limits import MAX_LINE, MAX_NESTING, size
 
 _TOKEN = re.compile(
     r"""[\s,\x1a]*+(
-        "(?:[^"\\]++|\\.)*+(?:"|\\?$) | ;.* | \#[{_] | \#<[^>]*> | \\.\w* | \^
+        "(?:[^"\\]++|\\.)*+(?:"|\\?$) | ;.* | \#[{_^] | \#<[^>]*> | \\.\w* | \^
         | [+-]?[0-9][^\s,\x1a"();\[\]{}\\^\#]*+  # unlike a name, a number ends before a hash
         | (?:[^\s,\x1a"();\[\]{}\\^]++|[\x85\xa0\u2007\u202f])++  # no spaces to Clojure
         | . | \Z
@@ -34,7 +34,7 @@ _ESCAPED = dict(zip('ntrbf"\\', '\n\t\r\b\f"\\', strict=True))
 _CLOSING = {"[": "]", "(": ")", "{": "}", "#{": "}"}
 _ATOMS = "##", "#<", "#'"
 """Other tokens that begin with # are tags, as is that before a regular expression."""
-_DROPPING = "#_", "^"
+_DROPPING = "#_", "^", "#^"
 _DISCARD = object()
 
 

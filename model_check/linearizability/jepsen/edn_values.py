@@ -24,7 +24,8 @@ _CANONICAL = re.compile(r"""[:#\[{"'\\]|(?:true|false|nil)\Z|-?[0-9]++[./eEM]"""
 """The beginning of the text of any value that is not itself."""
 _INTEGER = re.compile(r"[+-]?(?:(0[0-7]+)|0[xX][0-9a-fA-F]+|0|[1-9][0-9]*)N?")
 _FLOAT = re.compile(r"[+-]?[0-9]++(?=.)(?:\.[0-9]*)?(?:[eE][+-]?[0-9]{1,9})?M?")
-_RATIO = re.compile(r"([+-]?[0-9]{1,4000})/([1-9][0-9]{0,4000})")
+_RATIO = re.compile(r"([+-]?[0-9]{1,4000})/0*([1-9][0-9]{0,4000})")
+_RADIX = re.compile(r"([+-]?)([1-9][0-9]?)[rR]([0-9a-zA-Z]{1,1000})")
 _INSTANT = re.compile(r"(\d{4}[-\dT:]*?)(?:\.(\d+))?(Z|[+-]\d\d:\d\d)?", re.ASCII)
 _NAMES = ("newline", "return", "space", "tab", "formfeed", "backspace")
 _CHARACTERS = dict(zip("\n\r \t\f\b", _NAMES, strict=True))
@@ -92,6 +93,9 @@ def _number(token: str) -> int | float | str | None:
         above, below = map(int, found.groups())
         common = gcd(above, below)
         return above // below if common == below else f"{above // common}/{below // common}"
+    if found := _RADIX.fullmatch(token):
+        with suppress(ValueError):
+            return int(found[1] + found[3], int(found[2]))
     return None
 
 

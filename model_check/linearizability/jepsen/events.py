@@ -304,12 +304,20 @@ def column_events(source: InputFile, skipped: Skipped) -> Iterator[JepsenEvent]:
             _skip(skipped, number, raw)
             continue
         has_any = True
-        kind, f, value = found.groups()
+        kind, f, text = found.groups()
         try:
-            value = None if process == b":nemesis" else values[value]
+            value = None if process == b":nemesis" else values[text]
+            if type(value) is str and value[:1] == "'" and kind in (b":invoke", b":ok"):
+                _require_one_word(value[1:], decoded(text))
             yield values[process], _TYPES[kind], values[f], None, value, None, source, number
         except NotEdn as error:
             raise source.error(error.args[0], error.args[1], number, raw) from None
+
+
+def _require_one_word(symbol: str, column: str) -> None:
+    """Refuse a text without quotes, of which only the first word would be compared."""
+    if column.startswith(symbol) and column.removeprefix(symbol).strip():
+        raise NotEdn("the value has several words, but no quotes", "write it as a string of EDN")
 
 
 def _is_name(process: bytes, before: bytes) -> bool:

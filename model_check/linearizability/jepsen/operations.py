@@ -36,6 +36,8 @@ _FUNCTIONS = {
     for each in (name, *others)
     for colon in ("", ":")
 }
+_REFUSABLE = "cas", "acquire", "release"
+"""The functions whose ``:ok`` with the value false means that nothing has happened."""
 _PLAIN = frozenset({int, str, float, type(None)})
 
 
@@ -83,15 +85,12 @@ def operations_of(calls: Sequence[JepsenCall], *, is_independent: bool) -> list[
         try:
             if is_independent:
                 key, value, answer = _without_key(name, value, answer)
-            elif key is None and ok:
-                key = ok[3]
-            # Only the completion of a read has its value.
-            if ok and (value is None or name == "read" or name == "txn"):
-                value = answer
-            elif answer != value and answer is not None:
-                if name == "cas" and answer == "false":
-                    continue  # like a :fail
-                _require_plain(name, value, answer)
+            elif ok and ok[3] != key:
+                key = _only_key(key, ok[3])
+            if answer == "false" and name in _REFUSABLE and value != answer:
+                continue  # like a :fail
+            if ok and answer != value:
+                value = answer if name == "read" else _completed(name, value, answer)
             if has_appends:
                 value = _appendable(name, value, has_lists)
             if type(client) is not int:
@@ -114,14 +113,43 @@ def _without_key(name: str | None, value: Any, answer: Any) -> tuple[Any, Any, A
     if answer is not None and name in ("read", "txn"):
         remedy = "correct the completion, or give --no-independent for one register"
         raise _Unfit("it is not completed with its key and a value", remedy)
-    return value[0], value[1], answer if (name, answer) == ("cas", "false") else None
+    return value[0], value[1], answer if answer == "false" and name in _REFUSABLE else None
 
 
-def _require_plain(name: str | None, value: Any, answer: Any) -> None:
-    """Refuse a value that its completion fills in, such as ``[version value]``."""
+def _only_key(invoked: Any, completed: Any) -> Any:
+    """The ``:key`` of a call whose events differ in it. One of them may leave it out."""
+    if invoked is not None and completed is not None:
+        raise _Unfit(
+            f"it is completed with the key {as_text(completed)}", "give both the same :key"
+        )
+    return completed if invoked is None else invoked
+
+
+def _completed_steps(asked: Any, answer: Any) -> Any:
+    """The steps of a transaction that took effect. One without reads need not repeat them."""
+    if not is_transaction(asked):
+        return answer
+    writes = [step for step in map(_step, asked) if step[0] == "w"]
+    if answer in (None, ()) and len(writes) == len(asked):
+        return asked
+    done = set(map(_step, answer)) if is_transaction(answer) else set()
+    # A client may choose the value of a write that was invoked with nil.
+    done |= {(kind, register, None) for kind, register, _ in done}
+    if not done.issuperset(writes):
+        raise _Unfit("its completion lacks one of its writes", "complete it with all its steps")
+    return answer
+
+
+def _completed(name: str | None, value: Any, answer: Any) -> Any:
+    """The value of an update whose ``:ok`` has another. As in Knossos, that replaces a nil."""
+    if value is None:
+        return answer
+    if name == "txn":
+        return _completed_steps(value, answer)
     if name in ("write", "cas") and is_pair(value) and is_pair(answer) and value[0] is None:
         cause = "its completion fills in a part of its value, such as a version; no model has that"
         raise _Unfit(cause, "leave that part out of all values")
+    return value
 
 
 def _appendable(name: str | None, value: Any, has_lists: bool) -> Any:
