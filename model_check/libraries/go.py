@@ -129,7 +129,9 @@ def find_go(directory: Path, *, may_switch: bool = True) -> GoInstallation:
             chosen = in_root if in_root.exists() else Path(program)
             return GoInstallation(chosen, Path(root), version, host_os, host_arch)
     problem = f"{program} does not work, or is older than 1.{OLDEST_MINOR}"
-    raise GoUnusable(f"{problem}: install a newer Go", lines)
+    if lines and lines[0].startswith("go: "):
+        problem += f" ({lines[0]})"
+    raise GoUnusable(f"{problem}: correct its settings, or install a newer Go", lines)
 
 
 class Go(Toolchain):
@@ -147,6 +149,8 @@ class Go(Toolchain):
         no_version=r"PACKAGE.*(unknown revision|invalid|: 4\d\d |no such file)",
         error=r"\.go:\d+",
         in_library=r"^\w[\w/.-]*\.go:\d+",
+        bad_setting=r"^go: creating work dir|C compiler .* not found|build cache (at|is)"
+        r"|GO\w+ entry is relative|could not create module cache",
         in_adapter=r"^\./\w+\.go:\d+",
     )
 

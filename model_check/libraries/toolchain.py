@@ -64,6 +64,8 @@ class OutputPatterns:
     """Matches a sign that the library's own sources do not compile."""
     in_adapter: str
     """Matches a sign that the adapter's sources do not compile."""
+    bad_setting: str = "(?!)"
+    """Matches a complaint about a directory or a program that the user's settings name."""
 
 
 @dataclass(frozen=True)
@@ -220,6 +222,8 @@ class Toolchain(ABC):
             return self._interrupted(tool, found[0])
         if line := first_line_with(patterns.too_old):
             return LibraryError(f"this {tool} cannot build {choice} ({line}): {self.remedy}")
+        if line := first_line_with(patterns.bad_setting):
+            return LibraryError(f"{tool} cannot work with its settings ({line}): correct them")
         if line := first_line_with(patterns.no_network):
             return LibraryError(
                 f"{tool} cannot download what {choice} needs ({line}): check the network, and the "

@@ -10,6 +10,7 @@ import pytest
 from model_check.cli.main import run
 from model_check.libraries import catalogue
 from model_check.libraries.build import built
+from model_check.libraries.catalogue import LibraryError
 from model_check.libraries.checkout import mirror
 from tests.support.labs import CHECKOUT
 from tests.support.libraries import require_tools
@@ -48,6 +49,18 @@ def test_a_library_is_built_for_this_machine(
     monkeypatch.setattr("model_check.libraries.go_runtime.STEERING", root / "no steering")
     command = built(catalogue.choose("toy", root / "fork"))
     assert b"the fork" in subprocess.check_output(command, stderr=subprocess.STDOUT)  # noqa: S603
+
+
+@pytest.mark.parametrize("name", ["GOTMPDIR", "GOEXPERIMENT"])
+def test_an_unusable_setting_is_not_blamed_on_the_checkout(
+    name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    mirror(FILES, root := tmp_path / "files")
+    monkeypatch.setattr(catalogue, "SHIPPED", root)
+    monkeypatch.delenv(name, raising=False)
+    (tmp_path / "env").write_text(f"{name}=gone\n")
+    with pytest.raises(LibraryError, match=r"its settings.*gone|gone.*its settings"):
+        built(catalogue.choose("toy", root / "fork"))
 
 
 def test_a_lab_is_built_for_this_machine() -> None:
