@@ -216,18 +216,19 @@ def test_deleting_a_snapshot_spares_a_linked_copy(fresh, tmp_path, monkeypatch, 
     assert backup.read_bytes() == content
 
 
-def test_foreign_files_with_names_of_snapshots_stay_and_stop_nothing(fresh):
+@pytest.mark.parametrize("make", [os.mkdir, os.mkfifo])
+def test_foreign_files_with_names_of_snapshots_stay_and_stop_nothing(fresh, make):
     directory = fresh("stopped")
-    files, folders = {"snapshot-3", "snapshot-20261230"}, {"snapshot-1", "snapshot-20261231"}
+    files, others = {"snapshot-3", "snapshot-20261230"}, {"snapshot-1", "snapshot-20261231"}
     for name in files:
         (directory / name).write_text("unknown")
     assert outcome(directory) == "whole"
-    for name in folders:
-        (directory / name).mkdir()
+    for name in others:
+        make(directory / name)
     start(directory)[0].close()
     done = jobs.run_job(jobs.RemoveOlder(write_snapshot(directory, 8)), DirectoryFiles(directory))
     left = {each.name for each in directory.glob("snapshot-*")}
-    assert (done.result, left) == (None, {*files, *folders, "snapshot-8"})
+    assert (done.result, left) == (None, {*files, *others, "snapshot-8"})
 
 
 @pytest.mark.parametrize("content", [b"", b"\0\0", bytes(4096)], ids=["empty", "cut", "zeroed"])
@@ -278,6 +279,19 @@ def test_a_local_cluster_writes_nothing_into_a_directory_that_it_refuses(tmp_pat
     with pytest.raises(SettingsError, match=path.name):
         LocalCluster(tmp_path, 3)
     assert set(tmp_path.rglob("*")) == before
+
+
+def test_a_local_cluster_writes_nothing_beside_a_log_that_is_no_file(tmp_path):
+    (log := tmp_path / "server-2" / "log.ndjson").mkdir(parents=True)
+    with pytest.raises(SettingsError, match="ndjson is no file"):
+        LocalCluster(tmp_path, 3)
+    assert set(tmp_path.rglob("*")) == {log.parent, log}
+
+
+def test_a_local_cluster_writes_nothing_if_it_refuses_a_limit(tmp_path):
+    with pytest.raises(SettingsError, match="maxclients"):
+        LocalCluster(tmp_path, 3, options={"maxclients": "x"})
+    assert not any(tmp_path.iterdir())
 
 
 def test_a_new_server_starts_beside_notes_on_snapshots(tmp_path):

@@ -30,6 +30,7 @@ from raft_ref.cluster.io.settings import (
     Options,
     Settings,
     SettingsError,
+    check_limits,
     read_settings,
 )
 from raft_ref.cluster.io.snapshot_files import DirectoryFiles
@@ -196,6 +197,7 @@ class LocalCluster:
         paths = [directory / f"server-{number}" / SETTINGS for number in range(1, servers + 1)]
         if not any(directory.glob(f"server-*/{SETTINGS}")):
             _require_unused(directory, paths)
+            check_limits(options)
             _write_settings(paths, links or {}, trace, more)
         self._options = options
         self.members: dict[NodeId, Member] = {}
@@ -352,6 +354,8 @@ def _require_unused(directory: Path, settings: list[Path]) -> None:
     for folder in (path.parent for path in settings):
         if os.path.lexists(folder) and not folder.is_dir():
             raise SettingsError(f"{folder} is no directory: move it, or choose another directory")
+        if os.path.isdir(log := folder / LOG):
+            raise SettingsError(f"{log} is no file: move it, or choose another directory")
     for folder in sorted(directory.glob("server-*/")):
         data = [path.name for name in (f"{DATABASE}*", TRACE) for path in folder.glob(name)]
         with suppress(OSError):  # writing the settings reports a folder that cannot be used

@@ -222,6 +222,18 @@ def read_settings(path: Path, options: Options = MappingProxyType({})) -> Settin
         raise SettingsError(abridged(f"{path}: {error}")) from None
 
 
+def check_limits(options: Options) -> None:
+    """Raise `SettingsError` if a limit for clients among ``options`` is invalid."""
+    try:
+        client_limits(_limits_in(options))
+    except ValueError as error:
+        raise SettingsError(abridged(str(error))) from None
+
+
+def _limits_in(options: Options) -> Options:
+    return {name: value for name, value in options.items() if name not in (SECRET, PASSWORD)}
+
+
 def _check_names_and_tables(content: Mapping[str, object]) -> None:
     """Refuse what `msgspec` would, but with the name of the setting, and what to do."""
     known = _File.__struct_fields__
@@ -237,10 +249,8 @@ def _check_names_and_tables(content: Mapping[str, object]) -> None:
 
 
 def _with_options(found: _File, options: Options) -> _File:
-    files = {
-        name: str(Path(options[name]).absolute()) for name in (SECRET, PASSWORD) if name in options
-    }
-    limits = {name: value for name, value in options.items() if name not in files}
+    limits = _limits_in(options)
+    files = {name: str(Path(options[name]).absolute()) for name in options if name not in limits}
     return msgspec.structs.replace(found, clients={**found.clients, **limits}, **files)
 
 

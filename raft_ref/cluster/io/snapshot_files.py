@@ -81,7 +81,9 @@ class DirectoryFiles:
     def _path(self, name: str) -> Path:
         if self.is_closed:
             raise OSError(errno.ECANCELED, "the server is stopping")
-        return self._directory / name
+        if (path := self._directory / name).is_fifo():  # opening it would block
+            raise OSError(errno.ESPIPE, "it is a named pipe")
+        return path
 
 
 LoadedSnapshot: TypeAlias = tuple[SnapshotFile, MachineImage]

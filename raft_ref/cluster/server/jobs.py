@@ -16,6 +16,7 @@ does not show who wrote a file, so an old file is deleted only if it begins as i
 
 from __future__ import annotations
 
+import errno
 import re
 from contextlib import suppress
 from dataclasses import dataclass
@@ -290,4 +291,4 @@ def _is_foreign(name: str, files: SnapshotFiles) -> bool:
     try:
         return not may_be_snapshot(partial(files.read, name))
     except OSError as error:
-        return isinstance(error, IsADirectoryError)
+        return error.errno in (errno.EISDIR, errno.ESPIPE)
