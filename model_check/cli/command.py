@@ -36,6 +36,7 @@ def _sections() -> Mapping[str, Collection[str]]:
         "Search": ("schedules", "walks", *options_of(Means), "search", "width", "seed"),
         "Limits": ("max_seconds", "depth", "stop_at_first", "max_states", "max_memory"),
         "Long searches": ("checkpoint", "every", "resume", "spill"),
+        "What fails the check": ("against", "baseline_path", "update_baseline", "fail_on"),
     }
 
 
