@@ -86,7 +86,7 @@ def test_the_skeleton_works_without_the_simulation_files(tmp_path):
 
 @pytest.mark.parametrize("network", ["replayable", "once", "fifo"])
 def test_runs_are_legal_and_repeat(built, network):
-    search = searched(setup_of(built, network=network))
+    search = searched(setup_of(built, network=network), simulated=40_000)
     assert (search.witnesses, search.coverage.steps > 300) == ({}, True)
 
 
