@@ -12,11 +12,24 @@ from __future__ import annotations
 from dataclasses import replace
 
 from raft_ref.disk import AsyncDisk
-from raft_ref.events import ClientRequest, HeartbeatTimeout, Output, QuorumCheck, Send
+from raft_ref.events import (
+    ClientRequest,
+    ElectionTimeout,
+    HeartbeatTimeout,
+    LeaseExpired,
+    Output,
+    QuorumCheck,
+    RequestTimeout,
+    Send,
+    TransferTimeout,
+)
 from raft_ref.messages import AppendEntries, TimeoutNow
 from raft_ref.types import Candidate, Index, Leader, Log, NodeState
 from spec.extensions.snapshots.compaction import before_compaction
 from spec.observation.observed_step import BARE_ROLES, ObservedStep, ShutDown, observe
+
+_OTHER_TIMERS = ElectionTimeout, HeartbeatTimeout, LeaseExpired, RequestTimeout, TransferTimeout
+"""The timers on which a leader may also check its quorum, since one clock may drive them all."""
 
 
 def split_at_reconfiguration(step: ObservedStep) -> tuple[ObservedStep, ...]:
@@ -27,7 +40,9 @@ def split_at_reconfiguration(step: ObservedStep) -> tuple[ObservedStep, ...]:
     if not isinstance(before.role, Leader):
         return ()
     has_committed = after.commit_index > before.commit_index
-    fails_check = isinstance(step.event, QuorumCheck)
+    fails_check = isinstance(step.event, QuorumCheck) or (
+        isinstance(step.event, _OTHER_TIMERS) and any(step.sent(AppendEntries))
+    )
     if step.steps_down and not step.is_restart and (fails_check or _leaves(step)):
         has_acted = has_committed or any(step.applied) or any(step.sent(AppendEntries))
         if isinstance(step.event, HeartbeatTimeout | QuorumCheck):

@@ -20,6 +20,7 @@ from raft_ref import (
     Entry,
     Event,
     HeartbeatTimeout,
+    LeaseExpired,
     Members,
     Message,
     NodeState,
@@ -30,6 +31,7 @@ from raft_ref import (
     PreVoteReply,
     QuorumCheck,
     Receive,
+    RequestTimeout,
     RequestVoteReply,
     Restart,
     Send,
@@ -249,6 +251,21 @@ def test_a_breach_counts_only_for_servers_with_the_feature(name: str, history: H
 @pytest.mark.parametrize("name", LEGAL)
 def test_odd_but_legal_behaviour_passes(name: str) -> None:
     assert violations(LEGAL[name]) == []
+
+
+@pytest.mark.parametrize(
+    "timer",
+    [ElectionTimeout(), HeartbeatTimeout(), LeaseExpired(1), RequestTimeout(), TransferTimeout()],
+)
+def test_a_leader_may_send_heartbeats_and_then_step_down_on_any_timer(timer: Event) -> None:
+    assert violations((LED, timer, RESIGNED, [append(source=1)])) == []
+    for before, after, term in (
+        (RESIGNED, RESIGNED, 1),
+        (LED, RESIGNED, 2),
+        (LED, server(2, log=(A,)), 2),
+    ):
+        found = violations((before, timer, after, [append(term=term, source=1)]))
+        assert "APPEND-LEADER" in {each.rule.id for each in found}
 
 
 def test_pre_votes_of_an_earlier_attempt_do_not_count() -> None:
