@@ -48,11 +48,13 @@ from raft_ref import (
     ElectionTimeout,
     HeartbeatTimeout,
     Members,
+    QuorumCheck,
     ReadRequest,
     TransferRequest,
     TransferTimeout,
 )
 from raft_ref.examples import toy
+from raft_ref.node import handle_event
 from tests.oracle.test_guided import core
 from tests.support import in_process, stalling, unending
 
@@ -203,6 +205,20 @@ def test_a_leader_that_sends_one_entry_for_each_heartbeat_has_the_time():
 def test_a_removed_server_that_would_depose_every_leader_is_stopped():
     healing = heal(led(["single_server_changes"], (1, change([1, 2]), (1, 2))))
     assert (healing.run.violated, healing.undecided) == (None, None)
+
+
+@pytest.mark.parametrize(
+    ("feature", "timer"), [("transfer", TransferTimeout()), ("check_quorum", QuorumCheck())]
+)
+def test_a_stopped_leader_reaches_nobody_on_its_other_timers(feature, timer, monkeypatch):
+    def with_heartbeats(config, state, event):
+        return handle_event(config, state, HeartbeatTimeout() if event == timer else event)
+
+    monkeypatch.setattr("raft_ref.node.handle_event", with_heartbeats)
+    removal = 1, change([2, 3]), ALL
+    healing = heal(led(["single_server_changes", feature], removal, mutant="removed-leader-stays"))
+    assert (healing.run.violated, healing.undecided) == (None, None)
+    assert healing.run.states[1].current_term > 1
 
 
 def test_servers_that_are_no_quorum_need_make_no_progress():

@@ -54,6 +54,8 @@ that answer each other in a loop."""
 MOST_LUCKY_ELECTIONS = 3
 """The maximum number of times that repeated timeouts of one server may rescue a leaderless cluster.
 If each such leader loses its office again, the stall is reported."""
+_OTHER_LEADER_TIMERS = ElectionTimeout, LeaseExpired, QuorumCheck, TransferTimeout
+"""The timers that still fire at a removed leader after its last heartbeats, so it can step down."""
 
 LOGS_GROW = "the log keeps growing by entries that no client has asked for"
 
@@ -350,16 +352,17 @@ class PhaseHealer(Generic[MessageT]):
         self._events += 1
         for move in self._run.moves_for(node, event):
             self._take(move)
-        self._stabilize()
+        self._stabilize(node if isinstance(event, _OTHER_LEADER_TIMERS) else None)
 
-    def _stabilize(self) -> None:
-        """Let disks and threads finish, and deliver all messages."""
+    def _stabilize(self, timed_out: NodeId | None = None) -> None:
+        """Let disks and threads finish, and deliver all messages. If the server that has just
+        ``timed_out`` is a removed leader that counts as shut down, its messages are lost."""
         run, start, end = self._run, -1, Stabilized.LIMIT
         # The limit on moves is renewed as long as some server makes progress within it.
         while end is Stabilized.LIMIT and self._last_progress > start:
             start = len(run.moves)
             met = defaultdict[MessageT, deque[NodeState]](lambda: deque(maxlen=LONGEST_CIRCLE))
-            take = partial(self._take_unless_circular, start, met)
+            take = partial(self._take_unless_circular, start, met, timed_out)
             end = stabilize(run, self._timers.turns, limit=self._limits.moves, take=take)
         if end is Stabilized.LIMIT:
             if self._limits.is_overgrown(self._events):
@@ -373,15 +376,22 @@ class PhaseHealer(Generic[MessageT]):
             )
 
     def _take_unless_circular(
-        self, start: int, met: dict[MessageT, deque[NodeState]], move: RunMove[MessageT]
+        self,
+        start: int,
+        met: dict[MessageT, deque[NodeState]],
+        timed_out: NodeId | None,
+        move: RunMove[MessageT],
     ) -> None:
         """Take a move, but lose a message that reaches its server in the same state for the third
         time. Some correct servers poll each other without end, and timers must still get their
         turn."""
         run, sent_message = self._run, move.sent_message
-        if sent_message and poll_in(sent_message) and self._timers.is_stopped(move.node):
+        if sent_message and (
+            (poll_in(sent_message) and self._timers.is_stopped(move.node))
+            or (sent_message.link[0] == timed_out and self._timers.is_stopped(timed_out))
+        ):
             # A removed leader counts as shut down after its last heartbeats. If it still answered
-            # fetches, its followers would not time out.
+            # fetches, or sent heartbeats on another timer, its followers would not time out.
             self._lose([sent_message])
             return
         # Hashing messages is slow, so look for loops only after an unusual 8 moves per server.
