@@ -148,6 +148,13 @@ def test_the_self_test_causes_the_events_and_an_install(monkeypatch: pytest.Monk
     assert any(each.result.restored for each in result.steps)
 
 
+def test_reads_and_transfers_may_wait_for_a_heartbeat(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("model_check.oracle.self_test.checks.RANDOM_RUNS", 0)
+    result = self_test(adapter(CHUNKING, "lazy=true"))
+    assert (result.verdict, result.shortfalls) == ("passed", ())
+    assert result.events.keys() >= {"read", "transfer"}
+
+
 @pytest.mark.parametrize(
     ("mistake", "complaint"),
     [

@@ -5,13 +5,14 @@
 - ``stream``: in chunks that are sent at once, and may arrive in any order.
 
 ``--option mistake=`` makes the adapter report something wrongly.
+``--option lazy=true`` adds transfers, and sends nothing for them or for reads until a heartbeat.
 """
 
 from __future__ import annotations
 
 import json
 
-from raft_ref import Event, Leader
+from raft_ref import Event, HeartbeatTimeout, Leader, ReadRequest, TransferRequest
 from raft_ref.adapter import Json, sent, serve
 from raft_ref.codec import decode_message, parse
 from raft_ref.tracing import message_part
@@ -22,9 +23,10 @@ CHUNKS = 3
 
 class ChunkingServer(ReferenceServer):
     def __init__(self, node: int, nodes: list[int], options: dict[str, str]) -> None:
-        super().__init__(
-            node, nodes, {"snapshots": "true", "read_index": "true", "max_entries": "3"}
-        )
+        self._is_lazy = "lazy" in options
+        self._held: list[Json] = []
+        settings = {"snapshots": "true", "read_index": "true", "max_entries": "3"}
+        super().__init__(node, nodes, settings | ({"transfer": "true"} if self._is_lazy else {}))
         self._sends, self._mistake = options.get("sends"), options.get("mistake")
         self._received: dict[str, list[int]] = {}
 
@@ -69,10 +71,15 @@ class ChunkingServer(ReferenceServer):
         return state
 
     def fingerprint(self) -> str:
-        return super().fingerprint() + json.dumps(self._received, sort_keys=True)
+        return super().fingerprint() + json.dumps([self._received, self._held], sort_keys=True)
 
     def _step(self, event: Event) -> list[Json]:
-        return [part for each in super()._step(event) for part in self._parts(each)]
+        parts = [part for each in super()._step(event) for part in self._parts(each)]
+        if self._is_lazy and isinstance(event, ReadRequest | TransferRequest):
+            self._held = parts
+            return []
+        held, self._held = self._held, []
+        return held + parts if isinstance(event, HeartbeatTimeout) else parts
 
     def _parts(self, message: Json) -> list[Json]:
         if self._mistake == "no-rounds":

@@ -87,6 +87,8 @@ class RunRecorder:
                 if name == "read":  # a follower's read has messages of its own
                     yield from self._cause(node % len(self._states) + 1, name)
                     yield from self._settle()
+                if name in ("read", "transfer"):
+                    yield from self._await(node, name)
             for server in self._states:
                 yield from self._cause(server, "contact_lost")
                 yield from self._cause(server, "restart")
@@ -138,6 +140,17 @@ class RunRecorder:
             if is_done or not self._provided("request_timeout"):
                 return
             yield from self._cause(server, "request_timeout")
+            yield from self._settle()
+
+    def _await(self, node: NodeId, request: str) -> Iterator[RecordedStep]:
+        """Yield the steps of a few timeouts, while the leader ``node`` has not finished its read or
+        transfer. It may put off either until it next sends on a timer."""
+        for timer in self._provided("heartbeat_timeout", "request_timeout") * 2:
+            state = self._states[node]
+            is_answered = request == "read" and not state.reads.pending
+            if is_answered or not isinstance(state.role, Leader):
+                return
+            yield from self._cause(node, timer)
             yield from self._settle()
 
     def _settle(self, without: NodeId | None = None) -> Iterator[RecordedStep]:
