@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 from spec.observation.observed_step import ObservedStep
 from spec.proof.guards import GUARDS
 from tests.differential.harness import Comparison, assert_equal
-from tests.support.guards import GUARDED, UNDEFINED, finite
+from tests.support.guards import GUARDED, UNDEFINED, as_guarded, finite
 from tests.support.random_steps import random_step
 
 
@@ -50,9 +50,9 @@ def cases(draw: st.DrawFn) -> GuardCase:
 
 
 def compare(case: GuardCase) -> Counter[str]:
-    """Each guard allows the step if and only if its rule does."""
+    """Each guard allows the step if and only if its rule does, but see `as_guarded`."""
     step = case.step
-    by_rules = [rule.id for rule in GUARDED if rule.predicate(step) is not None]
+    by_rules = [rule.id for rule in GUARDED if rule.predicate(as_guarded(rule, step)) is not None]
     by_guards = [
         rule.id
         for rule in GUARDED

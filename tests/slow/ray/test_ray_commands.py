@@ -108,7 +108,7 @@ def test_the_detection_matrix_is_the_same(tmp_path: Path, monkeypatch: pytest.Mo
     bugs = ("vote-forgets-voted-for", "quorum-of-three", "vote-not-persisted")
     rungs = [each for each in RUNGS["core"] if each.name == "votes"]
     monkeypatch.setattr("model_check.cli.ladder.KNOWN_BUGS", bugs)
-    monkeypatch.setattr("model_check.ladder.subject.Subject.plan", lambda *_: rungs)
+    monkeypatch.setattr("model_check.cli.ladder.ladder", lambda *_: rungs)
 
     def matrix(engine: str) -> list[object]:
         assert run(["mutants", "detection", "--engine", engine, str(tmp_path / engine)]) == 0
