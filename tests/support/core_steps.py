@@ -77,10 +77,8 @@ def _local_event(chance: random.Random, config: Config, state: NodeState, server
             *[events.ReadRequest(chance.randrange(10**9))] * (1 + 3 * config.follower_reads),
             events.LeaseExpired(1),
             *(each() for each in (events.Restart, events.ContactLost, events.QuorumCheck)),
-            *(
-                each()
-                for each in (events.TransferTimeout, events.HeartbeatTimeout, events.ApplyTurn)
-            ),
+            *(each() for each in (events.TransferTimeout, events.HeartbeatTimeout)),
+            *(each() for each in (events.ApplyTurn, events.RequestTimeout)),
         ]
     )
 
