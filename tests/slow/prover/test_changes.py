@@ -7,6 +7,7 @@ the present one. Each is proved with the features that it names.
 
 from __future__ import annotations
 
+import sys
 import tomllib
 from pathlib import Path
 
@@ -31,6 +32,8 @@ CHANGES = {
 @pytest.mark.parametrize("name", CHANGES)
 def test_a_change_has_its_verdict(name, tmp_path, capsys):
     change, path = CHANGES[name], tmp_path / "mine.py"
+    if (version := change.get("refused_from_python")) and sys.version_info >= tuple(version):
+        change = change | {"verdict": "refused"}
     path.write_text(IMPORTS + change["source"], "utf-8")
     function, verdict = change["function"], change["verdict"]
     features = [word for each in change.get("features", ()) for word in ("--feature", each)]
@@ -40,4 +43,4 @@ def test_a_change_has_its_verdict(name, tmp_path, capsys):
     assert verdict in ("refused", "proved" if change["is_harmless"] else "violated")
     assert (
         f"cannot read {path}:" in headline if verdict == "refused" else headline.startswith(verdict)
-    )
+    ), headline
