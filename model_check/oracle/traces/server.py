@@ -232,7 +232,8 @@ class TracedServer:
         step = context.step
         if self.may_lose_writes:
             self._earlier.add(step.place, self.estimated.beliefs)
-        if isinstance(context.event, UnknownMessage) and (source := context.event.source):
+        if isinstance(context.event, UnknownMessage) and context.event.source is not None:
+            source = context.event.source
             self.vote.unread |= {(each.current_term, source) for each in self.estimated.beliefs}
         match step.cause:
             case MessageArrival(InstallSnapshot(last_included_index=index)):
