@@ -210,15 +210,28 @@ def test_a_removed_server_that_would_depose_every_leader_is_stopped():
 @pytest.mark.parametrize(
     ("feature", "timer"), [("transfer", TransferTimeout()), ("check_quorum", QuorumCheck())]
 )
-def test_a_stopped_leader_reaches_nobody_on_its_other_timers(feature, timer, monkeypatch):
+@pytest.mark.parametrize(
+    ("links", "undecided"),
+    [
+        ({}, None),
+        ({"network": "fifo"}, None),
+        ({"network": "fifo", "loss": False}, exemptions.ENDLESS),
+    ],
+    ids=["replayable", "fifo", "lossless"],
+)
+def test_a_stopped_leader_causes_no_stall_on_its_other_timers(
+    feature, timer, links, undecided, monkeypatch
+):
     def with_heartbeats(config, state, event):
         return handle_event(config, state, HeartbeatTimeout() if event == timer else event)
 
     monkeypatch.setattr("raft_ref.node.handle_event", with_heartbeats)
     removal = 1, change([2, 3]), ALL
-    healing = heal(led(["single_server_changes", feature], removal, mutant="removed-leader-stays"))
-    assert (healing.run.violated, healing.undecided) == (None, None)
-    assert healing.run.states[1].current_term > 1
+    healing = heal(
+        led(["single_server_changes", feature], removal, mutant="removed-leader-stays", **links)
+    )
+    assert (healing.run.violated, healing.undecided) == (None, undecided)
+    assert (healing.run.states[1].current_term > 1) == (undecided is None)
 
 
 def test_servers_that_are_no_quorum_need_make_no_progress():
