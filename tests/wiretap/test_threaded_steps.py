@@ -104,3 +104,22 @@ def test_an_election_needs_pre_votes_unless_they_are_disabled():
 
 def test_a_key_names_the_request_and_is_reported_once():
     assert broken(STORES, STORES) == [("ACK-CONFIRMED", "ack-index/AppendEntries")]
+
+
+def test_a_heartbeat_may_store_its_term_one_step_before_it_names_the_leader():
+    stores = {"received": append((0, 0), source=2, term=3), "state": state(3)}
+    gains, loses = {"state": state(3, has_leader=True)}, {"state": state(3)}
+    asked = {"received": arrives("RequestVote", 4, **ending(2, 2))}
+    refuses = asked | {"sent": leaves("RequestVoteReply", 3, vote_granted=False)}
+    grants = asked | {
+        "sent": leaves("RequestVoteReply", 4, vote_granted=True),
+        "state": state(4, 1),
+    }
+    assert broken(stores, grants) == []
+    assert "CONTACT-VOTE" in dict(broken(stores, gains, grants))
+    # VOTE-STRANGER applies since the server has no vote.
+    removal = {**FIRST, "term": 2, "members": {"voters": [1, 2]}}
+    removed = {"event": "start", "state": state(), "log": [0, 0, None, 0, [FIRST, removal]]}
+    assert broken(removed, stores, gains, refuses) == []
+    assert "VOTE-STRANGER" in dict(broken(removed, stores, refuses))
+    assert "VOTE-STRANGER" in dict(broken(removed, stores, gains, loses, gains, refuses))

@@ -115,6 +115,7 @@ class _ObservedLife:
         state = _state_after(NodeState(), start)
         self._now = MonitorState(start.server, _NO_MEMBERS, state, evidence)
         self._has_leader = False
+        self._unfinished_request: Receive | None = None
         self.steps: list[tuple[int, ObservedStep]] = []
 
     def take(self, noted: _NotedServerStep) -> list[tuple[str, Mismatch]]:
@@ -142,10 +143,21 @@ class _ObservedLife:
         if not noted.members:
             self._now = step.after
         self._has_leader = noted.state.has_leader if noted.state else self._has_leader
+        self._follow_contact(step)
+        return broken
+
+    def _follow_contact(self, step: ObservedStep) -> None:
+        """Tell the rules whether the server is in contact with a leader after ``step``."""
+        # A heartbeat's thread stores a new term before it names the leader. That takes two steps,
+        # and the contact begins with the second.
+        if self._has_leader and self._unfinished_request:
+            self._now = observe(self._now, self._unfinished_request, self._now.state, ()).after
+            self._unfinished_request = None
         # The rules learn only from a ContactLost event that the server has given up on its leader.
         if self._now.evidence.in_contact and not self._has_leader:
             self._now = observe(self._now, ContactLost(), self._now.state, ()).after
-        return broken
+            if isinstance(step.event, Receive) and not step.keeps_term and not step.outputs:
+                self._unfinished_request = step.event
 
 
 def broken_steps(notes: Iterable[str]) -> Iterator[BrokenStep]:
