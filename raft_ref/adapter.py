@@ -93,6 +93,11 @@ class AdapterServer(ABC):
         durable. Otherwise every configuration has two voters or more."""
         return False
 
+    def progress_capabilities(self) -> list[str]:
+        """The declarations by which more stalls count as the library's fault: any of
+        ``resends_snapshots``, ``answers_every_read`` and ``no_unknown_fetches``."""
+        return []
+
     def features(self) -> list[str]:
         """The features whose rules the server claims to obey, such as ``pre_vote``."""
         return []
@@ -314,6 +319,7 @@ class _AdapterHost:
                 *(["answers"] if _reports(server, "write_answers") else []),
                 *(field for field in _OPTIONAL_FIELDS if field in state),
                 *(["sole_voter_waits"] if server.sole_voter_waits() else []),
+                *server.progress_capabilities(),
             ],
             **({"features": server.features()} if server.features() else {}),
             **({"requires": required} if (required := server.requires()) else {}),

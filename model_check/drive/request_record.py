@@ -102,12 +102,12 @@ class RequestRecord(Generic[MessageT]):
     def _accepting_term(self, step: MonitoredStep, servers: Servers[MessageT]) -> Term | None:
         """The term of a leader that has accepted the read of ``step``. None if that is not known.
 
-        With an adapter that comes with raft-ref (``is_shipped``), it is enough that the leader has
+        With an adapter that declares ``answers_every_read``, it is enough that the leader has
         committed an entry of its term. Otherwise the step must send a new round of heartbeats.
         """
         state = step.before
         is_ready = state.log.term_at(state.commit_index) == state.current_term
-        if servers.is_shipped and isinstance(state.role, Leader) and is_ready:
+        if servers.answers_every_read and isinstance(state.role, Leader) and is_ready:
             return state.current_term
         earlier = servers.reads(step.before).round
         sent = (output.message for output in step.outputs if isinstance(output, Send))

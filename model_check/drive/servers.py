@@ -143,9 +143,12 @@ class Servers(ABC, Generic[MessageT]):
     """Whether a server that was removed must never be added again."""
     is_white_box = False
     """Whether this is a core: its states hide nothing, and it leaves no work to an application."""
-    is_shipped = False
-    """Whether the adapter comes with raft-ref. Such adapters tell their leaders of lost snapshots,
-    and list no read as pending that a leader with a committed entry of its term has dropped."""
+    resends_snapshots = False
+    """Whether a leader is known to learn of its lost snapshots."""
+    answers_every_read = False
+    """Whether a leader with a committed entry of its term lists no dropped read as pending."""
+    no_unknown_fetches = False
+    """Whether messages of unknown kinds are known not to be fetches."""
     settings: tuple[SettingValue, ...] = ()
     """The settings of an adapter that `with_settings` can change."""
 

@@ -181,7 +181,6 @@ class LibraryAdapter(Adapter):
     """A shipped adapter. Its command is in the cache, and may be gone after this process."""
 
     choice: LibraryChoice
-    is_shipped = True
 
     @property
     def reuses_processes(self) -> bool:

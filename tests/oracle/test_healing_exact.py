@@ -225,17 +225,17 @@ def test_a_shipped_adapter_must_send_a_lost_snapshot_again():
     run = led(["snapshots", "pre_vote"], *COMPACTED, (1, COMMAND_1, TWO), mutant=NO_RETRY)
     run.servers.is_white_box = False
     assert outcome(run) == exemptions.LOST_SNAPSHOT
-    run.servers.is_shipped = True
+    run.servers.resends_snapshots = True
     assert outcome(run).startswith("not-caught-up")
 
 
-@pytest.mark.parametrize("is_shipped", [False, True])
-def test_a_shipped_adapter_owes_a_read_that_got_no_round(is_shipped):
+@pytest.mark.parametrize("is_owed", [False, True])
+def test_an_adapter_can_owe_a_read_that_got_no_round(is_owed):
     """The protocol lets other adapters list a read that their library has dropped."""
     run = refusing("rounds", ["read_index"], is_library=True)
-    run.servers.is_shipped = is_shipped
+    run.servers.answers_every_read = is_owed
     run.take(RunMove(1, ReadRequest(1)))
-    assert outcome(run, workload="none") == ("read-pending/read-at-leader" if is_shipped else None)
+    assert outcome(run, workload="none") == ("read-pending/read-at-leader" if is_owed else None)
 
 
 def test_a_replay_is_undecided_if_any_workload_is():

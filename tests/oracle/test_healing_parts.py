@@ -139,7 +139,7 @@ LOST, OLD = exemptions.LOST_SNAPSHOT, exemptions.OLD_SNAPSHOT
         ({"unmet": UnmetGoal("not-committed", "")}, LOST),
         ({"unmet": UnmetGoal("not-applied", "")}, None),
         ({"servers": {"is_white_box": True}}, None),
-        ({"servers": {"is_shipped": True}}, None),
+        ({"servers": {"resends_snapshots": True}}, None),
         ({"servers": {"events": {RequestTimeout}}}, None),
         ({"snapshot": {"term": 2}}, None),
         ({"snapshot": {"members": configuration(1, 3).members}}, OLD),

@@ -104,9 +104,9 @@ def test_with_unknown_kinds_a_stall_that_no_timer_ends_is_reported(start):
     assert heal(with_lost_entry(start("own-kinds,refuses-3"))).stall.key == "not-caught-up"
 
 
-def test_the_unknown_kinds_of_a_shipped_adapter_are_no_fetches(start):
+def test_an_adapter_can_declare_that_unknown_kinds_are_no_fetches(start):
     servers = start("no-event,own-kinds")
-    servers.is_shipped = True
+    servers.no_unknown_fetches = True
     assert heal(with_lost_entry(servers)).stall.key == "not-committed"
 
 

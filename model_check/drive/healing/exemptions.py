@@ -6,8 +6,8 @@ promises no progress. In the cases of `REMEDIES`, the cluster has stalled and th
 tell whose fault that is, so the check is inconclusive.
 
 An *adapter* wraps a library and plays its application, so a stall may be the adapter's fault. That
-cannot be so for a pure step function (``is_white_box``). The adapters that come with raft-ref
-(``is_shipped``) are known to tell a leader of lost snapshots.
+cannot be so for a pure step function (``is_white_box``). An adapter can rule out some reasons by
+declaring a capability, such as ``resends_snapshots``.
 """
 
 from __future__ import annotations
@@ -86,12 +86,12 @@ def exemption(cluster: RunningCluster, unmet: UnmetGoal, begins: int) -> str | N
 
 def possibly_pulling(run: Run[Any]) -> frozenset[NodeId]:
     """Return the servers that may wait for the answer to a fetch of an unknown kind, if replication
-    has stalled in ``run``. Return no servers if the adapter comes with raft-ref, which has no such
+    has stalled in ``run``. Return no servers if the adapter declares that it has no such
     fetches, or if the user has listed the stall as known."""
     stall, known = run.stall, run.checker.known
     if stall is None or stall.key not in ("not-committed", "not-caught-up"):
         return frozenset()
-    if run.servers.is_shipped or covering(known.baseline, known.of_stall(stall)):
+    if run.servers.no_unknown_fetches or covering(known.baseline, known.of_stall(stall)):
         return frozenset()
     return run.requests.direction.may_pull
 
@@ -124,7 +124,7 @@ def _awaited_snapshot(
     if sent is None or cluster.state(node).log.term_at(log.last_index) == log.last_term:
         return None
     later = run.moves[sent.origin :]
-    reports_losses = run.servers.is_shipped or RequestTimeout in run.servers.events
+    reports_losses = run.servers.resends_snapshots or RequestTimeout in run.servers.events
     is_unreported = not reports_losses and (
         sent.origin < begins or all(move.sent_message is not sent or move.is_loss for move in later)
     )

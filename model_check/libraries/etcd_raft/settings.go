@@ -160,6 +160,7 @@ func (s *settings) declarations(hasPreVote bool) Adapter {
 		}
 	}
 	declare(true, "noop", "applied redirect answers initial_snapshot wide_limits")
+	declare(true, "", "resends_snapshots answers_every_read no_unknown_fetches")
 	declare(s.hasSlowDisk, "", "disk apply_turn")
 	declare(s.hasSlowDisk && !isBefore36, "", "sole_voter_waits")
 	declare(hasPreVote, "pre_vote", "")

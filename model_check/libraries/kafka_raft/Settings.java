@@ -90,6 +90,8 @@ final class Settings extends Options {
     Collections.addAll(adapter.features, "noop", "pre_vote", "check_quorum");
     Collections.addAll(adapter.reports,
         "applied", "answers", "quorum_check", "request_timeout", "initial_snapshot");
+    Collections.addAll(adapter.reports,
+        "resends_snapshots", "answers_every_read", "no_unknown_fetches");
     if (slowDisk) adapter.reports.add("disk");
     if (slowListener) adapter.reports.add("apply_turn");
     if (snapshots) declare(adapter, "snapshots", "compact");

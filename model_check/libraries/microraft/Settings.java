@@ -103,6 +103,8 @@ final class Settings extends Options {
     Collections.addAll(
         adapter.reports, "applied", "redirect", "contact_lost", "in_contact", "quorum_check");
     Collections.addAll(adapter.reports, "answers", "initial_snapshot", "wide_limits");
+    Collections.addAll(adapter.reports,
+        "resends_snapshots", "answers_every_read", "no_unknown_fetches");
     if (slowDisk) Collections.addAll(adapter.reports, "disk", "sole_voter_waits");
     if (transfer) declare(adapter, "transfer", "transfer", "transfer_timeout", "transferee");
     if (snapshots) declare(adapter, "snapshots", "compact");

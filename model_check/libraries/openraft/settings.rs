@@ -116,6 +116,7 @@ impl Settings {
         };
         declare(true, &["noop"], &["applied", "redirect", "contact_lost", "in_contact"]);
         declare(true, &[], &["answers", "initial_snapshot", "wide_limits"]);
+        declare(true, &[], &["resends_snapshots", "answers_every_read", "no_unknown_fetches"]);
         declare(self.snapshots, &["snapshots"], &["compact"]);
         declare(self.reads, &["read_index"], &["read"]);
         declare(self.membership, api::DESIGN.changes, &["change", "members"]);

@@ -83,9 +83,6 @@ class Adapter:
         """The options that the adapter gets."""
         return dict((*self.settings, *self.options))
 
-    is_shipped = False
-    """Whether it comes with raft-ref, and so is known to do all that the protocol asks."""
-
     @property
     def reuses_processes(self) -> bool:
         """Whether searches share its processes; see `model_check.oracle.adapter.reuse`."""

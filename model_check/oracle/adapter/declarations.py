@@ -47,7 +47,16 @@ WIDE_LIMITS = "wide_limits"
 """In `InitOk.reports`: with this option ``true``, batches and windows hold thousands of entries."""
 HAS_WIDE_LIMITS = f"{WIDE_LIMITS}=true"
 """In `InitOk.provided`: the adapter was started with that option."""
-CAPABILITIES = (SOLE_VOTER_WAITS, INITIAL_SNAPSHOT, REPEAT, WIDE_LIMITS)
+RESENDS_SNAPSHOTS = "resends_snapshots"
+"""In `InitOk.reports`: a leader learns of a lost snapshot, at the latest when its timers fire."""
+ANSWERS_EVERY_READ = "answers_every_read"
+"""In `InitOk.reports`: a leader that has committed in its term lists no dropped read as pending."""
+NO_UNKNOWN_FETCHES = "no_unknown_fetches"
+"""In `InitOk.reports`: no message of the adapter's own kinds is a follower's fetch."""
+CAPABILITIES = (
+    *(SOLE_VOTER_WAITS, INITIAL_SNAPSHOT, REPEAT, WIDE_LIMITS),
+    *(RESENDS_SNAPSHOTS, ANSWERS_EVERY_READ, NO_UNKNOWN_FETCHES),
+)
 DECLARED_AS = {"reads": "read", "backlog": "apply_turn"}
 """By field of a state: the name that declares it, if that is another one."""
 

@@ -17,7 +17,13 @@ from model_check.kernel.actions import Action
 from model_check.kernel.node import Outcome
 from model_check.oracle.adapter import core as core_adapter
 from model_check.oracle.adapter.cluster import Cluster
-from model_check.oracle.adapter.declarations import EVENT_TYPES, INITIAL_SNAPSHOT
+from model_check.oracle.adapter.declarations import (
+    ANSWERS_EVERY_READ,
+    EVENT_TYPES,
+    INITIAL_SNAPSHOT,
+    NO_UNKNOWN_FETCHES,
+    RESENDS_SNAPSHOTS,
+)
 from model_check.oracle.adapter.observed import (
     Arrival,
     ForeignEvent,
@@ -125,7 +131,9 @@ class AdapterServers(Servers[ForeignMessage]):
         self.custom_events = reader.custom.events
         self.has_unique_ids = UNIQUE_IDS in reader.init.requires
         self.is_white_box = self._adapter.command == core_adapter.COMMAND
-        self.is_shipped = self._adapter.is_shipped
+        self.resends_snapshots = RESENDS_SNAPSHOTS in reader.init.reports
+        self.answers_every_read = ANSWERS_EVERY_READ in reader.init.reports
+        self.no_unknown_fetches = NO_UNKNOWN_FETCHES in reader.init.reports
 
     def _begin(self, reader: StepReader, *, shortcuts: bool) -> None:
         """Set all that depends on the age, at which the process has just begun."""
