@@ -14,7 +14,7 @@ from collections.abc import Iterator
 import pytest
 from hypothesis import HealthCheck, settings
 
-pytest_plugins = ["tests.support.processor_time", "tests.support.answers"]
+pytest_plugins = ["tests.support.answers"]
 
 # The same examples in every run, and no verdict that depends on how fast the machine is.
 settings.register_profile(

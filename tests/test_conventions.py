@@ -1,11 +1,9 @@
-"""One name stands for one thing, and the core and the specification need no package."""
+"""Python calls no inlined function, and the core and the specification need no package."""
 
 from __future__ import annotations
 
 import ast
-import re
 import sys
-from collections import Counter
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -16,17 +14,6 @@ PACKAGES = ("raft_ref", "spec", "model_check")
 
 def files() -> list[Path]:
     return sorted(path for package in PACKAGES for path in (ROOT / package).rglob("*.py"))
-
-
-DEFINED = re.compile(r"^(?:class (?=\w)|(?=\w+: TypeAlias))(\w+)", re.MULTILINE)
-"""A class or type alias. Type variables are the letters of a formula, new in each module."""
-
-
-def test_every_class_and_alias_has_a_name_of_its_own() -> None:
-    present = (path for path in files() if path.name != "sequential_models.py")
-    names = Counter(name for path in present for name in DEFINED.findall(path.read_text("utf-8")))
-    assert {"Config", "Message"} <= names.keys()
-    assert [name for name, count in names.items() if count > 1] == []
 
 
 def test_python_calls_no_function_that_is_only_inlined() -> None:

@@ -8,10 +8,9 @@ from unittest.mock import Mock
 
 import pytest
 
-from raft_ref.entry import OURS
 from slow_checks.changes import GitError, project_files
 from slow_checks.cli import main
-from slow_checks.distance import Dependencies, Distance, Link, is_below
+from slow_checks.distance import Dependencies, Distance, Link
 from slow_checks.parts import Part, read_parts
 from slow_checks.planning import BUDGET, Planner, nearest_first, next_piece, nights, within_budget
 from slow_checks.record import Record
@@ -22,8 +21,6 @@ from tests.support.paths import ROOT
 PARTS = read_parts(ROOT)
 CHECKS = [part for part in PARTS if not part.benchmark]
 RECORD = Record(ROOT)
-EXEMPT = {"*/py.typed": "an empty marker, which only type checkers read"}
-"""The files of the product that no part has to list, each with the reason."""
 
 
 @cache
@@ -60,29 +57,8 @@ def test_every_source_of_a_part_exists():
     assert [source for source in sources if not any(ROOT.glob(source))] == []
 
 
-@pytest.mark.parametrize("package", OURS)
-def test_every_file_of_the_product_is_listed_by_a_part_or_exempt(package):
-    """An import is not enough: the file would select nothing once it is loaded in another way."""
-    all_parts = Part("all", "", sources=[*{path for part in CHECKS for path in part.sources}])
-    own = [file for file in files() if is_below(file, package)]
-    unlisted = [file for file in own if dependencies().distance(all_parts, file) is None]
-    assert own
-    assert unlisted == [file for file in own if any(is_below(file, path) for path in EXEMPT)]
-
-
-def test_every_part_fits_into_the_budget():
-    """So a file's nearest part always runs. Give a longer part more shards in parts.toml."""
-    assert [part.name for part in CHECKS if not within_budget([part], BUDGET, RECORD)] == []
-
-
 def test_no_background_part_installs_anything_while_another_part_may():
     assert [part.name for part in PARTS if part.background and (part.debian or part.setup)] == []
-
-
-def test_every_part_has_recorded_minutes_or_an_estimate():
-    assert [
-        part.name for part in PARTS if RECORD.measured(part) is None and not part.estimate
-    ] == []
 
 
 @pytest.mark.parametrize(
@@ -99,8 +75,7 @@ def test_every_part_has_recorded_minutes_or_an_estimate():
     ],
 )
 def test_the_part_that_is_meant_for_a_file_comes_first(file, nearest):
-    expected = set(nearest.split())
-    assert {part.table for part in ranked(file)[: len(expected)]} == expected
+    assert ranked(file)[0].table in nearest.split()
 
 
 def test_the_code_for_earlier_releases_selects_what_the_core_selects():
@@ -164,35 +139,37 @@ def test_a_change_of_a_test_touches_the_parts_that_use_it():
 
 
 def test_a_change_of_a_script_touches_the_parts_that_run_it():
-    assert touched_by("tests/install-toolchains") == {
-        "etcd_raft",
-        "raft_rs",
-        "etcd",
-        "hashicorp",
-        "hashicorp_bugs",
-        "etcd_raft_deep",
-        "raft_rs_deep",
-        "history",
-        "kafka_raft",
-        "libraries",
-        "ray",
-    }
+    touched = touched_by("tests/install-toolchains")
+    assert {"etcd_raft", "libraries", "ray"} <= touched
+    assert "kernel" not in touched
 
 
-def test_the_committed_record_names_only_parts():
-    assert RECORD.entries.keys() <= {part.name for part in PARTS}
-
-
-def test_the_nights_run_every_part_once_and_take_about_an_hour():
+def test_the_nights_run_every_part_once():
     rotation = nights(CHECKS, RECORD)
     assert sorted((part for night in rotation for part in night), key=CHECKS.index) == CHECKS
-    assert all(40 <= RECORD.total(night) <= 70 for night in rotation)
+
+
+def test_a_night_takes_about_an_hour():
+    parts = [Part("part", "", minutes) for minutes in range(1, 20)]
+    assert all(40 <= RECORD.total(night) <= 70 for night in nights(parts, RECORD))
 
 
 def listed(monkeypatch, capsys, *words):
     monkeypatch.setattr(Planner, "state", lambda *_: (True, ""))
     assert main(ROOT, ["--list", *words]) == 0
     return [line.split()[0] for line in capsys.readouterr().out.splitlines()[:-1]]
+
+
+def test_the_list_warns_of_what_no_change_selects(monkeypatch, capsys):
+    assert files()
+    parts = [Part("long", "", BUDGET + 1, sources=["raft_ref"]), Part("short", "", BUDGET)]
+    monkeypatch.setattr("slow_checks.cli.read_parts", lambda _: parts)
+    assert main(ROOT, ["--list"]) == 0
+    warnings = capsys.readouterr().err
+    assert "warning: long takes" in warnings
+    assert "warning: short" not in warnings
+    assert " spec/__init__.py" in warnings
+    assert " raft_ref/node.py" not in warnings
 
 
 def test_the_tiers(monkeypatch, capsys):

@@ -9,18 +9,21 @@ from __future__ import annotations
 
 import argparse
 import re
+import sys
 from collections.abc import Sequence
 from datetime import date
 from math import inf
 from pathlib import Path
 
-from slow_checks.changes import GitError, merge_base
-from slow_checks.parts import DamagedFileError, Part, read_parts
+from slow_checks.changes import GitError, merge_base, project_files
+from slow_checks.distance import Dependencies
+from slow_checks.parts import PARTS, DamagedFileError, Part, read_parts
 from slow_checks.planning import BUDGET, Planner, next_piece, nights, within_budget
 from slow_checks.record import Record
 from slow_checks.running import run
 
 PROGRAM = ".ci/slow"
+_PRODUCT = ("raft_ref/", "spec/", "model_check/")
 
 
 class UsageError(Exception):
@@ -132,11 +135,31 @@ def _check_tier(root: Path, parts: list[Part], record: Record, given: argparse.N
         cost = _cost([part], record) if part in chosen else "deferred" if part in due else "done"
         _print_row(part.name, cost, f"{part.what} [{reason}]")
     _print_row("in all", _cost(chosen, record))
+    if given.list and not (is_night or given.parts):
+        _warn_of_gaps(root, [part for part in parts if not part.benchmark], record)
     passed = given.list or not chosen or run(root, chosen, None if is_night else record)
     if deferred := [part for part in due if part not in chosen]:
         print(f"\n== the release is not complete: {_cost(deferred, record)} are deferred")
         print("To continue, repeat the command.")
     return passed
+
+
+def _warn_of_gaps(root: Path, parts: Sequence[Part], record: Record) -> None:
+    """Name the parts that ``--changed`` always defers, and the files that no part lists."""
+    for part in parts:
+        if record.minutes(part) > BUDGET:
+            excess = f"{part.name} takes {_cost([part], record)}, over the budget of {BUDGET:g}"
+            print(f"warning: {excess}; give it more shards in {PARTS}", file=sys.stderr)
+    try:
+        files = project_files(root)
+    except GitError:  # without a clone, there is no --changed either
+        return
+    dependencies = Dependencies(root, files)
+    whole = Part("all", "", sources=[*{path for part in parts for path in part.sources}])
+    for file in files:
+        is_product = file.startswith(_PRODUCT) and not file.endswith("py.typed")
+        if is_product and dependencies.distance(whole, file) is None:
+            print(f"warning: no part lists {file}; add it to sources in {PARTS}", file=sys.stderr)
 
 
 def _parts_named(name: str, parts: Sequence[Part]) -> list[Part]:

@@ -7,7 +7,7 @@ To add a command:
 
 1. Write a module here, and list it in `main` and ``help.toml``.
 2. Put its output into its package's ``text.py`` and ``report.py``, or into `model_check.present`.
-   List the report in ``tests/support/write_schemas.py``.
+   List the report in ``tests/regenerate/schemas.py``.
 3. For a new package, extend ``model_check/README.md``, and both the layers and the independence
    contract in ``pyproject.toml``. ``lint-imports`` asks only for the layers.
 """

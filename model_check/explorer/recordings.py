@@ -2,7 +2,7 @@
 
 A recording holds a schedule, and what the servers did in each step. It holds no verdict: rules and
 properties are checked when it is shown. A finding that was made in a trace is kept as that trace.
-``python -m tests.support.write_findings`` writes the recordings in ``findings/``.
+``python -m tests.regenerate findings`` writes the recordings in ``findings/``.
 """
 
 from __future__ import annotations

@@ -5,12 +5,12 @@ from __future__ import annotations
 import pytest
 
 from spec import formats
-from tests.support.write_schemas import DIRECTORY, SCHEMAS, schema_text
+from tests.regenerate.schemas import DIRECTORY, SCHEMAS, schema_text
 
 
 @pytest.mark.parametrize("name", SCHEMAS)
 def test_the_committed_schema_is_the_generated_one(name: str) -> None:
-    """If not, run ``python -m tests.support.write_schemas``."""
+    """If not, run ``python -m tests.regenerate schemas``."""
     assert formats.schema_text(name) == schema_text(name)
 
 

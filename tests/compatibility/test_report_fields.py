@@ -12,7 +12,7 @@ from spec import formats
 from tests.compatibility.record_files import RELEASES, opened
 from tests.compatibility.report_fields import fields_in, from_text
 from tests.compatibility.stored_files import COMMITS
-from tests.support.write_schemas import DIRECTORY
+from tests.regenerate.schemas import DIRECTORY
 
 NOW_LADDERS = {"check ladder": "check", "conform ladder": "conform --schedules"}
 """Each is written by a command line that wrote another report in d06e224."""

@@ -20,9 +20,9 @@ from model_check.raft.mutants import MUTANTS
 from raft_ref import Leader
 from spec.rules import FEATURE_RULES
 from tests.core.test_paper_figures import FOLLOWERS, LEADER
+from tests.regenerate.findings import page_of
 from tests.support.explorer import PAGES, position_of
 from tests.support.paths import FINDINGS
-from tests.support.write_findings import page_of
 
 ELECTED = "timeout-1.deliver-1.deliver-3"
 

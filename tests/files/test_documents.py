@@ -76,7 +76,7 @@ def test_a_damaged_file_gets_a_verdict_or_a_message(kind, tmp_path):
     """The slow part `files` does this with thousands of seeds."""
     (tmp_path / "clean").write_text(KINDS[kind][0](), "utf-8")
     assert KINDS[kind][1](tmp_path / "clean")[0] in (0, 1)
-    seeds = range({"profile": 30, "trace-snapshots": 3}.get(kind, 8))
+    seeds = range(30 if kind == "profile" else 8)
     assert 2 in [require_an_answer(kind, seed, tmp_path) for seed in seeds]
 
 

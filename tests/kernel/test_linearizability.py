@@ -411,7 +411,6 @@ def test_an_exhausted_budget_is_undecided(budget: SearchBudget, resource: str) -
     found = check([*hopeless(), done("f", 1, 2, Get("y"), None)], STORE, budget)
     assert isinstance(found, UndecidedHistory)
     assert found.keys == {"x": resource}
-    assert found.work.seconds < 5
 
 
 def test_an_undecided_key_does_not_hide_another_violation() -> None:

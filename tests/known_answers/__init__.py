@@ -6,5 +6,5 @@ right; the tests of properties do that.
 
 After a deliberate change, record the answers again, and read the difference:
 
-    RAFT_REF_RECORD=1 pytest tests/known_answers
+    python -m tests.regenerate known-answers
 """

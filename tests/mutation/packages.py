@@ -79,8 +79,6 @@ OWNERS: dict[str, str | None] = {
 """A file belongs to the package of the longest of these paths that contains it."""
 
 PACKAGES = tuple(dict.fromkeys(name for name in OWNERS.values() if name is not None))
-ONLY_SAMPLED = ("symbolic", "wiretap", "accepting", "healing", "consequences", "plan")
-"""The packages that count for the score, but have no fixed set of recorded faults."""
 
 SOURCE_FOLDERS = ("model_check", "raft_ref", "spec")
 OTHER_TIERS = ("tests/integration/", "tests/slow/")

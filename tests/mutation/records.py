@@ -42,11 +42,6 @@ def equivalent(package: str) -> dict[Change, str]:
     return _explained(EQUIVALENT, package)
 
 
-def retired(package: str) -> dict[Change, str]:
-    """By fault: what has become of its code."""
-    return _explained(RETIRED, package)
-
-
 def _explained(path: Path, package: str) -> dict[Change, str]:
     found = msgspec.toml.decode(path.read_bytes(), type=dict[str, list[_Explanation]])
     return {each.fault: each.why for each in found.get(package, [])}

@@ -24,10 +24,9 @@ from tests.mutation import plugin
 from tests.mutation.faults import Fault
 from tests.mutation.forking import Fork, import_libraries
 from tests.mutation.packages import COMPILED, SOURCE_FOLDERS
-from tests.support.processor_time import LIMIT
 
 PATIENCE = 30
-"""Seconds after which a test counts as one that never ends. A test takes 2 at most. The time in
+"""Seconds after which a test counts as one that never ends. The time in
 which it waits for a processor is not counted, so the load of the machine kills no fault."""
 COMPILING = 150
 """Further seconds for a test that may have to compile the engine."""
@@ -38,7 +37,7 @@ _NOT_COPIED = shutil.ignore_patterns(".*", "node_modules")
 _HYPOTHESIS = "hypothesis-cache"
 """It has the constants of the source, which take seconds to collect. Copies keep it."""
 _COMPILED_FILES = ("*.nbi", "*.nbc", "raft-ref-*")
-_UNSET = ("NUMBA_CACHE_DIR", "PYTHONDONTWRITEBYTECODE", "HYPOTHESIS_PROFILE", LIMIT, RECORD)
+_UNSET = ("NUMBA_CACHE_DIR", "PYTHONDONTWRITEBYTECODE", "HYPOTHESIS_PROFILE", RECORD)
 _IMPORTED_EARLY = "-Wignore::pytest.PytestAssertRewriteWarning"
 _POLL_INTERVAL = 0.5
 _PREPARE = f"""

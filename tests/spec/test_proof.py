@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 from functools import cache
-from importlib.resources import files
 from typing import Any
 
 import pytest
@@ -15,7 +14,6 @@ from model_check.cli.main import run
 from model_check.cli.prove import usual_properties
 from model_check.kernel.deadline import Deadline
 from model_check.proof.prove import (
-    EXTENDED_UNSAT_CORES,
     UNSAT_CORES,
     ProofQuestion,
     ProofResult,
@@ -25,19 +23,16 @@ from model_check.proof.prove import (
 from model_check.proof.solvers import Attempt, is_proved
 from model_check.proof.text import proof_lines
 from spec import formats
-from spec.proof.extended.invariants import EXTENDED_INVARIANTS
 from spec.proof.extended.obligations import ExtendedTheory
 from spec.proof.guards import GUARDS, READ_GUARDS, WITHOUT_GUARD
 from spec.proof.induction import PROPERTY_LAYERS, Obligation
-from spec.proof.invariants import INVARIANTS
 from spec.proof.logic.formulas import FALSE, Equal, Expr, ForAll, Implies, constant, subgoals
 from spec.proof.logic.smtlib import script
 from spec.proof.obligations import Theory
 from spec.properties import PROPERTY_NAMES
 from spec.rules import SAFETY_RULES
+from tests.regenerate.unsat_cores import find_cores
 from tests.support.deadlines import out_of_time_when
-from tests.support.paths import ROOT
-from tests.support.write_unsat_cores import as_json, find_cores
 
 SHORT = (
     Strategy(from_core=False, milliseconds=2_500),
@@ -70,21 +65,10 @@ def test_there_are_obligations_for_every_property() -> None:
     assert list(PROPERTY_LAYERS) == [each for each in PROPERTY_NAMES if each not in not_proved]
 
 
-def test_the_manual_has_the_numbers_of_obligations_and_invariants() -> None:
-    page = " ".join((ROOT / "docs/explanation/proof.md").read_text("utf-8").split())
-    assert f"into {len(UNSAT_CORES) + len(EXTENDED_UNSAT_CORES):,} formulas" in page
-    names = {each.name for each in (*INVARIANTS, *EXTENDED_INVARIANTS)}
-    assert f"{len(names)} invariants" in page
-
-
 def test_every_obligation_has_an_unsat_core() -> None:
     assert all_obligations().keys() == set(UNSAT_CORES)
     for obligation in all_obligations().values():
         assert set(UNSAT_CORES[obligation.name]) <= set(obligation.hypotheses)
-
-
-def test_the_file_of_unsat_cores_is_formatted_as_the_command_writes_it() -> None:
-    assert as_json(UNSAT_CORES) == (files("spec.proof") / "unsat_cores.json").read_text("utf-8")
 
 
 def test_a_missing_or_insufficient_unsat_core_is_found_anew() -> None:

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import fields, replace
 from functools import cache
-from importlib.resources import files
 from itertools import pairwise, product
 
 import pytest
@@ -51,7 +50,6 @@ from spec.rules import SAFETY_RULES
 from tests.spec.test_proof import validated
 from tests.spec.test_proof_decomposition import changed
 from tests.support.deadlines import out_of_time_when
-from tests.support.write_unsat_cores import as_json
 
 ACTIONS = {each.name: each for each in EXTENDED_ACTIONS}
 ATTEMPTS = list(product((100_000, 1_000_000), range(4), (False, True)))
@@ -92,8 +90,6 @@ def test_every_obligation_has_an_unsat_core() -> None:
     assert {each.action for each in all_obligations()} == {"", *ACTIONS}
     for each in all_obligations():
         assert set(EXTENDED_UNSAT_CORES[each.name]) <= set(each.hypotheses)
-    stored = (files("spec.proof.extended") / "unsat_cores.json").read_text("utf-8")
-    assert as_json(EXTENDED_UNSAT_CORES) == stored
 
 
 def test_every_property_has_obligations() -> None:

@@ -44,7 +44,7 @@ from spec.proof.logic.smtlib import is_alpha_equivalent, script
 from spec.proof.obligations import USABLE_LAYERS, Theory
 from spec.proof.state import PRE, ClusterState
 from spec.proof.vocabulary import ASSUMPTIONS
-from tests.support.write_unsat_cores import unsat_core
+from tests.regenerate.unsat_cores import unsat_core
 
 BRIEF = Attempt(seed=0, milliseconds=300)
 

@@ -10,6 +10,7 @@ from __future__ import annotations
 import tomllib
 from collections.abc import Mapping
 from functools import cache
+from typing import Any
 
 from model_check.rules.departures import scopes_for
 from model_check.rules.necessity import SearchScope
@@ -54,11 +55,26 @@ def implies(other: Profile, profile: Profile, scope: SearchScope) -> bool:
     return used <= {*other.safety_departures} and theirs <= own and checks_as_much
 
 
-def explored_scopes(profile: Profile) -> tuple[SearchScope, ...]:
-    """The scopes that were explored with a built-in profile as it now is, by its lock."""
+def _lock(profile: Profile) -> dict[str, Any]:
+    """The lock of a built-in profile; empty if the profile has changed since."""
     path = lock_of(BUILT_IN / f"{profile.name}.toml")
     lock = tomllib.loads(path.read_text("utf-8")) if path.exists() else {}
-    listed = lock["scopes"] if lock.get("digest") == profile.digest else ()
+    return lock if lock.get("digest") == profile.digest else {}
+
+
+def has_current_lock(profile: Profile) -> bool:
+    """Whether each scope was explored, with the profile or with one that its lock rightly names."""
+    covered = set(explored_scopes(profile))
+    for name, listed in _lock(profile).get("implied", {}).items():
+        if other := PROFILES.get(name):
+            scopes = (each for each in explored_scopes(other) if str(each) in listed)
+            covered.update(each for each in scopes if implies(other, profile, each))
+    return covered >= set(scopes_for(profile))
+
+
+def explored_scopes(profile: Profile) -> tuple[SearchScope, ...]:
+    """The scopes that were explored with a built-in profile as it now is, by its lock."""
+    listed = _lock(profile).get("scopes", ())
     return tuple(each for each in scopes_for(profile) if str(each) in listed)
 
 
@@ -106,7 +122,7 @@ def built_in_lock_text(profile: Profile, implied: Mapping[SearchScope, str]) -> 
 
     others = "".join(f"{name} = {listed(name)}" for name in sorted({*implied.values()}))
     return (
-        "# Written by tests.support.write_locks: the properties hold in these scopes.\n"
+        "# Written by tests.regenerate.locks: the properties hold in these scopes.\n"
         f'digest = "{profile.digest}"\nscopes = {listed(None)}'
         + (others and f"\n# By profile whose exploration implies them.\n[implied]\n{others}")
     )

@@ -1,7 +1,7 @@
 """The base classes and shared parts of the reports that commands write with ``--json``.
 
 A report is a struct that one function builds from a result, and that `as_json` serializes. Its JSON
-schema is generated from the struct, docstrings included: see ``tests/support/write_schemas.py``. An
+schema is generated from the struct, docstrings included: see ``tests/regenerate/schemas.py``. An
 *exploration* visits all states of a cluster within some bounds. *Milestones* are events, such as an
 election or a commit, that show how far it got.
 """

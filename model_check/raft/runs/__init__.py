@@ -4,6 +4,6 @@ mutant, the run without each rule that is needed, and the run of the core with a
 Only actions are stored (`stored`). Whoever shows a run takes them again (`replays`), so no page
 shows a step that the code does not take.
 
-``python -m tests.support.write_kept_runs ID...`` searches for some again. The slow tests of mutants
+``python -m tests.regenerate kept-runs ID...`` searches for some again. The slow tests of mutants
 and rules compare what their searches find with what is stored.
 """

@@ -33,7 +33,7 @@ def stale(name: str) -> LookupError:
     """The error for a mutant or rule whose stored run no longer shows what it should."""
     return LookupError(
         f"no kept run leads to the violation that is expected of {name}: run "
-        f"python -m tests.support.write_kept_runs {name}"
+        f"python -m tests.regenerate kept-runs {name}"
     )
 
 

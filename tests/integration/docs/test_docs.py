@@ -34,7 +34,7 @@ from tests.support.paths import ROOT
 TAKES_LONG = ("raft-ref conform -- ", "raft-ref cluster ")
 ELSEWHERE = "raft-ref cluster torture "
 """Comes out otherwise each time; the part `cluster` of ``.ci/slow`` runs it."""
-FIRST, SECOND = re.findall(r"^    (python3 -m venv .*)$", README.read_text("utf-8"), re.MULTILINE)
+FIRST, _ = re.findall(r"^    (python3 -m venv .*)$", README.read_text("utf-8"), re.MULTILINE)
 
 EXIT_CODES = {
     verdict: int(code)
@@ -304,11 +304,6 @@ def changed(change: Change, directory: Path) -> tuple[Path, dict[str, str]]:
     environment = without_a_venv(cloned(target))
     make(change, target)
     return target, environment
-
-
-def test_both_first_commands_install_what_can_be_edited() -> None:
-    assert "install -q -e ." in FIRST
-    assert "install -q -e '.[dev]'" in SECOND
 
 
 def test_what_takes_too_long_for_this_is_run_elsewhere() -> None:

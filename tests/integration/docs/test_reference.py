@@ -21,9 +21,9 @@ from model_check.wiretap.checks import REASONS
 from raft_ref.cluster.io.settings import read_settings
 from spec.monitor.profiles import PROFILES
 from spec.properties.progress import PROGRESS
-from spec.rules import FEATURE_RULES, RULES, RULES_BY_ID
-from tests.support.markdown import CURRENT, DOCS, FENCED, README, name_of
-from tests.support.paths import FINDINGS, ROOT
+from spec.rules import RULES_BY_ID
+from tests.support.markdown import CURRENT, DOCS, FENCED, name_of
+from tests.support.paths import ROOT
 
 REFERENCE = ROOT / "docs/reference"
 COMMAND = re.compile(r"`raft-ref\s([^`]+)`|^(?:\$ | {4}| *- run: )raft-ref (.*)$", re.MULTILINE)
@@ -135,14 +135,6 @@ def test_every_extra_is_listed() -> None:
     assert listed == project["optional-dependencies"].keys() - deprecated
 
 
-def test_the_readme_counts_the_rules_and_findings() -> None:
-    readme = " ".join(README.read_text("utf-8").split())
-    assert f"{len(RULES)} rules" in readme
-    assert f"Another {len(FEATURE_RULES)} " in readme
-    pages = [page for page in FINDINGS.glob("*.md") if page.stem not in libraries()]
-    assert f"{len(pages)} findings" in readme
-
-
 def test_each_schedule_that_a_page_replays_by_name_is_shipped() -> None:
     text = "\n".join(page.read_text("utf-8") for page in DOCS)
     replayed = re.findall(r"conform replay ([a-z-]+) --library ([\w-]+)", text)
@@ -154,8 +146,7 @@ def test_each_schedule_that_a_page_replays_by_name_is_shipped() -> None:
             assert name in shipped_schedules(libraries()[library])
 
 
-def test_the_readme_and_the_guide_name_each_library() -> None:
+def test_the_guide_names_each_library() -> None:
     guide = (ROOT / "docs/how-to/check-a-library.md").read_text("utf-8")
     for name, library in libraries().items():
-        assert f"`{name}`" in README.read_text("utf-8")
         assert re.search(rf"^\| `{name}` \|.*`{re.escape(library.package)}`", guide, re.MULTILINE)

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from tests.support.write_state_graph import PICTURE, picture
+from tests.regenerate.state_graph import PICTURE, picture
 
 
 def test_the_picture_is_current() -> None:
-    assert PICTURE.read_text("utf-8") == picture(), "run python -m tests.support.write_state_graph"
+    assert PICTURE.read_text("utf-8") == picture(), "run python -m tests.regenerate state-graph"

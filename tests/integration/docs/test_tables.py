@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
+from tests.regenerate.tables import GENERATED, TABLES, markdown, regenerated
 from tests.support.markdown import DOCS, name_of
-from tests.support.write_tables import GENERATED, TABLES, markdown, regenerated
 
 
 def tables_in(page: Path) -> list[str]:
@@ -17,11 +17,7 @@ def tables_in(page: Path) -> list[str]:
 @pytest.mark.parametrize("page", list(filter(tables_in, DOCS)), ids=name_of)
 def test_the_tables_of_a_page_are_current(page: Path) -> None:
     text = page.read_text("utf-8")
-    assert text == regenerated(text), "run python -m tests.support.write_tables"
-
-
-def test_each_table_is_on_one_page() -> None:
-    assert sorted(name for page in DOCS for name in tables_in(page)) == sorted(TABLES)
+    assert text == regenerated(text), "run python -m tests.regenerate tables"
 
 
 def test_a_stale_table_is_replaced_and_the_text_around_it_stays() -> None:

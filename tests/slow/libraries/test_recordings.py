@@ -7,7 +7,7 @@ import re
 import pytest
 
 from model_check.explorer.recordings import finding_files
-from tests.support.write_findings import library_recording_of, replayed_by
+from tests.regenerate.findings import library_recording_of, replayed_by
 
 
 def without_lines(recording):

@@ -17,6 +17,7 @@ from tests.integration.peers.test_peers import (
     broken,
     found,
 )
+from tests.regenerate.findings import peer_of, recording_of, replayed_by
 from tests.support.peers import (
     ASYNC_DISK,
     BASIC,
@@ -26,7 +27,6 @@ from tests.support.peers import (
     explore,
     play,
 )
-from tests.support.write_findings import peer_of, recording_of, replayed_by
 
 
 @pytest.mark.parametrize(

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from tests.support.write_what_to_log import PAGE, tables
+from tests.regenerate.what_to_log import PAGE, tables
 
 
 def test_the_tables_are_up_to_date() -> None:
-    """If not, run ``python -m tests.support.write_what_to_log``."""
+    """If not, run ``python -m tests.regenerate what-to-log``."""
     assert "\n".join(tables()) in PAGE.read_text("utf-8")

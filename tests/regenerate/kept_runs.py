@@ -1,6 +1,6 @@
 """Searches for runs of `model_check.raft.runs` again.
 
-``python -m tests.support.write_kept_runs ID...`` does so for these mutants and rules, and leaves
+``python -m tests.regenerate kept-runs ID...`` does so for these mutants and rules, and leaves
 the others as they are. Without an id, it searches for those that are missing or violate nothing.
 For a mutant with a fix, it also writes the run of the core, from `EXCHANGES`.
 """
@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import json
 import sys
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import NamedTuple, cast
 
@@ -25,6 +25,7 @@ from model_check.rules.necessity import NECESSITY, find_need
 from model_check.rules.runs import run_without
 from raft_ref import ChangeRequest, ClientRequest, ElectionTimeout, Event, Members, NodeId
 from spec.rules import RULES_BY_ID
+from tests.regenerate import Files, require_known
 
 
 class Exchange(NamedTuple):
@@ -88,27 +89,22 @@ def search(name: str) -> list[KeptAction]:
     return [cast("KeptAction", moment.action) for moment in run.moments]
 
 
-def keep(name: str, actions: Iterable[KeptAction]) -> None:
-    """Write one run into the file, an action a line."""
+def files(*names: str) -> Files:
+    """The file of all runs, with an action a line. Those of ``names``, or the stale, are new."""
+    require_known(names, [*MUTANTS, *RULES_BY_ID])
     path = Path(stored.__file__).with_name(stored.RUNS)
-    runs = json.loads(path.read_text("utf-8")) | {name: [*map(encode_kept, actions)]}
+    runs = json.loads(path.read_text("utf-8"))
+    for name in names or list(stale()):
+        runs[name] = [*map(encode_kept, search(name))]
+        if name in FIXED_RUNS:
+            runs[stored.fixed_name(name)] = [*map(encode_kept, with_fix(name))]
+        yield path, _as_json(runs)  # after each search, so that a failure loses no earlier one
+
+
+def _as_json(runs: Mapping[str, list[object]]) -> str:
     lines = (
         f"{json.dumps(each)}: [\n" + ",\n".join(map(json.dumps, runs[each])) + "\n]"
         for each in (*MUTANTS, *RULES_BY_ID, *map(stored.fixed_name, FIXED_RUNS))
         if each in runs
     )
-    path.write_text("{\n" + ",\n".join(lines) + "\n}\n", "utf-8")
-
-
-def main(names: list[str]) -> None:
-    if unknown := [name for name in names if name not in MUTANTS and name not in RULES_BY_ID]:
-        sys.exit(f"{unknown[0]} is neither a mutant nor a rule")
-    for name in names or list(stale()):
-        keep(name, search(name))
-        if name in FIXED_RUNS:
-            keep(stored.fixed_name(name), with_fix(name))
-        print(name)
-
-
-if __name__ == "__main__":
-    main(sys.argv[1:])
+    return "{\n" + ",\n".join(lines) + "\n}\n"

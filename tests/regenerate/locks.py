@@ -1,4 +1,4 @@
-"""Write the locks of built-in profiles: ``python -m tests.support.write_locks NAME...``.
+"""The locks of built-in profiles: ``python -m tests.regenerate locks NAME...``.
 
 It explores only the scopes that no other lock implies; see `tests.support.locks`.
 """
@@ -9,11 +9,24 @@ import sys
 
 from model_check.rules.departures import explore_departures, scopes_for
 from spec.monitor.profiles import BUILT_IN, PROFILES, lock_of
-from tests.support.locks import built_in_lock_text, explored_scopes, implied_scopes
+from tests.regenerate import Files, require_known
+from tests.support.locks import (
+    LOCKED,
+    built_in_lock_text,
+    explored_scopes,
+    has_current_lock,
+    implied_scopes,
+)
 
-if __name__ == "__main__":
-    for name in sys.argv[1:]:
+
+def files(*names: str) -> Files:
+    """The locks of these profiles, or those that are stale."""
+    locked = [profile.name for profile in LOCKED]
+    require_known(names, locked)
+    for name in names or locked:
         profile = PROFILES[name]
+        if not names and has_current_lock(profile):
+            continue
         known = explored_scopes(profile)
         implied = {it: by for it, by in implied_scopes(profile).items() if it not in known}
         for scope in scopes_for(profile):
@@ -21,4 +34,4 @@ if __name__ == "__main__":
                 verdict = explore_departures(profile, scope).exploration.verdict
                 if verdict != "holds":
                     sys.exit(f"{name}: {verdict} in {scope}")
-        lock_of(BUILT_IN / f"{name}.toml").write_text(built_in_lock_text(profile, implied), "utf-8")
+        yield lock_of(BUILT_IN / f"{name}.toml"), built_in_lock_text(profile, implied)

@@ -1,6 +1,6 @@
 """Draws the graph of ``docs/how-to/query-the-state-graph.md``, from the page's own code.
 
-``python -m tests.support.write_state_graph`` writes the picture anew.
+``python -m tests.regenerate state-graph`` writes the picture anew.
 """
 
 from __future__ import annotations
@@ -13,6 +13,7 @@ from typing import Any
 import networkx as nx
 
 from raft_ref import NodeState, role_name
+from tests.regenerate import Files
 from tests.support.markdown import FENCED
 from tests.support.paths import ROOT
 
@@ -137,7 +138,7 @@ def picture() -> str:
         f'<svg xmlns="http://www.w3.org/2000/svg" width="{WIDTH}" height="{bottom + 40}" '
         f'viewBox="0 0 {WIDTH} {bottom + 40}" font-family="sans-serif" font-size="12" '
         f'fill="{INK}">',
-        "<!-- Written by python -m tests.support.write_state_graph -->",
+        "<!-- Written by python -m tests.regenerate state-graph -->",
         *markers,
         '<rect width="100%" height="100%" fill="#fff"/>',
         *_graph(names),
@@ -147,5 +148,6 @@ def picture() -> str:
     return "\n".join(lines) + "\n"
 
 
-if __name__ == "__main__":
-    PICTURE.write_text(picture(), "utf-8")
+def files() -> Files:
+    """The picture."""
+    yield PICTURE, picture()

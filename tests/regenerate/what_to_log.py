@@ -1,6 +1,6 @@
 """Computes which known bugs a trace shows, depending on what is logged.
 
-``python -m tests.support.write_what_to_log`` writes the tables of ``docs/reference/what-to-log.md``
+``python -m tests.regenerate what-to-log`` writes the tables of ``docs/reference/what-to-log.md``
 anew.
 """
 
@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 
 from model_check.raft.runs.stored import recorded_runs
+from tests.regenerate import Files
 from tests.support.bug_traces import lines_of
 from tests.support.paths import ROOT
 from tests.support.trace_lines import Json, encoded, verdict_on
@@ -124,11 +125,7 @@ def tables() -> Iterator[str]:
         yield f"| `{bug}` | {' | '.join(row.values())} |"
 
 
-def main() -> None:
-    """Write the page with new tables."""
+def files() -> Files:
+    """The page, with new tables."""
     text, _, _ = PAGE.read_text("utf-8").partition(BEGINNING)
-    PAGE.write_text(text + BEGINNING + "\n" + "\n".join(tables()) + "\n", "utf-8")
-
-
-if __name__ == "__main__":
-    main()
+    yield PAGE, text + BEGINNING + "\n" + "\n".join(tables()) + "\n"

@@ -1,6 +1,6 @@
 """The JSON schemas in ``spec/formats/schemas``, generated from the types of the formats.
 
-``python -m tests.support.write_schemas`` writes all of them. Docstrings of structs and fields
+``python -m tests.regenerate schemas`` writes all of them. Docstrings of structs and fields
 become descriptions.
 """
 
@@ -92,6 +92,7 @@ from model_check.wiretap.maelstrom.report import MaelstromReport
 from model_check.wiretap.report import WireReport
 from model_check.wiretap.threaded.report import ThreadedReport
 from spec import formats
+from tests.regenerate import Files
 
 DIRECTORY = Path(formats.__file__).parent / "schemas"
 WIDTH = 100
@@ -340,6 +341,7 @@ def _laid_out(value: object, indent: str = "", taken: int = 0) -> str:
     return "\n".join(["{", ",\n".join(lines), f"{indent}}}"])
 
 
-if __name__ == "__main__":
-    for each in SCHEMAS:
-        (DIRECTORY / f"{each}.schema.json").write_text(schema_text(each), "utf-8")
+def files() -> Files:
+    """All schemas."""
+    for name in SCHEMAS:
+        yield DIRECTORY / f"{name}.schema.json", schema_text(name)

@@ -1,6 +1,6 @@
 """Records the run of a finding for the explorer: see `model_check.explorer.recordings`.
 
-    python -m tests.support.write_findings NAME [SCHEDULE]
+    python -m tests.regenerate findings NAME [SCHEDULE]
 
 builds the implementation as ``docs/findings/NAME.md`` says, and plays on it the file that
 ``raft-ref conform --save-schedule`` has written; by default, the recorded schedule. If the page
@@ -11,7 +11,6 @@ from __future__ import annotations
 
 import re
 import subprocess
-import sys
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
@@ -26,6 +25,7 @@ from model_check.oracle.adapter.schedule import Schedule
 from model_check.oracle.learn.learner import Learner
 from model_check.oracle.schedules.steps import TextSchedule
 from spec.monitor.profiles import PAPER, PROFILES, Profile, profile_named
+from tests.regenerate import Files, require_known
 from tests.support.libraries import adapter_command
 from tests.support.paths import FINDINGS, PEERS
 
@@ -79,9 +79,9 @@ def _recorded(name: str, file: str | None) -> bytes:
         return recording_of(name, (f"{built}/adapter",), schedule)
 
 
-def main(name: str, file: str | None = None) -> None:
-    (DIRECTORY / f"{name}.json").write_bytes(_recorded(name, file))
-
-
-if __name__ == "__main__":
-    main(*sys.argv[1:])
+def files(name: str | None = None, schedule: str | None = None) -> Files:
+    """The recording of one finding, or of all that have one."""
+    names = [name] if name else sorted(path.stem for path in DIRECTORY.glob("*.json"))
+    require_known(names, sorted(page.stem for page in FINDINGS.glob("*.md")))
+    for each in names:
+        yield DIRECTORY / f"{each}.json", _recorded(each, schedule).decode()

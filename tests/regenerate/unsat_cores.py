@@ -1,6 +1,6 @@
 """Finding the hypotheses that each proof needs; to be run after a change to the proof.
 
-``python -m tests.support.write_unsat_cores`` writes `unsat_cores.json` in `spec/proof/` and in
+``python -m tests.regenerate unsat-cores`` writes `unsat_cores.json` in `spec/proof/` and in
 `spec/proof/extended/`. Cores that still suffice are kept. For every other obligation, solvers are
 asked for an unsat core, then for a core of that core, until it gets no smaller.
 
@@ -30,6 +30,7 @@ from spec.proof.extended.obligations import ExtendedTheory
 from spec.proof.induction import Obligation
 from spec.proof.logic.smtlib import LABEL, script
 from spec.proof.obligations import Theory
+from tests.regenerate import Files
 
 SEEDS = range(3)
 CHECK_MILLISECONDS, SEARCH_MILLISECONDS = 1_000, 5_000
@@ -102,8 +103,8 @@ def as_json(cores: Mapping[str, list[str]]) -> str:
     return "{\n" + ",\n".join(lines) + "\n}\n"
 
 
-def main() -> None:
-    """Write the cores, and print those that are new."""
+def files() -> Files:
+    """The cores of both proofs. New cores are also printed."""
     for package, theory, known in (
         (spec.proof, Theory(), UNSAT_CORES),
         (spec.proof.extended, ExtendedTheory(), EXTENDED_UNSAT_CORES),
@@ -111,9 +112,4 @@ def main() -> None:
         cores = find_cores(
             theory.obligations(), known, lambda name, core: print(name, *core, flush=True)
         )
-        path = Path(str(package.__file__)).with_name("unsat_cores.json")
-        path.write_text(as_json(cores), "utf-8")
-
-
-if __name__ == "__main__":
-    main()
+        yield Path(str(package.__file__)).with_name("unsat_cores.json"), as_json(cores)

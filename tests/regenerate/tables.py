@@ -1,7 +1,7 @@
 """Generates the tables of the documentation that repeat what code or a data file declares.
 
 A page asks for one with the lines ``<!-- generated: NAME -->`` and ``<!-- end -->``.
-``python -m tests.support.write_tables`` writes the table between them.
+``python -m tests.regenerate tables`` writes the table between them.
 """
 
 from __future__ import annotations
@@ -34,6 +34,7 @@ from spec.milestones import DESCRIPTIONS
 from spec.properties import ALL_PROPERTIES
 from spec.rule_forms import Rule
 from spec.rules import FEATURE_RULES, SAFETY_RULES
+from tests.regenerate import Files
 from tests.support.markdown import DOCS
 from tests.support.paths import ROOT
 from tests.support.recorded_searches import PAIRS, SEARCHES
@@ -272,13 +273,7 @@ def regenerated(text: str) -> str:
     return GENERATED.sub(lambda it: f"{it[1]}\n{markdown(TABLES[it[2]]())}\n{it[3]}", text)
 
 
-def main() -> None:
-    """Write the pages whose tables have changed."""
+def files() -> Files:
+    """The pages, with their tables as they are now."""
     for page in DOCS:
-        old = page.read_text("utf-8")
-        if (new := regenerated(old)) != old:
-            page.write_text(new, "utf-8")
-
-
-if __name__ == "__main__":
-    main()
+        yield page, regenerated(page.read_text("utf-8"))

@@ -1,0 +1,30 @@
+"""``python -m tests.regenerate`` writes what is stale, and with ``--check`` only names it."""
+
+import pytest
+from click.testing import CliRunner
+
+from tests.regenerate import schemas
+from tests.regenerate.__main__ import main
+
+
+def test_stale_and_missing_files_are_named_and_then_written(tmp_path, monkeypatch):
+    current, stale, missing = paths = [tmp_path / f"{name}.json" for name in "abc"]
+    current.write_text("new")
+    stale.write_text("old")
+    monkeypatch.setattr(schemas, "files", lambda: ((path, "new") for path in paths))
+
+    def regenerate(*options):
+        done = CliRunner().invoke(main, ["schemas", *options])
+        return done.exit_code, [path for path in paths if path.name in done.output]
+
+    assert regenerate("--check") == (1, [stale, missing])
+    assert (stale.read_text(), missing.exists()) == ("old", False)
+    assert regenerate() == (0, [stale, missing])
+    assert regenerate("--check") == (0, [])
+
+
+@pytest.mark.parametrize("kind", ["", "tables", "locks", "kept-runs", "known-answers", "findings"])
+def test_an_unknown_name_is_a_usage_error(kind):
+    done = CliRunner().invoke(main, f"--check {kind} nonsense")
+    assert done.exit_code == 2
+    assert "nonsense" in done.output
