@@ -11,6 +11,7 @@ import weakref
 from codecs import BOM_UTF8
 from collections import deque
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import IO
 
@@ -48,6 +49,11 @@ _BRIEF_POLL = 20
 """Milliseconds."""
 _LONGEST_POLL = 3600
 """Seconds. The system call takes milliseconds in 32 bits."""
+EXIT_TIMEOUT = 1.0
+"""Seconds within which an idle adapter may exit at the end of its input, before it is killed."""
+_never_exiting: set[tuple[str, ...]] = set()
+"""The commands that have ignored the end of their input. A check starts hundreds of processes, so
+it does not wait for these again."""
 
 
 @dataclass(eq=False)
@@ -99,7 +105,7 @@ class AdapterProcess:
 
     def __init__(self, command: Sequence[str], step_timeout: float = STEP_TIMEOUT) -> None:
         require("adapters")
-        self._timeout = step_timeout
+        self._command, self._timeout = tuple(command), step_timeout
         try:
             # A deadline may raise before any caller holds this object, so it must close itself.
             with interrupts_deferred():
@@ -172,9 +178,33 @@ class AdapterProcess:
         _kill(self._process)
 
     def close(self) -> None:
-        """Kill the process and free its resources."""
-        _close(self._process)
-        self._guard.finalizer.detach()
+        """End the process and free its resources. It is killed if it is busy, or does not exit."""
+        is_idle = len(self._exchanged) == len(self._requests) and self._process.returncode is None
+        try:
+            if is_idle and self._command not in _never_exiting:
+                self._end_input()
+        finally:
+            _close(self._process)
+            self._guard.finalizer.detach()
+
+    def _end_input(self) -> None:
+        """Close standard input, and wait for the exit, at which coverage tools write their data."""
+        assert self._process.stdin is not None
+        self._process.stdin.close()
+        deadline, outputs = time.monotonic() + EXIT_TIMEOUT, select.poll()
+        for pipe in (open_pipes := {self._stdout, self._stderr}):
+            outputs.register(pipe, select.POLLIN)
+        while open_pipes and (left := deadline - time.monotonic()) > 0:
+            for pipe, _ in outputs.poll(1000 * left):
+                if not os.read(pipe, _CHUNK):
+                    outputs.unregister(pipe)
+                    open_pipes.remove(pipe)
+        if open_pipes:
+            _never_exiting.add(self._command)
+        # Its children may remain. Until it is waited for, no other group can have its id.
+        with suppress(ProcessLookupError, PermissionError):  # macOS, if only zombies are left
+            os.killpg(self._process.pid, signal.SIGKILL)
+        self._process.wait()
 
     def _write(self, text: bytes) -> None:
         """Write as much as the pipe accepts now; the rest follows while waiting for replies."""
