@@ -107,6 +107,11 @@ class AdapterServer(ABC):
         a forwarded command. They never exempt a step from a rule."""
         return []
 
+    def left_out(self) -> list[str]:
+        """Short phrases for the faults and features that this adapter does not exercise, such as
+        ``witnesses``. A pass prints them."""
+        return []
+
     def requires(self) -> list[str]:
         """The server's demands on its operator: ``unique_ids``, if a server that was removed
         must never be added again."""
@@ -324,6 +329,7 @@ class _AdapterHost:
             **({"features": server.features()} if server.features() else {}),
             **({"requires": required} if (required := server.requires()) else {}),
             **({"harmless_kinds": kinds} if (kinds := server.harmless_kinds()) else {}),
+            **({"left_out": omitted} if (omitted := server.left_out()) else {}),
             **({"settings": self._in_force} if self._in_force else {}),
             **({"events": events} if (events := server.custom_events()) else {}),
             **({"promises": promises} if (promises := server.documented_promises()) else {}),

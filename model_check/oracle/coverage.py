@@ -14,7 +14,7 @@ from collections.abc import Collection, Iterable, Iterator
 from dataclasses import dataclass, field
 from typing import TypeAlias
 
-from model_check.oracle.wire.messages import ADAPTER_TYPES, PULL_KINDS, RELAYED_READ
+from model_check.oracle.wire.messages import KNOWN_KINDS, PULL_KINDS
 from model_check.raft.vacuity import NO_COMMIT, NO_LEADER
 from raft_ref import NodeId
 
@@ -71,7 +71,7 @@ class Coverage:
     @property
     def unknown(self) -> tuple[str, ...]:
         """The kinds of messages sent that the rules cannot read."""
-        return tuple(sorted(self.sent.keys() - {*ADAPTER_TYPES, RELAYED_READ}))
+        return tuple(sorted(self.sent.keys() - KNOWN_KINDS))
 
 
 @dataclass(frozen=True, slots=True)

@@ -15,6 +15,7 @@ from raft_ref.messages import (
     Message,
     PreVote,
     PreVoteReply,
+    ReadIndex,
     RequestVote,
     RequestVoteReply,
 )
@@ -64,7 +65,10 @@ def message_well_formed(step: ObservedStep) -> Mismatch | None:
         )
         if is_refusal and message.term == 0:
             continue  # a server need not enter the term of a candidate that it refuses
-        if message.term == 0 and _refuses_snapshot_in_term_0(step, message):
+        # A forwarded read is valid in any term, so it need not carry one.
+        if message.term == 0 and (
+            isinstance(message, ReadIndex) or _refuses_snapshot_in_term_0(step, message)
+        ):
             message = replace(message, term=1)
         message = _without_term_0(message, step.after.state.log)
         if isinstance(message, AppendEntries) and _is_long_and_well_formed(message):

@@ -170,7 +170,7 @@ func (s *settings) declarations(hasPreVote bool) Adapter {
 	declare(s.hasReads && !s.hasLeases, "read_index", "read")
 	declare(s.hasLeases, "lease_reads", "read lease_expired")
 	declare(s.hasReads && s.followersRead, "follower_reads", "")
-	declare(s.hasMembership, "single_server_changes joint_consensus members_on_apply", "change members")
+	declare(s.hasMembership, "single_server_changes joint_consensus members_on_apply", "change members members_on_arrival")
 	declare(s.hasMembership && s.autoLeaves, "auto_leave", "")
 	if s.hasMembership {
 		a.Requires = []string{"unique_ids"} // as the library's documentation does

@@ -29,7 +29,11 @@ const SWITCHES: [(&str, &str, &str); 12] = [
     ("snapshots", "snapshots", "compact"),
     ("reads", "read_index", "read"),
     ("follower_reads", "follower_reads", ""),
-    ("members", "single_server_changes joint_consensus members_on_apply", "change members"),
+    (
+        "members",
+        "single_server_changes joint_consensus members_on_apply",
+        "change members members_on_arrival",
+    ),
     ("auto_leave", "auto_leave", ""),
     ("batch", "", ""),
     ("disk", "", "disk sole_voter_waits"),

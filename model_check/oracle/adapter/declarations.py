@@ -47,6 +47,8 @@ WIDE_LIMITS = "wide_limits"
 """In `InitOk.reports`: with this option ``true``, batches and windows hold thousands of entries."""
 HAS_WIDE_LIMITS = f"{WIDE_LIMITS}=true"
 """In `InitOk.provided`: the adapter was started with that option."""
+MEMBERS_ON_ARRIVAL = "members_on_arrival"
+"""In `InitOk.reports`: a server takes a snapshot's members at once, before it loads it."""
 RESENDS_SNAPSHOTS = "resends_snapshots"
 """In `InitOk.reports`: a leader learns of a lost snapshot, at the latest when its timers fire."""
 ANSWERS_EVERY_READ = "answers_every_read"
@@ -54,7 +56,7 @@ ANSWERS_EVERY_READ = "answers_every_read"
 NO_UNKNOWN_FETCHES = "no_unknown_fetches"
 """In `InitOk.reports`: no message of the adapter's own kinds is a follower's fetch."""
 CAPABILITIES = (
-    *(SOLE_VOTER_WAITS, INITIAL_SNAPSHOT, REPEAT, WIDE_LIMITS),
+    *(SOLE_VOTER_WAITS, INITIAL_SNAPSHOT, REPEAT, WIDE_LIMITS, MEMBERS_ON_ARRIVAL),
     *(RESENDS_SNAPSHOTS, ANSWERS_EVERY_READ, NO_UNKNOWN_FETCHES),
 )
 DECLARED_AS = {"reads": "read", "backlog": "apply_turn"}

@@ -21,6 +21,7 @@ from model_check.kernel.node import Outcome, T
 from model_check.oracle.adapter.custom import NO_DECLARATIONS, CustomDeclarations
 from model_check.oracle.adapter.declarations import (
     HAS_WIDE_LIMITS,
+    MEMBERS_ON_ARRIVAL,
     SOLE_VOTER_WAITS,
     require_as_declared,
 )
@@ -112,11 +113,20 @@ class ObservedState(ReportedState):
     offered: tuple[tuple[EventDeclaration, int | None], ...] = ()
     """The custom events that matter now, each with its argument."""
     open_calls: tuple[OpenCall, ...] = ()
+    members_on_arrival: bool = False
+    """Whether the adapter declares `MEMBERS_ON_ARRIVAL`."""
 
     @property
     def outstanding_writes(self) -> int:
         """The number of writes that the disk has not completed yet."""
         return 0 if self.disk is None else len(self.disk.writes)
+
+    @property
+    def may_await_members(self) -> bool:
+        """Whether the members of its snapshot may still wait for its disk or apply thread."""
+        durable = self.disk.durable if self.disk else self.persistent
+        is_unwritten = durable.log.snapshot_index < self.log.snapshot_index
+        return not self.members_on_arrival and (self.backlog > 0 or is_unwritten)
 
     def __hash__(self) -> int:
         return hash(self.fingerprint)
@@ -208,6 +218,7 @@ def _translated(
         backlog=part.backlog or 0,
         skips_pre_vote=part.skips_pre_vote,
         sole_voter_waits=SOLE_VOTER_WAITS in provided,
+        members_on_arrival=MEMBERS_ON_ARRIVAL in provided,
         harmless_kinds=harmless_kinds,
         has_wide_limits=HAS_WIDE_LIMITS in provided,
         disk=disk,

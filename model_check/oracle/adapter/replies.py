@@ -138,6 +138,8 @@ class InitOk(AdapterReply, frozen=True, kw_only=True, tag="init_ok"):
     features: list[_DeclaredName] = []
     requires: list[_RequiredName] = []
     harmless_kinds: list[str] = []
+    left_out: list[Annotated[str, Meta(min_length=1, max_length=200)]] = []
+    """Short phrases for the faults and features that the adapter does not exercise."""
     settings: list[SettingPart] = []
     events: tuple[EventDeclaration, ...] = ()
     promises: tuple[LibraryPromise, ...] = ()

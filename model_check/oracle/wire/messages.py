@@ -11,7 +11,7 @@ import msgspec
 from msgspec import Struct
 
 from model_check.oracle.wire.cache import BoundedCache
-from model_check.oracle.wire.decoding import decode_strictly
+from model_check.oracle.wire.decoding import AdapterProtocolError, decode_strictly
 from model_check.oracle.wire.entries import entry_in
 from model_check.oracle.wire.parts import Format, value_of
 from model_check.oracle.wire.values import (
@@ -75,6 +75,8 @@ PULL_KINDS: Mapping[str, type[Message]] = {
 }
 ADAPTER_TYPES: Mapping[str, type[Message]] = {**MESSAGE_TYPES, **PULL_KINDS}
 """The messages of an adapter that the rules can read, by kind. Traces have those of the core."""
+KNOWN_KINDS = frozenset({*ADAPTER_TYPES, RELAYED_READ})
+"""The kinds whose fields the adapter protocol prescribes."""
 
 
 def _with_name(fields: type[Struct]) -> type[Struct]:
@@ -158,8 +160,16 @@ def message_in(part: MessagePart) -> ForeignMessage:
     # Normalised, so that equal fields are equal texts, however the adapter writes its JSON.
     text = msgspec.json.format(_encoded(part.fields), indent=-1).decode()
     message = ForeignMessage(part.source, part.destination, part.kind, text, part.payload)
-    if understood(message) is None:
-        relayed_read(message)
+    try:
+        if understood(message) is None:
+            relayed_read(message)
+    except AdapterProtocolError as error:
+        decoder = _ADAPTER_DECODERS.get(part.kind, _RELAYED_READ_DECODER)
+        names = ", ".join(field.encode_name for field in msgspec.structs.fields(decoder.type))
+        raise AdapterProtocolError(
+            f"in `fields` of the {part.kind} from S{part.source} to S{part.destination}: {error}; "
+            f"that kind has the fields {names}"
+        ) from None
     _MESSAGES.add(key, message, size=500 + 2 * len(key))
     return message
 
@@ -181,7 +191,7 @@ def understood(message: ForeignMessage) -> Message | None:
 
 def own_name(message: object) -> str | None:
     """The library's name for a message of a known kind, if its adapter gives one."""
-    if not isinstance(message, ForeignMessage) or message.kind not in ADAPTER_TYPES:
+    if not isinstance(message, ForeignMessage) or message.kind not in KNOWN_KINDS:
         return None
     return _field(message, "name", str)
 
@@ -232,7 +242,9 @@ def _decoded(
     return found
 
 
-_RELAYED_READ_DECODER = msgspec.json.Decoder(_RelayedReadFields)
+_RELAYED_READ_DECODER: msgspec.json.Decoder[Any] = msgspec.json.Decoder(
+    _with_name(_RelayedReadFields)
+)
 _FIELD_DECODERS = {name: msgspec.json.Decoder(fields) for name, fields in MESSAGE_FIELDS.items()}
 _ADAPTER_DECODERS = {name: msgspec.json.Decoder(fields) for name, fields in ADAPTER_FIELDS.items()}
 _RAW_DECODER = msgspec.json.Decoder(dict[str, msgspec.Raw])

@@ -40,6 +40,11 @@ class ReportedState(NodeState):
     skips_pre_vote: bool = field(default=False, kw_only=True)
     """Whether it is configured to campaign without asking for pre-votes."""
 
+    @property
+    def may_await_members(self) -> bool:
+        """Whether the members of its snapshot may still wait for its disk or apply thread."""
+        return False
+
 
 @dataclass(frozen=True, slots=True)
 class Released:

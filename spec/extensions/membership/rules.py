@@ -8,12 +8,12 @@ server believes. The rules here make sure that any two quorums that can still de
 from __future__ import annotations
 
 from raft_ref import election, members, replication, role_name
-from raft_ref.events import HeartbeatTimeout
+from raft_ref.events import Apply, HeartbeatTimeout, Restore
 from raft_ref.extensions import membership, snapshots
 from raft_ref.messages import AppendEntries, InstallSnapshot, RequestVote
 from raft_ref.types import Candidate, Follower, Index, Members
 from spec.describe import members_text, position_text, term_text
-from spec.extensions.disk.evidence import reported_members
+from spec.extensions.disk.evidence import ReportedState, reported_members
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import ObservedStep
 from spec.rule_forms import Mismatch, rule
@@ -275,7 +275,7 @@ def members_applied(step: ObservedStep) -> Mismatch | None:
         while index > log.snapshot_index and after.members_at(index) != reported:
             index = log.configuration_index(index - 1)
     is_replaying = reported == after.members_at(index)
-    return None if is_replaying else _other_members(after)
+    return None if is_replaying or _has_members_before_snapshot(step) else _other_members(after)
 
 
 @rule(
@@ -380,6 +380,22 @@ def _is_without_vote(server: MonitorState) -> bool:
     log = server.state.log
     is_settled = log.configuration_index(log.last_index) <= server.settled_index
     return is_settled and not server.members.is_voter(server.id)
+
+
+def _has_members_before_snapshot(step: ObservedStep) -> bool:
+    """Whether a snapshot still waits for the disk or the apply thread, and the server reports the
+    members that it has applied so far. The log no longer shows those."""
+    state = step.after.state
+    if not (isinstance(state, ReportedState) and state.may_await_members):
+        return False
+    if step.is_restart or step.after.evidence.last_applied >= state.log.snapshot_index:
+        return False
+    for output in reversed(step.outputs):
+        if isinstance(output, Restore):
+            return True  # an earlier snapshot, whose members the log no longer has
+        if isinstance(output, Apply) and output.entry.members is not None:
+            return state.members == output.entry.members
+    return state.members == reported_members(step.before.state)
 
 
 def _other_members(server: MonitorState) -> Mismatch | None:
