@@ -35,7 +35,7 @@ bounds follows the known runs in which breaking the same rule violates a propert
 `stateful`, in which hypothesis chooses the runs. With `simulation`, the adapter takes runs by
 itself, and only the surprising runs are replayed and checked.
 `model_check.libraries` has the adapters that are shipped for real libraries, and `skeletons`
-has those from which users start.
+and `kits` have the code from which users start.
 
 Read `setup`, then the packages `adapter`, `foreign`, `learn` and `play`, whose docstrings give the
 order of their modules. `coverage` decides whether finding nothing means anything, and `describe`

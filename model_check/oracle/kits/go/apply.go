@@ -1,0 +1,84 @@
+// The apply thread, and the snapshots of its state machine. The machine keeps no commands, since
+// raft-ref checks them as they are applied.
+
+package kit
+
+import (
+	"slices"
+
+	"raftref/kit/protocol"
+)
+
+// task is a snapshot or a batch of entries, with the tokens that wait for it.
+type task[E any] struct {
+	snapshot *Snapshot
+	entries  []E
+	tokens   []any
+}
+
+// applyNext lets the apply thread take one turn. A turn ends after a change of members, so that
+// events can come between two changes.
+func (h *Host[M, E]) applyNext() {
+	if snapshot := h.tasks[0].snapshot; snapshot != nil {
+		h.advanceMachine(*snapshot)
+		h.out.Restored = &Position{Index: snapshot.Index, Term: snapshot.Term}
+		if node, isRestorer := h.node.(Restorer); isRestorer {
+			node.Restored(*snapshot)
+		}
+	}
+	for len(h.tasks[0].entries) > 0 {
+		entry := h.tasks[0].entries[0]
+		h.tasks[0].entries = h.tasks[0].entries[1:]
+		if isChange := h.applyEntry(entry); isChange && len(h.tasks[0].entries) > 0 {
+			return
+		}
+	}
+	for _, token := range h.tasks[0].tokens {
+		h.callAfter(0, callback[M]{token: token})
+	}
+	h.tasks = h.tasks[1:]
+}
+
+// applyEntry applies an entry, and returns whether it has changed the members.
+func (h *Host[M, E]) applyEntry(entry E) bool {
+	members := h.machine.Members
+	described := h.describeEntry(entry, members)
+	reported := described.Report(&members)
+	h.out.Applied = append(h.out.Applied, protocol.Applied{Index: described.Index, Entry: reported})
+	h.answerClient(described)
+	if node, isApplier := h.node.(Applier[E]); isApplier {
+		node.Applied(entry)
+	}
+	if reported.Members != nil {
+		h.learners |= h.addedLearners(members)
+		if h.features.MayLoseReads && members.IsSoleVoter(h.ID) { // no reply will confirm them
+			h.reads.DropUnconfirmed()
+		}
+	}
+	h.advanceMachine(Snapshot{Index: described.Index, Term: described.Term, Members: members})
+	return reported.Members != nil
+}
+
+func (h *Host[M, E]) advanceMachine(next Snapshot) {
+	if h.features.StopsWhenRemoved && h.machine.Members.Has(h.ID) && !next.Members.Has(h.ID) {
+		h.isRemoved = true
+	}
+	h.machine = next
+}
+
+// awaitsApply reports whether the node waits for the apply thread.
+func (h *Host[M, E]) awaitsApply() bool {
+	return slices.ContainsFunc(h.tasks, func(t task[E]) bool { return len(t.tokens) > 0 })
+}
+
+// compact lets the node take a snapshot of the state machine, and discard the entries up to index.
+func (h *Host[M, E]) compact(index uint64) {
+	node, hasSnapshots := h.node.(Compactor)
+	snapshot, base := h.machine, h.saved.Base()
+	isSaved := h.saved.Holds(Position{Index: snapshot.Index, Term: snapshot.Term}) && h.log().base == base
+	isNew := index > base.Index || snapshot.Index > h.saved.Snapshot.Index
+	if hasSnapshots && isSaved && isNew && base.Index <= index && max(index, h.saved.Snapshot.Index) <= snapshot.Index {
+		snapshot.Members, snapshot.Data = snapshot.Members.Sorted(), nil
+		h.withoutRaces(func() { node.Compact(snapshot, index) })
+	}
+}

@@ -1,0 +1,104 @@
+// The calls and faults for which raft-ref has no standard event. Saved runs contain their names.
+
+package kit
+
+import "raftref/kit/protocol"
+
+// customEvent is a declaration with its implementation.
+type customEvent[M, E any] struct {
+	protocol.CustomEvent
+	run func(*Host[M, E], protocol.Event)
+}
+
+// builtInEvents returns the events that the node's methods and features allow.
+func (s *setup[M, E]) builtInEvents() (events []customEvent[M, E]) {
+	type declared = protocol.CustomEvent
+	add := func(isPossible bool, event declared, run func(*Host[M, E], protocol.Event)) {
+		if isPossible {
+			events = append(events, customEvent[M, E]{event, run})
+		}
+	}
+	node, atLeader := s.prototype, []string{"leader"}
+	add(is[Campaigner](node),
+		declared{Name: "Campaign", Like: "election_timeout", Description: "the application asks for an election"},
+		func(h *Host[M, E], _ protocol.Event) {
+			if h.features.Sticky { // as an election timeout would
+				h.timeout(ContactTimer)
+			}
+			h.node.(Campaigner).Campaign()
+		})
+	add(is[UnreachableReporter](node),
+		declared{Name: "Unreachable", Argument: "server", Weight: 2, Description: "a message could not be sent"},
+		func(h *Host[M, E], e protocol.Event) {
+			if e.Argument != h.ID {
+				h.node.(UnreachableReporter).Unreachable(e.Argument)
+			}
+		})
+	add(is[SnapshotReporter](node),
+		declared{Name: "SnapshotSent", Argument: "server", ListedOnly: true, Description: "a snapshot was sent"},
+		func(h *Host[M, E], e protocol.Event) { h.reportSnapshot(e.Argument, true) })
+	add(is[SnapshotReporter](node),
+		declared{Name: "SnapshotFailed", Argument: "server", ListedOnly: true, Description: "a snapshot could not be sent"},
+		func(h *Host[M, E], e protocol.Event) { h.reportSnapshot(e.Argument, false) })
+	add(s.features.ReadRetries,
+		declared{Name: "RetryRead", ListedOnly: true, Description: "the oldest read is repeated with its id"},
+		func(h *Host[M, E], _ protocol.Event) { h.retryRead() })
+	add(is[Changer](node),
+		declared{Name: "RedundantChange", Argument: "server", Roles: atLeader, Description: "makes a server what it already is"},
+		func(h *Host[M, E], e protocol.Event) { h.changeNothing(e.Argument) })
+	add(is[BatchProposer](node),
+		declared{Name: "BatchOfCommands", Like: "propose", Description: "one call has the command and an empty entry"},
+		func(h *Host[M, E], e protocol.Event) {
+			h.node.(BatchProposer).ProposeBatch([]Proposal{{Command: []byte(e.Like.Command)}, {}})
+		})
+	add(is[BatchProposer](node) && is[Changer](node),
+		declared{Name: "BatchOfChanges", Like: "change", Description: "one call has an empty entry, the change, and a removal"},
+		func(h *Host[M, E], e protocol.Event) { h.changeInBatch(Members(e.Like.Members)) })
+	add(is[Batcher[M, E]](node),
+		declared{Name: "LateFlush", Arms: true, Weight: 2, Description: "the library's work gathers until an empty write ends"},
+		func(h *Host[M, E], _ protocol.Event) { h.pause() })
+	add(s.features.ConcurrentCompaction,
+		declared{Name: "RacingCompaction", Argument: "number", Max: 11, Arms: true, Weight: 4,
+			Description: "the log is compacted after this number of further reads"},
+		func(h *Host[M, E], e protocol.Event) { h.race = e.Argument + 1 })
+	add(s.features.StopsWhenRemoved,
+		declared{Name: "Shutdown", ListedOnly: true, Description: "the application stops the removed server"},
+		func(h *Host[M, E], _ protocol.Event) { h.shutDown() })
+	return events
+}
+
+// eventFor returns the event that runs a call of the adapter.
+func eventFor[N, M, E any](call Call[N]) customEvent[M, E] {
+	event := protocol.CustomEvent{Name: call.Name, Description: call.Description, Arms: call.Arms}
+	if call.AtServer {
+		event.Argument = "server"
+	} else if call.Max > 0 {
+		event.Argument, event.Max = "number", call.Max
+	}
+	return customEvent[M, E]{event, func(h *Host[M, E], e protocol.Event) { call.Run(h.node.(N), e.Argument) }}
+}
+
+func (h *Host[M, E]) runCustom(event protocol.Event) {
+	for i := range h.events {
+		if h.events[i].Name == event.Name {
+			h.events[i].run(h, event)
+			return
+		}
+	}
+	panic(protocol.AdapterError("this adapter has no event " + event.Name))
+}
+
+// listedEvents returns the events that the application owes, and those that matter now.
+func (h *Host[M, E]) listedEvents() (due, offered []protocol.ListedEvent) {
+	if h.isRemoved && !h.isShutDown {
+		due = []protocol.ListedEvent{{Name: "Shutdown"}}
+	}
+	for _, peer := range h.snapshotsTo {
+		offered = append(offered, protocol.ListedEvent{Name: "SnapshotSent", Argument: peer},
+			protocol.ListedEvent{Name: "SnapshotFailed", Argument: peer})
+	}
+	if _, waits := h.reads.Retryable(); waits && h.features.ReadRetries {
+		offered = append(offered, protocol.ListedEvent{Name: "RetryRead"})
+	}
+	return due, offered
+}

@@ -1,0 +1,3 @@
+module raftref/kit
+
+go 1.22

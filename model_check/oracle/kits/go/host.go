@@ -1,0 +1,208 @@
+// The calls by which a node hands its library's work to the kit.
+
+package kit
+
+import (
+	"fmt"
+	"slices"
+
+	"raftref/kit/protocol"
+)
+
+// Host is the world of one server. Call it in the most daring order that the library's
+// documentation allows: each wait that you add hides the bugs that it prevents.
+//
+// Each Save is a write of its own. Writes become durable in order, but at any later time, so a
+// crash can come before and between them. Send and Apply do not wait for them, except after Sync.
+type Host[M, E any] struct {
+	Settings
+	*setup[M, E]
+	lasting[E]
+	volatile[M, E]
+	out protocol.Outputs
+}
+
+// Disk returns all that the node has saved, durable or not. In Start, that is what the crash has
+// left. It can serve as the library's storage, and must not be changed.
+func (h *Host[M, E]) Disk() *Disk[E] { return &h.saved }
+
+// Machine returns the state machine: its last applied entry, and the members as of that entry.
+// After a restart, it is the disk's snapshot.
+func (h *Host[M, E]) Machine() Snapshot { return h.machine }
+
+// IsNew reports, during Start, whether the server starts for the first time and with an empty disk.
+func (h *Host[M, E]) IsNew() bool { return h.isNew }
+
+// BootstrapVoters returns the first voters if the server is new and is among them, and else nil.
+func (h *Host[M, E]) BootstrapVoters() []uint64 {
+	if h.isNew && slices.Contains(h.cluster.Voters, h.ID) {
+		return slices.Clone(h.cluster.Voters)
+	}
+	return nil
+}
+
+// JoinedAs returns whether the server was first added as a Voter or as a Learner. Like a file of
+// settings, it stays the same after a promotion and a restart. It needs Features.StartsOnJoin.
+func (h *Host[M, E]) JoinedAs() Suffrage { return h.joinedAs }
+
+// SaveState writes the term, the vote and the commit index, which is 0 if the library stores none.
+func (h *Host[M, E]) SaveState(term, vote, commit uint64) {
+	next := h.saved
+	next.Term, next.Vote, next.Commit = term, vote, commit
+	if term != h.saved.Term || vote != h.saved.Vote {
+		h.save(next)
+	} else if commit != h.saved.Commit {
+		h.saveQuietly(next)
+	}
+}
+
+// SaveEntries writes consecutive entries in place of all entries from the first of them on. A
+// crash may keep only some. The library must not change the slice until it is synced or durable.
+func (h *Host[M, E]) SaveEntries(entries ...E) {
+	if len(entries) == 0 {
+		return
+	}
+	if half := entries[:len(entries)/2]; len(half) > 0 && h.splitsWrites && !h.saved.Holds(h.lastOf(half)) {
+		h.save(h.saved.WithEntries(half))
+	}
+	h.save(h.saved.WithEntries(entries))
+	w := h.lastWrite()
+	w.lent = append(w.lent, lentEntries[E]{entries, h.lastOf(entries)})
+}
+
+// Truncate deletes the entries after index.
+func (h *Host[M, E]) Truncate(index uint64) {
+	if index < h.saved.LastIndex() {
+		h.save(h.saved.Truncated(index))
+	}
+}
+
+// SaveSnapshot writes a leader's snapshot in place of the whole log. Also call Restore.
+func (h *Host[M, E]) SaveSnapshot(snapshot Snapshot) { h.save(h.saved.WithSnapshot(snapshot)) }
+
+// SaveCompaction writes a snapshot whose last entry is in the log, and discards the entries up to
+// index. It raises the stored commit index to the snapshot.
+func (h *Host[M, E]) SaveCompaction(snapshot Snapshot, index uint64) {
+	if h.beforeCompaction == nil {
+		before := h.saved.view
+		h.beforeCompaction = &before
+	}
+	if next := h.saved.Compacted(snapshot, index); len(h.writes) == 0 && !h.isAtomic {
+		h.saved, h.durable = next, next // a crash before this write equals a crash before the event
+	} else {
+		h.save(next)
+	}
+}
+
+// SaveData replaces Disk.Data, which has what else the library stores. The value must not change.
+func (h *Host[M, E]) SaveData(data any) {
+	next := h.saved
+	next.Data = data
+	h.saveQuietly(next)
+}
+
+// Atomically makes one write of the saves in the function. Use it only if the library requires
+// such a storage, or brings it.
+func (h *Host[M, E]) Atomically(saves func()) {
+	wasAtomic := h.isAtomic
+	h.isAtomic = true
+	saves()
+	h.isAtomic = wasAtomic
+	h.isWriteOpen = h.isWriteOpen && (wasAtomic || !h.splitsWrites)
+}
+
+// Sync blocks the server until all writes are durable. The call returns at once, but later
+// messages wait for the writes, and so does the next event. A crash meanwhile loses the messages.
+func (h *Host[M, E]) Sync() {
+	h.closeWrite()
+	if h.blocking = len(h.writes); h.blocking > 0 {
+		for _, w := range h.writes {
+			w.lent = nil
+		}
+	}
+}
+
+// Send sends messages now. The kit copies them. A message to the server itself is never lost.
+func (h *Host[M, E]) Send(messages ...M) { h.sendAfter(h.blocking, messages) }
+
+// SendAfterSave sends messages once the writes so far are durable. The server runs on meanwhile.
+func (h *Host[M, E]) SendAfterSave(messages ...M) {
+	if len(messages) > 0 {
+		h.closeWrite()
+		h.sendAfter(len(h.writes), messages)
+	}
+}
+
+// AfterSave calls the node's Done once the writes so far are durable. The server runs on
+// meanwhile. The token is any value but a function.
+func (h *Host[M, E]) AfterSave(token any) {
+	h.checkToken(token)
+	h.closeWrite()
+	h.callAfter(len(h.writes), callback[M]{token: token})
+}
+
+// Apply passes committed entries, including no-ops and changes, to the apply thread, which may
+// lag. The library must not change the slice until they are applied.
+func (h *Host[M, E]) Apply(entries ...E) {
+	if len(entries) > 0 {
+		h.reveal(0, h.lastOf(entries).Index)
+		h.tasks = append(h.tasks, task[E]{entries: entries})
+	}
+}
+
+// Restore passes a leader's snapshot to the apply thread.
+func (h *Host[M, E]) Restore(snapshot Snapshot) {
+	snapshot.Members = snapshot.Members.Sorted()
+	h.tasks = append(h.tasks, task[E]{snapshot: &snapshot})
+}
+
+// WaitForApply returns when the apply thread has done all its work.
+func (h *Host[M, E]) WaitForApply() {
+	for len(h.tasks) > 0 {
+		h.applyNext()
+	}
+}
+
+// AfterApply calls the node's Done once the apply thread has done its work so far.
+func (h *Host[M, E]) AfterApply(token any) {
+	if h.checkToken(token); len(h.tasks) == 0 {
+		h.callAfter(0, callback[M]{token: token})
+		return
+	}
+	last := &h.tasks[len(h.tasks)-1]
+	last.tokens = append(last.tokens, token)
+}
+
+// ReadReady lets the kit answer a read once the entries up to index are applied.
+func (h *Host[M, E]) ReadReady(id, index uint64) { h.reads.Confirm(id, index) }
+
+// ReadFailed ends a read that the library has refused.
+func (h *Host[M, E]) ReadFailed(id uint64) { h.reads.Drop(id) }
+
+// Answer reports what the library has told the client of a command, such as a late refusal.
+// Without Features.OwnAnswers, the kit answers "committed" when the command's entry is applied.
+func (h *Host[M, E]) Answer(answer Answer) {
+	if answer.Outcome == "committed" {
+		h.reveal(0, answer.Index)
+	}
+	h.out.Answers = append(h.out.Answers, answer)
+}
+
+// Race marks a point at which another thread may compact the log. With
+// Features.ConcurrentCompaction, call it first in each method by which the library reads the log.
+func (h *Host[M, E]) Race() {
+	if h.race == 0 || !h.mayRace || h.machine.Index <= h.saved.Base().Index {
+		return
+	}
+	if h.race--; h.race == 0 {
+		h.compact(h.machine.Index)
+	}
+}
+
+// Require reports that the promise of this name is broken, unless the condition holds.
+func (h *Host[M, E]) Require(promise string, condition bool, format string, arguments ...any) {
+	if !condition {
+		details := fmt.Sprintf(format, arguments...)
+		h.out.Broken = append(h.out.Broken, protocol.BrokenPromise{Promise: promise, Details: details})
+	}
+}

@@ -1,0 +1,225 @@
+// The handshake: what an adapter declares to raft-ref follows from its node's methods and features.
+
+package kit
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"reflect"
+	"runtime"
+	"runtime/debug"
+	"slices"
+	"strings"
+
+	"raftref/kit/protocol"
+)
+
+// setup is the part of a host that is the same in all runs with the same settings.
+type setup[M, E any] struct {
+	startNode       func(*Host[M, E]) Node[M]
+	describeMessage func(M) Message[E]
+	describeEntry   func(E, Members) Entry
+	// prototype is the zero value of the node's type, which shows its methods.
+	prototype     any
+	codec         *codec
+	fingerprinter *Fingerprinter
+	events        []customEvent[M, E]
+	buffer        []byte
+
+	features                                             Features
+	hasMembership, skipsPreVote                          bool
+	hasSlowDisk, splitsWrites, hasSlowApply, flushesLate bool
+}
+
+func is[Interface any](node any) bool {
+	_, implements := node.(Interface)
+	return implements
+}
+
+// Run answers raft-ref's requests until its input ends. Call it from main.
+func Run[N Node[M], M, E any](library Library[N, M, E]) {
+	// raft-ref starts a process for each core, and runs leave much garbage on a small heap.
+	runtime.GOMAXPROCS(1)
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(400)
+	}
+	protocol.Serve(library.handshake())
+}
+
+// handshake returns the function that answers the request "init".
+func (l Library[N, M, E]) handshake() func(protocol.Cluster) (protocol.Adapter, error) {
+	var prototype N
+	common := setup[M, E]{
+		startNode:       func(h *Host[M, E]) Node[M] { return l.Start(h) },
+		describeMessage: l.DescribeMessage, describeEntry: l.DescribeEntry, prototype: prototype,
+		codec: newCodec(l.Types), fingerprinter: NewFingerprinter(l.Ignore...),
+		hasMembership: is[Changer](prototype) || is[JointChanger](prototype),
+	}
+	common.fingerprinter.ignoreHost(reflect.TypeFor[Host[M, E]]())
+	isVerified := false
+	return func(cluster protocol.Cluster) (adapter protocol.Adapter, err error) {
+		if !isVerified {
+			err = l.verify()
+		}
+		if err == nil {
+			adapter, err = l.adapter(common, &cluster)
+		}
+		if err == nil && !isVerified {
+			err = verifyStarts[M, E](adapter)
+			isVerified = err == nil
+		}
+		return adapter, err
+	}
+}
+
+// adapter returns the declarations and the servers for a cluster.
+func (l Library[N, M, E]) adapter(common setup[M, E], cluster *protocol.Cluster) (protocol.Adapter, error) {
+	declared := append(slices.Clone(declaredSettings), slowDisk.declared, splitWrites.declared, slowApply.declared)
+	isBatcher := is[Batcher[M, E]](common.prototype)
+	if isBatcher {
+		declared = append(declared, lateFlush.declared)
+	}
+	settings, features := make([]Settings, len(cluster.Nodes)), make([]Features, len(cluster.Nodes))
+	for i, id := range cluster.Nodes {
+		var err error
+		if settings[i], err = readSettings(cluster, id, declared); err != nil {
+			return protocol.Adapter{}, err
+		}
+		if l.Features != nil {
+			features[i] = l.Features(settings[i])
+		}
+	}
+	if err := common.adopt(features); err != nil {
+		return protocol.Adapter{}, err
+	}
+	common.hasSlowDisk = slowDisk.At(settings[0])
+	common.splitsWrites = splitWrites.At(settings[0]) && common.hasSlowDisk
+	common.hasSlowApply = slowApply.At(settings[0]) && !common.features.AppliesAtOnce
+	common.events = common.builtInEvents()
+	for _, call := range l.Calls {
+		common.events = append(common.events, eventFor[N, M, E](call))
+	}
+	setups := make([]setup[M, E], len(settings))
+	for i := range setups {
+		setups[i] = common
+		setups[i].skipsPreVote = common.features.PreVote && !features[i].PreVote
+		setups[i].flushesLate = isBatcher && lateFlush.At(settings[i])
+	}
+
+	adapter := common.declarations()
+	adapter.Name, adapter.LeftOut, adapter.SimulationSpeed = l.Name, l.LeftOut, cmp.Or(l.StepsPerSecond, 50_000)
+	adapter.Promises = append(slices.Clone(l.Promises), stableEntries)
+	for _, setting := range declared {
+		adapter.Settings = append(adapter.Settings, setting.under(cluster))
+	}
+	if slices.ContainsFunc(declared, func(s *declaredSetting) bool { return s.wide != nil }) {
+		adapter.Reports = append(adapter.Reports, wideLimits)
+	}
+	adapter.NewServer = func(id uint64, origin Position) protocol.Server {
+		return newServer(&setups[id-1], settings[id-1], origin)
+	}
+	return adapter, nil
+}
+
+// adopt takes the features of the servers as those of their cluster.
+func (s *setup[M, E]) adopt(servers []Features) error {
+	f := servers[0]
+	f.PreVote = slices.ContainsFunc(servers, func(each Features) bool { return each.PreVote })
+	for _, each := range servers {
+		if each.PreVote = f.PreVote; each != f {
+			return fmt.Errorf("the servers differ in %s: declare its setting as Shared()", s.fingerprinter.difference(each, f))
+		}
+	}
+	// A feature counts once the node has the methods for it, so that an adapter can grow in steps.
+	f.FollowerReads = f.FollowerReads && is[Reader](s.prototype)
+	f.ReadRetries = f.ReadRetries && is[Reader](s.prototype)
+	f.AutoLeave = f.AutoLeave && is[JointChanger](s.prototype)
+	f.ConcurrentCompaction = f.ConcurrentCompaction && is[Compactor](s.prototype)
+	f.StopsWhenRemoved = f.StopsWhenRemoved && s.hasMembership
+	s.features = f
+	return nil
+}
+
+// declarations returns the features, events and fields that the servers provide.
+func (s *setup[M, E]) declarations() protocol.Adapter {
+	a := protocol.Adapter{HarmlessKinds: []string{forwardedKind}}
+	declare := func(isOn bool, features, reports string) {
+		if isOn {
+			a.Features = append(a.Features, strings.Fields(features)...)
+			a.Reports = append(a.Reports, strings.Fields(reports)...)
+		}
+	}
+	f, node := s.features, s.prototype
+	declare(true, "", "applied redirect answers no_unknown_fetches")
+	declare(!f.NewClustersOnly, "", "initial_snapshot")
+	declare(s.hasSlowDisk, "", "disk sole_voter_waits")
+	declare(s.hasSlowApply, "", "apply_turn")
+	declare(f.NoOp, "noop", "")
+	declare(f.PreVote, "pre_vote", "")
+	declare(f.Sticky, "sticky", "contact_lost")
+	declare(f.CheckQuorum, "check_quorum", "quorum_check")
+	declare(is[Transferrer](node), "transfer", "transfer transfer_timeout transferee")
+	declare(is[Compactor](node), "snapshots", "compact")
+	declare(is[SnapshotReporter](node), "", "resends_snapshots")
+	declare(is[Reader](node), "read_index", "read")
+	declare(is[Reader](node) && !f.MayLoseReads, "", "answers_every_read")
+	declare(f.FollowerReads, "follower_reads", "")
+	declare(s.hasMembership, "", "change")
+	declare(s.hasMembership && is[MembersReporter](node), "", "members")
+	declare(s.hasMembership && f.MembersOnApply, "members_on_apply", "")
+	declare(is[Changer](node), "single_server_changes", "")
+	declare(is[JointChanger](node), "joint_consensus", "")
+	declare(f.AutoLeave, "auto_leave", "")
+	if s.hasMembership && (f.UniqueIDs || f.StopsWhenRemoved) {
+		a.Requires = []string{"unique_ids"}
+	}
+	for _, event := range s.events {
+		a.Events = append(a.Events, event.CustomEvent)
+	}
+	return a
+}
+
+// verify returns an error if a part of the library is missing, or if the node nearly implements an
+// optional interface. Go would take such a node silently, without the feature.
+func (l Library[N, M, E]) verify() error {
+	node := reflect.TypeFor[N]()
+	if l.Name == "" || l.Start == nil || l.DescribeMessage == nil || l.DescribeEntry == nil {
+		return errors.New("a kit.Library needs Name, Start, DescribeMessage and DescribeEntry")
+	}
+	if node.Kind() != reflect.Pointer {
+		return fmt.Errorf("the node's type %v may hide optional methods: let Start return a pointer to a struct", node)
+	}
+	for _, pointer := range []any{
+		new(Flusher), new(Batcher[M, E]), new(Continuer), new(Applier[E]), new(Restorer), new(Compactor),
+		new(SnapshotReporter), new(UnreachableReporter), new(Reader), new(Changer), new(JointChanger),
+		new(MembersReporter), new(BatchProposer), new(Transferrer), new(Campaigner),
+	} {
+		optional, hasAny, methods := reflect.TypeOf(pointer).Elem(), false, []string{}
+		for i := range optional.NumMethod() {
+			method := optional.Method(i)
+			_, has := node.MethodByName(method.Name)
+			hasAny, methods = hasAny || has, append(methods, method.Name+strings.TrimPrefix(method.Type.String(), "func"))
+		}
+		if hasAny && !node.Implements(optional) {
+			return fmt.Errorf("%v is nearly a kit.%s: give it exactly %s, or rename its method",
+				node, typeName(optional), strings.Join(methods, " and "))
+		}
+	}
+	return nil
+}
+
+// verifyStarts returns an error that names a field in which two new servers differ.
+func verifyStarts[M, E any](adapter protocol.Adapter) error {
+	const tries = 8
+	first := adapter.NewServer(1, Position{}).(server[M, E])
+	for range tries {
+		other := adapter.NewServer(1, Position{}).(server[M, E])
+		if field := first.fingerprinter.difference(first.node, other.node); field != "" {
+			return fmt.Errorf("two new servers differ in a field: make it deterministic or, "+
+				"if no step depends on it, add %q to Library.Ignore", field)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,342 @@
+// One server as raft-ref sees it: its starts and its shutdown, its events, and its state.
+
+package kit
+
+import (
+	"fmt"
+	"slices"
+
+	"raftref/kit/protocol"
+)
+
+// lasting is the state of a host that survives a crash.
+type lasting[E any] struct {
+	durable    Disk[E]
+	readsBegun uint64
+	// learners has a bit for each server that is known to have joined as a learner. It travels with
+	// the messages, and stands for the operator's knowledge.
+	learners              uint64
+	joinedAs              Suffrage
+	isRemoved, isShutDown bool
+}
+
+// volatile is the state of a host that a crash loses.
+type volatile[M, E any] struct {
+	// node is nil during Start, and until a server with Features.StartsOnJoin has joined.
+	node    Node[M]
+	batcher Batcher[M, E]
+	isNew   bool
+
+	saved  Disk[E]
+	writes []*write[M, E]
+	// blocking counts the oldest writes, for which a Sync waits.
+	blocking int
+	// isWriteOpen is whether the next save joins the last write.
+	isWriteOpen, isAtomic bool
+	// hasRevealed is whether a term or a commit has got out before its write; see runsAhead.
+	hasRevealed bool
+	callbacks   []callback[M]
+
+	// made and leaving are the messages of this event. unflushed are those still in the library.
+	made, leaving, unflushed []*outgoing[E]
+	beforeCompaction         *LogView[E]
+	// snapshotsTo has the peers about whose snapshot the library awaits a report.
+	snapshotsTo []uint64
+
+	machine Snapshot
+	tasks   []task[E]
+	// race counts down the calls of Race until a compaction.
+	race    uint64
+	mayRace bool
+
+	clients []client
+	reads   Reads
+	rounds  rounds
+}
+
+// server implements protocol.Server, whose methods are not for nodes.
+type server[M, E any] struct{ *Host[M, E] }
+
+// newServer returns a server of a new cluster, or of a cluster that begins at a term or a snapshot.
+func newServer[M, E any](setup *setup[M, E], settings Settings, origin Position) server[M, E] {
+	h := &Host[M, E]{Settings: settings, setup: setup}
+	snapshot := Snapshot{Members: Members{Voters: h.cluster.Voters}}
+	bootstraps := h.features.Bootstraps && origin.Index == 0
+	if bootstraps {
+		snapshot.Members = Members{}
+	} else if origin.Index > 0 {
+		snapshot.Index, snapshot.Term = origin.Index, origin.Term
+	}
+	h.durable = NewDisk(snapshot, h.describeEntry)
+	waitsToJoin := h.features.StartsOnJoin && !slices.Contains(h.cluster.Voters, h.ID)
+	if !waitsToJoin && origin.Index == 0 {
+		h.start(true)
+		h.finishWork()
+	}
+	if waitsToJoin {
+		h.durable.Term = origin.Term
+		h.crash()
+	} else if h.node == nil || origin.Term > h.durable.Term {
+		h.durable.Term, h.durable.Vote, h.out = origin.Term, 0, protocol.Outputs{}
+		h.start(false)
+		h.finishWork()
+	}
+	h.finishEvent()
+	return server[M, E]{h} // its first event has the outputs so far
+}
+
+func (h *Host[M, E]) crash() {
+	h.volatile = volatile[M, E]{saved: h.durable, machine: h.durable.Snapshot}
+}
+
+// start starts a node from the durable state.
+func (h *Host[M, E]) start(isNew bool) {
+	h.crash()
+	h.isNew = isNew
+	h.node = h.startNode(h)
+	h.batcher, _ = h.node.(Batcher[M, E])
+	h.isNew = false
+}
+
+// finishWork completes all writes and applies all entries.
+func (h *Host[M, E]) finishWork() {
+	for h.settle(); len(h.writes)+len(h.tasks) > 0; h.settle() {
+		h.persist()
+	}
+	h.durable = h.saved
+}
+
+// join starts a server to which the cluster has sent its first message.
+func (h *Host[M, E]) join() {
+	if h.learners>>h.ID&1 == 1 {
+		h.joinedAs = Learner
+	}
+	h.start(h.durable.Term == 0)
+}
+
+// addedLearners returns a bit for each learner that the state machine does not know.
+func (h *Host[M, E]) addedLearners(members Members) (bits uint64) {
+	for _, id := range members.Learners {
+		if h.features.StartsOnJoin && !h.machine.Members.Has(id) {
+			bits |= 1 << id
+		}
+	}
+	return bits
+}
+
+func (h *Host[M, E]) knownLearners() uint64 {
+	if h.features.StartsOnJoin && !h.features.MembersOnApply {
+		return h.learners | h.addedLearners(h.lastMembers())
+	}
+	return h.learners
+}
+
+// shutDown stops a removed server, after its outstanding work.
+func (h *Host[M, E]) shutDown() {
+	if h.isRemoved {
+		h.finishWork()
+		h.isShutDown, h.reads, h.clients, h.snapshotsTo = true, Reads{}, nil, nil
+	}
+}
+
+// Handle processes one event.
+func (s server[M, E]) Handle(event protocol.Event) (out protocol.Outputs) {
+	h := s.Host
+	switch {
+	case h.node == nil && event.Type != "deliver":
+	case event.Type == "restart":
+		h.out, h.isShutDown = protocol.Outputs{}, false // until it sees again that it is removed
+		h.start(false)
+		h.settle()
+	case !h.isShutDown:
+		h.mayRace = true
+		h.dispatch(event)
+		h.settle()
+	}
+	h.finishEvent()
+	out, h.out = h.out, protocol.Outputs{}
+	return out
+}
+
+func (h *Host[M, E]) dispatch(event protocol.Event) {
+	switch event.Type {
+	case "persist":
+		h.persist()
+		return
+	case "apply_turn":
+		h.applyNext()
+		return
+	}
+	for h.blocking > 0 {
+		h.completeWrite()
+	}
+	switch event.Type {
+	case "deliver":
+		h.deliver(event.From, event.Payload)
+	case "propose":
+		h.propose(event.Command)
+	case "read":
+		h.read(event.Read)
+	case "change":
+		h.change(Members(event.Members))
+	case "transfer":
+		h.node.(Transferrer).Transfer(event.Target)
+	case "compact":
+		h.compact(event.Index)
+	case "election_timeout":
+		h.timeout(ElectionTimer)
+	case "contact_lost":
+		h.timeout(ContactTimer)
+	case "heartbeat_timeout":
+		h.timeout(HeartbeatTimer)
+	case "quorum_check", "transfer_timeout":
+		h.timeout(LeaderTimer)
+	case "custom":
+		h.runCustom(event)
+	}
+	if h.flushesLate && !h.isShutDown && h.hasUnflushedState() {
+		h.pause()
+	}
+}
+
+// persist completes the oldest write. A node without a write waits for its apply thread instead.
+func (h *Host[M, E]) persist() {
+	if len(h.writes) > 0 {
+		h.completeWrite()
+	} else {
+		h.WaitForApply()
+	}
+}
+
+func (h *Host[M, E]) timeout(timer Timer) {
+	if h.leads() != (timer == HeartbeatTimer || timer == LeaderTimer) {
+		return
+	}
+	h.node.Timeout(timer)
+	if timer == HeartbeatTimer {
+		// Either report is valid, since a snapshot that was sent in full may still be lost.
+		for _, peer := range slices.Clone(h.snapshotsTo) {
+			h.reportSnapshot(peer, h.ID%2 == 0)
+		}
+	}
+}
+
+const (
+	// maxIdleCalls is the number of calls in a row without progress that count as a livelock.
+	maxIdleCalls = 50_000
+	// maxUnflushed is the number of messages at which a batch ends, so that bursts stay cheap.
+	maxUnflushed = 64
+)
+
+// settle does all work that need not wait for the events "persist" and "apply_turn".
+func (h *Host[M, E]) settle() {
+	flusher, canFlush := h.node.(Flusher)
+	for idle := 0; idle < maxIdleCalls; idle++ {
+		applied := h.machine.Index
+		switch {
+		case len(h.callbacks) > 0:
+			next := h.callbacks[0]
+			if h.callbacks = h.callbacks[1:]; next.message != nil {
+				h.node.Step(h.ID, *next.message)
+			} else {
+				h.node.(Continuer).Done(next.token)
+			}
+		case len(h.writes) > 0 && !h.hasSlowDisk:
+			h.completeWrite()
+		case len(h.tasks) > 0 && !h.hasSlowApply:
+			h.applyNext()
+		case canFlush && !h.isPaused() && flusher.Flush():
+		case len(h.writes) > 0 && (len(h.unflushed) > maxUnflushed || h.runsAhead()):
+			h.completeWrite()
+		case !h.hasSlowDisk && h.awaitsApply() && h.hasUnflushedWork(): // raft-ref sees no disk to wait for
+			h.applyNext()
+		default:
+			return
+		}
+		if h.machine.Index > applied {
+			idle = 0
+		}
+	}
+	panic(fmt.Sprint("the server never comes to rest: it still has work after ", maxIdleCalls, " calls"))
+}
+
+func (h *Host[M, E]) hasUnflushedWork() bool {
+	if h.batcher == nil {
+		return false
+	}
+	_, _, messages := h.unflushedWork()
+	return len(messages) > 0 || h.hasUnflushedState()
+}
+
+// finishEvent collects the outputs of an event.
+func (h *Host[M, E]) finishEvent() {
+	h.mayRace, h.isWriteOpen, h.hasRevealed = false, false, h.hasRevealed && len(h.writes) > 0
+	h.trackTerm()
+	h.finishMessages()
+	h.out.ReadReady = h.reads.Answer(h.machine.Index)
+}
+
+// withoutRaces runs a call of the kit's own, during which Race does nothing.
+func (h *Host[M, E]) withoutRaces(call func()) {
+	mayRace := h.mayRace
+	h.mayRace = false
+	call()
+	h.mayRace = mayRace
+}
+
+func (h *Host[M, E]) status() (status Status) {
+	if h.node == nil {
+		return Status{Term: h.saved.Term, Commit: h.saved.Commit}
+	}
+	h.withoutRaces(func() { status = h.node.Status() })
+	return status
+}
+
+func (h *Host[M, E]) unflushedWork() (snapshot *Snapshot, entries []E, messages []M) {
+	h.withoutRaces(func() { snapshot, entries, messages = h.batcher.Unflushed() })
+	return snapshot, entries, messages
+}
+
+func (h *Host[M, E]) leads() bool { return h.status().Role == Leader }
+
+var roleNames = [...]string{Follower: "follower", Candidate: "candidate", Leader: "leader", PreCandidate: "pre_candidate"}
+
+// State returns the state in the protocol's form.
+func (s server[M, E]) State() protocol.State {
+	h := s.Host
+	status := h.status()
+	state := protocol.State{Stored: h.log().Report(status.Term, status.Vote, h.hasMembership),
+		Role: roleNames[status.Role], CommitIndex: status.Commit, ShutDown: h.isShutDown, SkipsPreVote: h.skipsPreVote}
+	state.Due, state.Offered = h.listedEvents()
+	if h.hasSlowDisk {
+		state.Disk = h.reportDisk(state.Stored)
+	}
+	if h.hasSlowApply {
+		backlog := len(h.tasks)
+		state.Backlog = &backlog
+	}
+	if is[Reader](h.prototype) {
+		state.Reads = &protocol.Reads{Pending: h.reads.Numbers(), Round: h.rounds.begun}
+	}
+	if is[Transferrer](h.prototype) {
+		if state.Transferee = new(protocol.OptionalID); h.node != nil {
+			*state.Transferee = protocol.OptionalID(h.node.(Transferrer).Transferee())
+		}
+	}
+	if h.hasMembership && is[MembersReporter](h.prototype) {
+		members := h.machine.Members
+		if h.node != nil {
+			members = h.node.(MembersReporter).Members()
+		}
+		state.Members = members.Sorted().reported()
+	}
+	return state
+}
+
+// notCompared has the kit's fields that the State covers, or that have no influence.
+var notCompared = []string{"volatile.batcher", "volatile.unflushed", "write.messages", "Disk.used", "Disk.view"}
+
+// Fingerprint returns an encoding of the node and the host.
+func (s server[M, E]) Fingerprint() string {
+	return s.fingerprinter.Of(&s.lasting, &s.volatile, len(s.out.Applied), len(s.out.Messages))
+}

@@ -1,0 +1,45 @@
+// The timers of a server. raft-ref has no clock: it decides which timer expires.
+
+package kit
+
+// Timer names a timeout. The kit fires each timer only in the roles that have it.
+type Timer uint8
+
+// The timers.
+const (
+	// ElectionTimer lets the longest election timeout pass at a non-leader.
+	ElectionTimer Timer = iota
+	// HeartbeatTimer makes a leader send heartbeats, and repeat what was lost.
+	HeartbeatTimer
+	// ContactTimer lets the shortest election timeout pass at a non-leader, without an election.
+	// It comes only with Features.Sticky.
+	ContactTimer
+	// LeaderTimer lets an election timeout pass at a leader, which checks its quorum and gives up a
+	// transfer. It comes only with those features.
+	LeaderTimer
+)
+
+// patience is the number of shortest election timeouts that a random timeout may take.
+const patience = 10
+
+// Tick fires a timer of a library in which one tick advances two counters: the ticks since the
+// election timer and the heartbeat timer were reset. electionTicks is the shortest election
+// timeout. Configure a heartbeat interval of at least two ticks, and get the counters by [Field].
+func Tick[T ~int | ~int32 | ~int64 | ~uint | ~uint32 | ~uint64](timer Timer, election, heartbeat *T, electionTicks T, tick func()) {
+	switch timer {
+	case ElectionTimer:
+		*election = patience * electionTicks
+		tick()
+		*election = min(*election, electionTicks)
+	case ContactTimer:
+		*election = electionTicks
+	case HeartbeatTimer:
+		*election, *heartbeat = 0, electionTicks
+		tick()
+		*election, *heartbeat = 0, 0
+	case LeaderTimer:
+		*election, *heartbeat = electionTicks, 0
+		tick()
+		*election, *heartbeat = 0, 0
+	}
+}

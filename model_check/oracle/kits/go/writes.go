@@ -1,0 +1,184 @@
+// The queue of writes between what a node has saved and what is durable.
+//
+// A blocking Sync is simulated without a thread. The node runs to the end of its event, but the
+// messages after the Sync stay with the write, and the write completes before the next event. So a
+// crash in between looks from outside exactly like a crash during the Sync.
+
+package kit
+
+import (
+	"reflect"
+
+	"raftref/kit/protocol"
+)
+
+// write is a write that is not durable yet, with the work that waits for it.
+type write[M, E any] struct {
+	disk      Disk[E]
+	messages  []*outgoing[E]
+	callbacks []callback[M]
+	lent      []lentEntries[E]
+	// isPause marks a write that changes nothing, and before whose end the kit calls no Flush.
+	isPause bool
+}
+
+// callback is a message of a server to itself, or else a token for Done.
+type callback[M any] struct {
+	message *M
+	token   any
+}
+
+// lentEntries is a slice of the library that a real disk would still be reading.
+type lentEntries[E any] struct {
+	entries []E
+	last    Position
+}
+
+// maxWrites is the length of the queue from which a write joins the last, as in a group commit.
+const maxWrites = 8
+
+var stableEntries = Promise{Name: "stable-entries", Source: "the kit, Host.SaveEntries", Harm: "safety",
+	Text: "Entries that were handed out for writing do not change until they are written."}
+
+func (h *Host[M, E]) lastWrite() *write[M, E] { return h.writes[len(h.writes)-1] }
+
+func (h *Host[M, E]) lastOf(entries []E) Position {
+	last := h.describeEntry(entries[len(entries)-1], Members{})
+	return Position{Index: last.Index, Term: last.Term}
+}
+
+// save queues a write that leads to this content.
+func (h *Host[M, E]) save(next Disk[E]) {
+	isFull := len(h.writes) >= maxWrites && len(h.writes) > h.blocking
+	if len(h.writes) == 0 || !h.isWriteOpen && !isFull {
+		h.writes = append(h.writes, &write[M, E]{})
+	}
+	h.saved, h.lastWrite().disk, h.isWriteOpen = next, next, h.isAtomic || !h.splitsWrites
+}
+
+// saveQuietly saves a change that raft-ref cannot see. At an idle disk it needs no step of its
+// own: it becomes durable with the next write, or when something waits for it.
+func (h *Host[M, E]) saveQuietly(next Disk[E]) {
+	if len(h.writes) == 0 {
+		h.saved = next
+	} else {
+		h.save(next)
+	}
+}
+
+// closeWrite ends the last write, since something is going to wait for it.
+func (h *Host[M, E]) closeWrite() {
+	if h.isAtomic {
+		panic(protocol.AdapterError("nothing can wait for the disk inside Atomically: move that call after it"))
+	}
+	if h.isWriteOpen = false; len(h.writes) == 0 {
+		h.durable = h.saved
+	}
+}
+
+func (h *Host[M, E]) checkToken(token any) {
+	if _, hasDone := h.node.(Continuer); !hasDone && h.node != nil {
+		panic(protocol.AdapterError("AfterSave and AfterApply need the node's method Done(token any)"))
+	}
+	if reflect.ValueOf(token).Kind() == reflect.Func {
+		panic(protocol.AdapterError("a token is a function, which the kit cannot compare: pass its data instead"))
+	}
+}
+
+// callAfter queues a callback behind this number of writes.
+func (h *Host[M, E]) callAfter(writes int, c callback[M]) {
+	queue := &h.callbacks
+	if writes > h.blocking { // otherwise the node runs ahead, as after any Sync
+		queue = &h.writes[writes-1].callbacks
+	}
+	*queue = append(*queue, c)
+}
+
+// completeWrite makes the oldest write durable, and releases the work that has waited for it.
+func (h *Host[M, E]) completeWrite() {
+	w := h.writes[0]
+	h.writes, h.durable, h.blocking = h.writes[1:], w.disk, max(h.blocking-1, 0)
+	h.leaving, h.callbacks = append(h.leaving, w.messages...), append(h.callbacks, w.callbacks...)
+	for _, lent := range w.lent {
+		if now := h.lastOf(lent.entries); now != lent.last {
+			h.Require(stableEntries.Name, false, "entry %d of term %d became entry %d of term %d",
+				lent.last.Index, lent.last.Term, now.Index, now.Term)
+		}
+	}
+}
+
+// pause lets the work of the next events gather in one batch.
+func (h *Host[M, E]) pause() {
+	if h.hasSlowDisk && !h.isPaused() {
+		h.writes, h.isWriteOpen = append(h.writes, &write[M, E]{disk: h.saved, isPause: true}), false
+	}
+}
+
+func (h *Host[M, E]) isPaused() bool { return len(h.writes) > 0 && h.lastWrite().isPause }
+
+// reveal notes that the world learns of a leader's term or of a commit index, without waiting for
+// any write but those of a Sync.
+func (h *Host[M, E]) reveal(term, commit uint64) {
+	synced := &h.durable
+	if h.blocking > 0 {
+		synced = &h.writes[h.blocking-1].disk
+	}
+	h.hasRevealed = h.hasRevealed || term > synced.Term || commit > synced.LastIndex()
+}
+
+// runsAhead reports whether a sole voter leads or commits in memory only, and has told nobody.
+// raft-ref would take that for a commit, so the writes must complete within the step. If the
+// library has let the commit out, the writes stay open, and a crash shows the loss.
+func (h *Host[M, E]) runsAhead() bool {
+	status := h.status()
+	if h.hasRevealed || status.Role != Leader || status.Term <= h.durable.Term && status.Vote == h.durable.Vote && status.Commit <= h.durable.LastIndex() {
+		return false
+	}
+	return h.blocking > 0 || h.machine.Members.IsSoleVoter(h.ID) || h.lastMembers().IsSoleVoter(h.ID)
+}
+
+// reportDisk returns the durable state and the outstanding writes. The work that a Batcher has
+// not flushed counts as one more write.
+func (h *Host[M, E]) reportDisk(memory protocol.Stored) *protocol.Disk {
+	stored := func(d *Disk[E]) protocol.Stored { return d.view.Report(d.Term, d.Vote, h.hasMembership) }
+	disk := &protocol.Disk{Durable: stored(&h.durable), Writes: make([]protocol.Write, 0, len(h.writes))}
+	for _, w := range h.writes {
+		disk.Writes = append(disk.Writes, protocol.Write{Durable: stored(&w.disk), Messages: reportAll(w.messages)})
+	}
+	if (len(h.writes) > 0 || h.awaitsApply()) && (len(h.unflushed) > 0 || h.hasUnflushedState()) {
+		disk.Writes = append(disk.Writes, protocol.Write{Durable: memory, Messages: reportAll(h.unflushed)})
+	}
+	return disk
+}
+
+// hasUnflushedState reports whether a Batcher has a term, a vote or a log that it has not saved.
+func (h *Host[M, E]) hasUnflushedState() bool {
+	if h.batcher == nil {
+		return false
+	}
+	status := h.status()
+	return status.Term != h.saved.Term || status.Vote != h.saved.Vote || !h.log().endsLike(h.saved.view)
+}
+
+// log returns the log as the library sees it.
+func (h *Host[M, E]) log() LogView[E] {
+	log := h.saved.view
+	if h.batcher == nil {
+		return log
+	}
+	snapshot, entries, _ := h.unflushedWork()
+	if snapshot != nil && snapshot.Index != log.base.Index {
+		log = log.WithSnapshot(*snapshot)
+	}
+	if len(entries) > 0 && log.base == h.saved.Base() {
+		if last := h.lastOf(entries); last.Index == log.last && h.saved.Holds(last) {
+			return log
+		}
+	}
+	return log.WithEntries(entries)
+}
+
+func (h *Host[M, E]) lastMembers() Members {
+	log := h.log()
+	return log.MembersAt(log.last)
+}
