@@ -8,6 +8,7 @@ from pathlib import Path
 
 import click
 
+from model_check.cli.adapter_copy import copy_adapter
 from model_check.cli.determinism import saved_nondeterminism
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.adapter import AdapterOptions, refuse_bad_options
@@ -16,9 +17,10 @@ from model_check.cli.options.groups import (
     group_field,
     pass_options,
 )
+from model_check.cli.options.project import chosen
 from model_check.cli.options.settings import settings_field
-from model_check.cli.options.usage import given
 from model_check.cli.output import require_writable, usable, write_json
+from model_check.libraries.catalogue import libraries
 from model_check.oracle.self_test.checks import self_test, with_five_servers
 from model_check.oracle.self_test.simulation import with_simulation
 from model_check.oracle.self_test.visibility import visibility_after
@@ -44,11 +46,15 @@ def adapter_command(context: click.Context) -> None:
 
 
 @adapter_command.command("new")
+@click.option("--lang", type=click.Choice([*SKELETONS]), help="The language of your Raft.")
 @click.option(
-    "--lang", type=click.Choice([*SKELETONS]), required=True, help="The language of your Raft."
+    "--library",
+    type=click.Choice([*libraries()]),
+    help="Instead: copy the adapter that is shipped for this library, to change it with your "
+    "checkout.",
 )
 @click.argument("directory", metavar="DIR", type=click.Path(file_okay=False, path_type=Path))
-def new_command(*, lang: str, directory: Path) -> None:
+def new_command(*, lang: str | None, library: str | None, directory: Path) -> None:
     """Write an adapter to start from into DIR.
 
     It works as it is written: it has a small Raft, which you replace with yours. No file is
@@ -56,6 +62,13 @@ def new_command(*, lang: str, directory: Path) -> None:
 
     Exit codes: 0 it was written, 2 usage error.
     """
+    if library and not lang:
+        copy_adapter(library, directory)
+        return
+    if library or not lang:
+        raise click.UsageError(
+            f"give either --lang, with one of {', '.join(SKELETONS)}, or --library"
+        )
     skeleton = SKELETONS[lang]
     texts = {directory / name: text for name, text in skeleton_files(lang).items()}
     with usable(directory):
@@ -100,7 +113,7 @@ def self_test_command(options: _TestOptions, /, *, json_path: Path | None) -> in
     adapter = replace(adapter, voters=options.bounds.voters)
     result = with_simulation(self_test(adapter))
     refuse_bad_options(adapter, result.failure)
-    result = result if given("servers") else with_five_servers(result)
+    result = result if chosen("servers") else with_five_servers(result)
     visible = visibility_after(result)
     if write_json(self_test_report(result, visible), json_path):
         rows = as_rows(saved_nondeterminism(result.failure))

@@ -35,7 +35,7 @@ from model_check.cli.options.groups import (
     option_field,
     pass_options,
 )
-from model_check.cli.options.usage import given
+from model_check.cli.options.project import chosen
 from model_check.cli.output import live_status, require_writable
 from model_check.cli.saving import save_findings
 from model_check.cli.verbose import verbose_option
@@ -84,7 +84,8 @@ def conform_command(options: _ConformOptions, /) -> int:
 
     COMMAND starts an adapter, a program that drives the servers of the implementation; raft-ref
     adapter new writes one. --library builds the adapter for a known library. A library that owns
-    its threads cannot be stepped: --library then checks random runs on those threads.
+    its threads cannot be stepped: --library then checks random runs on those threads. Without
+    either, the table [conform] of raft-ref.toml builds and starts the adapter, and sets defaults.
 
     The adapter is tested first. Then follows a fixed plan: scripted runs that expose known bugs,
     random runs, and small exhaustive searches. The worst finding is shown with a run to it and its
@@ -99,12 +100,18 @@ def conform_command(options: _ConformOptions, /) -> int:
 
         return conform_threads(library, options, options.ladder)
     of_play = ["schedules", "walks", "servers", "voters", "properties", "rules"]
-    of_play += [] if given("library_name", *LADDER_OPTIONS) else ["seed"]
+    of_play += (
+        [] if options.adapter.project or chosen("library_name", *LADDER_OPTIONS) else ["seed"]
+    )
     of_play += [] if options.plan.engine == "ray" else ["engine"]
     if not is_ladder(of_play, [*LADDER_OPTIONS, "coverage_path", "against"]):
+        for ignored in chosen("against", "fail_on"):
+            click.echo(f"warning: {ignored} does not apply to a single search", err=True)
         return play_runs(options)
     known = options.known_findings(options.ladder.junit_path, options.coverage_path)
-    base = options.base.built(library)
+    base = options.base.built(
+        library or options.adapter.project, options.adapter.unbuilt(options.bounds.servers)
+    )
     coverage = options.coverage_path and CoverageRecorder(library, options.coverage_path)
     setup, sinks, write_junit = options.prepared_setup(), options.sinks, options.ladder.write_junit
     require_writable(options.ladder.junit_path)

@@ -23,6 +23,7 @@ from model_check.cli.locations import package_folder
 from model_check.cli.options.adapter import AdapterOptions
 from model_check.cli.options.budget import deadline_of
 from model_check.cli.options.library import library_command
+from model_check.cli.options.project import chosen, project_use
 from model_check.cli.options.usage import given, refuse
 from model_check.cli.output import live_status, require_writable, usable, write_json
 from model_check.cli.sinks import Sinks
@@ -95,6 +96,8 @@ def conform_threads(library: LibraryChoice, options: _Options, ladder: LadderOpt
     plan, baseline = options.plan, options.baseline
     json_path, keep = options.sinks.json_path, options.schedule_path
     _require_applicable(library)
+    if file := project_use().file:
+        click.echo(f"using {file}", err=True)
     if plan.seed > _LARGEST_SEED:
         raise click.UsageError(f"--seed must be at most {_LARGEST_SEED}")
     require_writable(json_path, ladder.junit_path)
@@ -178,7 +181,7 @@ def replay_threads(library: LibraryChoice, name: str, sinks: Sinks) -> int:
         harness=Path(library_command(library)[0]),
         unusual=frozenset(library.library.unusual_conditions),
         runs=RUNS["quick"],
-        seed=bug.seeds.get(library.version or "", bug.seeds.get(bug.versions[0], 0)),
+        seed=bug.seeds.get(library.version or "", bug.seeds.get("".join(bug.versions[:1]), 0)),
         stop_at_first=True,
         wanted=tuple(bug.signatures),
     )
@@ -229,7 +232,7 @@ def _require_applicable(library: LibraryChoice) -> None:
     reason = f"does not apply to {library.name}, which runs on its own threads and is not stepped"
     refuse(given("html_path"), f"{reason}; raft-ref wire FILE --html draws a recording")
     names = (param.name or "" for param in click.get_current_context().command.params)
-    refuse(given(*(name for name in names if name not in _APPLICABLE)), reason)
+    refuse(chosen(*(name for name in names if name not in _APPLICABLE)), reason)
 
 
 def _update_baseline(

@@ -1,10 +1,11 @@
-"""Gives the causes that a check has found in a library the names of its known bugs.
+"""Gives the causes that a check has found in a library or project the names of its known bugs.
 
 A *cause* is a group of findings with one presumed bug. A finding's *signature* is its violation
 with the conditions of its run, such as a restart.
 
 A new bug can have the violations and conditions of a known one. So in a checkout, or in a release
 that was not tested, a name is *confirmed* only if a release that has the bug shows the finding.
+A project's releases are Git revisions.
 
 An unknown violation that follows a bug which corrupts state is *inferred* to be its consequence.
 Nothing else ties it to that bug, so it loses the name unless the release shows every violation of
@@ -21,7 +22,9 @@ from typing import TypeAlias
 
 import click
 
+from model_check.cli.against import answers_init
 from model_check.cli.ladder import LadderOptions
+from model_check.cli.options.building import building, tell
 from model_check.cli.options.library import library_command
 from model_check.findings.cost import CASCADING_VIOLATIONS, Cost
 from model_check.findings.known import KnownMatch, unknown_first
@@ -41,6 +44,8 @@ from model_check.libraries.known_bugs import (
     without_chance_races,
     without_consequences,
 )
+from model_check.libraries.projects.base import built_base, choose_project_base
+from model_check.libraries.projects.file import ProjectAdapter
 from model_check.oracle.adapter.observed import settings_of
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.foreign.finding import Finding
@@ -52,15 +57,19 @@ _Cause: TypeAlias = tuple[Cost, list[RungFinding[Finding]]]
 class BugNames:
     """Names the causes in the ``checked`` library. Releases are built only if they are needed."""
 
-    def __init__(self, checked: LibraryChoice, deadline: Deadline) -> None:
+    def __init__(self, checked: LibraryChoice | ProjectAdapter, deadline: Deadline) -> None:
         self._checked, self._deadline = checked, deadline
-        self._is_tested = checked.version in checked.library.versions
-        self._unusual = frozenset(checked.library.unusual_conditions)
-        self._bugs = [
-            bug
-            for bug in known_bugs_of(checked.library)
-            if not self._is_tested or checked.version in bug.versions
-        ]
+        if isinstance(checked, ProjectAdapter):
+            self._is_tested, self._unusual = False, frozenset[str]()
+            self._bugs = known_bugs_of(checked.project)
+        else:
+            self._is_tested = checked.version in checked.library.versions
+            self._unusual = frozenset(checked.library.unusual_conditions)
+            self._bugs = [
+                bug
+                for bug in known_bugs_of(checked.library)
+                if not self._is_tested or checked.version in bug.versions
+            ]
         self._commands: dict[str, tuple[str, ...]] = {}
         """The adapters of releases by version; empty for a release that cannot be built."""
 
@@ -126,12 +135,20 @@ class BugNames:
     def _command(self, version: str) -> tuple[str, ...]:
         if version not in self._commands:
             try:
-                command = library_command(LibraryChoice(name=self._checked.name, version=version))
+                command = self._built(version)
             except click.ClickException as error:
                 click.echo(f"warning: cannot confirm known bugs: {error.message}", err=True)
                 command = ()
             self._commands[version] = command
         return self._commands[version]
+
+    def _built(self, version: str) -> tuple[str, ...]:
+        checked = self._checked
+        if not isinstance(checked, ProjectAdapter):
+            return library_command(LibraryChoice(name=checked.name, version=version))
+        with building(version):
+            base = choose_project_base(version, checked.project)
+            return built_base(base, partial(answers_init, checked), tell, "known").command
 
 
 def hurry_over_known_bugs(subject: ForeignSubject, options: LadderOptions) -> None:
@@ -160,7 +177,10 @@ def with_names(
     result: PlanResult[Finding], subject: ForeignSubject, deadline: Deadline
 ) -> PlanResult[Finding]:
     """Return ``result`` with the known causes named, and numbered after the unknown ones."""
-    checked = choice_of(subject.setup.adapter)
+    adapter = subject.setup.adapter
+    checked: LibraryChoice | ProjectAdapter | None = choice_of(adapter)
+    if isinstance(adapter, ProjectAdapter) and adapter.project.known_bugs_file:
+        checked = adapter
     if checked is None or subject.base is not None:
         return result
     names, causes = BugNames(checked, deadline), []

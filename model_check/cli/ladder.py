@@ -20,6 +20,7 @@ from model_check.cli.options.groups import (
     option_field,
     pass_options,
 )
+from model_check.cli.options.project import chosen
 from model_check.cli.options.usage import given, refuse
 from model_check.cli.output import described_bar, prepare_explorer, require_writable, usable
 from model_check.cli.spreading import Spreading
@@ -104,10 +105,10 @@ def is_ladder(by_hand: Iterable[str], of_ladder: Iterable[str]) -> bool:
     Raises:
         click.UsageError: if one is given together with one ``of_ladder``.
     """
-    chosen = given(*by_hand)
-    if chosen:
-        refuse(given(*of_ladder), f"is for the ladder, but {chosen[0]} chooses a single search")
-    return not chosen
+    flags = given(*by_hand)
+    if flags:
+        refuse(given(*of_ladder), f"is for the ladder, but {flags[0]} chooses a single search")
+    return not flags
 
 
 def run_ladder(
@@ -175,7 +176,7 @@ def ladder_exit_code(result: PlanResult[CounterexampleT]) -> int:
 
 def _workers(where: Means | Plan, stack: ExitStack, deadline: Deadline) -> Workers | None:
     """The workers that the options ask for; None for one, which is this process."""
-    number = where.workers if given("workers") else None  # not the default of a --mutant
+    number = where.workers if chosen("workers") else None  # not the default of a --mutant
     if where.engine == "ray":
         require("ray")
         with enforced(deadline):

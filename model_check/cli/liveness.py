@@ -30,7 +30,6 @@ from model_check.cli.spreading import Spreading
 from model_check.cli.verbose import is_verbose, verbose_option
 from model_check.kernel.explore import Budget
 from model_check.kernel.option import options_of
-from model_check.libraries.catalogue import arguments_of
 from model_check.liveness import text
 from model_check.liveness.answer import failure_examples, liveness_answer
 from model_check.liveness.assumptions import Assumptions
@@ -197,7 +196,7 @@ def conform_liveness_command(options: _AdapterTableOptions, /) -> int:
     request = _request_from(options)
     adapter = options.adapter.with_servers(request.assumptions.servers)
     words = (word for pair in adapter.options for word in ("--option", "=".join(pair)))
-    arguments = (*words, *arguments_of(adapter))
+    arguments = (*words, *adapter.arguments)
     try:
         with Learner(adapter, workers=1, deadline=request.budget.deadline) as learner:
             servers, name = TimedAdapter(learner), learner.table.init.name

@@ -29,7 +29,7 @@ from model_check.cli.options.groups import (
 )
 from model_check.compat.command_lines.plugin import parse_plugin_options
 from model_check.findings.baseline_file import read_baseline
-from model_check.libraries.catalogue import arguments_of, harness_conditions, libraries
+from model_check.libraries.catalogue import harness_conditions, libraries
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.coverage import Coverage, describe_shortfalls, shortfalls
 from model_check.oracle.foreign.fallbacks import accusation_in
@@ -258,7 +258,7 @@ class _PlayedRuns:
             verdict="failed-step" if finding.is_failure else "violates",
             text=f"{describe_finding(finding)}\n\n{as_mermaid(finding.run)}",
             schedule=schedule_text(setup, finding.run),
-            replay_options=[*profile_arguments(setup), *arguments_of(setup.adapter)],
+            replay_options=[*profile_arguments(setup), *setup.adapter.arguments],
         )
 
 

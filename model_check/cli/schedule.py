@@ -21,6 +21,7 @@ from model_check.cli.locations import located
 from model_check.cli.options.groups import (
     pass_options,
 )
+from model_check.cli.options.project import project_use
 from model_check.cli.options.usage import given, refuse
 from model_check.cli.output import readable
 from model_check.cli.sinks import Sinks
@@ -28,8 +29,9 @@ from model_check.cli.verbose import is_verbose, verbose_option
 from model_check.findings.promises import promise_label_in
 from model_check.findings.signature import Baseline
 from model_check.kernel.deadline import Deadline
-from model_check.libraries.catalogue import LibraryChoice, choice_of, libraries
+from model_check.libraries.catalogue import Library, LibraryChoice, choice_of, libraries
 from model_check.libraries.known_bugs import known_bugs_of, shipped_schedules
+from model_check.libraries.projects.file import Project
 from model_check.oracle.adapter import core as mutant_adapter
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.schedule import DETERMINISM, Schedule, parse_schedule
@@ -145,18 +147,19 @@ def conform_replay_command(
     known = BaselineOptions(baseline_path=baseline_path, update_baseline=False).read(
         library, sinks.json_path, sinks.html_path
     )
+    owner = library.library if library else judged.adapter.project
     file = schedule_path(path, library)
-    notes = _notes_on_known(library, file.stem) if library and file != path else []
+    notes = _notes_on_known(owner, file.stem) if owner and file != path else []
     return _play(judged, read_schedule(file), judged.setup_within(Bounds()), known, notes)
 
 
-def _notes_on_known(choice: LibraryChoice, schedule: str) -> list[Note]:
+def _notes_on_known(owner: Library | Project, schedule: str) -> list[Note]:
     """Return which known finding a shipped ``schedule`` is for. A replay alone does not show that
     the application is at fault, or that only other versions have the bug."""
     notes = []
-    for bug in known_bugs_of(choice.library):
+    for bug in known_bugs_of(owner):
         if schedule in (bug.name, *bug.more_schedules):
-            brief = f"a known {bug.kind} in {', '.join(bug.versions)}"
+            brief = f"a known {bug.kind} in {', '.join(bug.versions) or 'this project'}"
             whole = f"this schedule is for {brief}: {bug.summary.replace('`', '')}"
             notes.append(Note(whole, caveat=("note", whole, f"this schedule is for {brief}")))
     return notes
@@ -174,6 +177,9 @@ def _play(
         promise_label_in(schedule.finding) or schedule.finding.partition(":")[0],
     )
     sinks.require_usable()
+    outdated = project_use().options.keys() & schedule.options.keys()  # only flags overrule a run
+    options = tuple(option for option in named.adapter.options if option[0] not in outdated)
+    named = replace(named, adapter=replace(named.adapter, options=options))
     setup, known = scheduled_setup(schedule, named), ReplayBaseline(entries)
     if saved == "ClientRedirection" and not given("properties"):
         setup = replace(setup, space=replace(setup.space, properties=PROPERTY_NAMES))
@@ -270,23 +276,26 @@ def _show_replay(
 
 
 def schedule_path(argument: Path, choice: LibraryChoice | None) -> Path:
-    """Return the file that ``argument`` names: the user's, or else a schedule of the library.
+    """Return the file that ``argument`` names: the user's, or else a known bug's schedule.
 
     Raises:
         click.ClickException: if it is a bare name of neither. The message lists the schedules.
     """
     name = str(argument)
-    shipped = {} if choice is None else shipped_schedules(choice.library)
+    owner = choice.library if choice else project_use().project
+    shipped = shipped_schedules(owner) if owner else {}
     is_path = name == "-" or name != argument.name or os.path.lexists(name)
-    if choice is None and not is_path:
+    if choice is None and not shipped and not is_path:
         owners = [key for key, library in libraries().items() if name in shipped_schedules(library)]
         if owners:
             remedy = f"for the known bug of that name, add --library {' or '.join(owners)}"
             raise click.ClickException(f"there is no file {name!r}; {remedy}")
-    if choice is None or not shipped or is_path:
+    if not shipped or is_path:
         return argument
     if name not in shipped:
-        problem = f"{name!r} is neither a file nor a known bug of {choice.name}"
+        problem = (
+            f"{name!r} is neither a file nor a known bug of {choice.name if choice else owner}"
+        )
         raise click.ClickException(f"{problem}: give a file, or one of {', '.join(shipped)}")
     return shipped[name]
 

@@ -12,7 +12,6 @@ from model_check.explorer.run import LivePosition, RunPosition
 from model_check.kernel.actions import Lose
 from model_check.kernel.counterexample import Replay
 from model_check.kernel.monitor import Violation
-from model_check.libraries.catalogue import arguments_of
 from model_check.oracle.schedules.writer import core_schedule_text, schedule_text
 from model_check.present.pytest_file import Redoing, as_foreign_pytest, as_pytest
 from model_check.present.text.runs import as_mermaid
@@ -59,7 +58,7 @@ def exports(
         if setup is None:
             return as_pytest(replace(subject.setup, rules=True), played)
         redoing = Redoing(run.violation, schedule(), setup.profile.name)
-        return as_foreign_pytest([redoing], arguments_of(setup.adapter))
+        return as_foreign_pytest([redoing], setup.adapter.arguments)
 
     def scripted_test() -> str:
         # After a violation, the states are those that a correct implementation must not reach.

@@ -235,6 +235,8 @@ class ForeignLadderReport(LadderReport, frozen=True, kw_only=True):
     options: AdapterOptions
     name: AdapterName
     library: CheckedLibrary = None
+    project_file: str | None = None
+    """The project file from which the check had its adapter or some settings."""
     network: NetworkName
     unjudged: Unjudged
     findings: Sequence[FindingPart]
@@ -285,6 +287,7 @@ def foreign_ladder_report(result: PlanResult[Finding], text: VerdictText) -> For
         **_common_fields(result),
         adapter=text.setup.adapter.command,
         library=choice_of(text.setup.adapter),
+        project_file=text.setup.adapter.project_file or None,
         options=dict(text.setup.adapter.options),
         network=text.setup.space.network,
         findings=_finding_parts(result, part_of, of_rungs=True),

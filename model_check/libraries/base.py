@@ -7,21 +7,19 @@ filter runs, and nothing is fetched.
 
 from __future__ import annotations
 
-import io
 import os
 import re
-import subprocess
 from pathlib import Path
 from typing import NamedTuple
 
-from model_check.libraries.build import TOOLCHAINS
-from model_check.libraries.catalogue import LibraryChoice, LibraryError, choose
-from model_check.libraries.checkout import LARGEST_CHECKOUT, LARGEST_FILE, mirror
+from msgspec import structs
 
-_READ_ONLY = {"GIT_OPTIONAL_LOCKS": "0", "GIT_NO_LAZY_FETCH": "1", "GIT_ALLOW_PROTOCOL": ""}
-_OF_HOOKS = "GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE"
-"""The variables by which a Git hook names its own repository, which need not be the checkout's."""
-_LINK_MODE = b"120000"
+from model_check.libraries.build import TOOLCHAINS
+from model_check.libraries.catalogue import MANIFEST, LibraryChoice, LibraryError, choose
+from model_check.libraries.checkout import LARGEST_FILE
+from model_check.libraries.git import GitFailed, commit_of, git
+from model_check.libraries.projects.trees import revision_tree, write_tree
+
 _OTHER_BASES = "give --against a release, or a directory with the base"
 
 
@@ -30,10 +28,14 @@ class ChosenBase(NamedTuple):
 
     choice: LibraryChoice
     name: str
+    commit: str | None = None
 
 
-class _GitFailed(LibraryError):
-    """Git is missing, or has refused a command."""
+class FoundBase(NamedTuple):
+    """The name of a base for the user, and its commit unless it is a directory."""
+
+    name: str
+    commit: str | None
 
 
 def choose_base(text: str, checked: LibraryChoice, scratch: Path) -> ChosenBase:
@@ -43,29 +45,18 @@ def choose_base(text: str, checked: LibraryChoice, scratch: Path) -> ChosenBase:
     Raises:
         LibraryError: if it names nothing, or is ambiguous.
     """
-    if not text.strip():
-        raise LibraryError("--against is empty: give a revision, a release or a directory")
     source = None if checked.source is None else Path(checked.source).resolve()
-    commit = _commit_of(text, source) if source else None
-    if os.path.isdir(text):
-        if commit:
-            raise LibraryError(
-                f"--against {text} is both a directory and a revision: write ./{text} or {text}~0"
-            )
-        if Path(text).resolve() == source:
-            raise LibraryError(
-                f"--against {text} is the checkout itself: for its last commit, write HEAD"
-            )
+    found = find_base(text, source)
+    if found and not found.commit:
         return ChosenBase(choose(checked.name, Path(text)), text)
-    if source and commit:
+    if source and found and (commit := found.commit):
         # A build may need the workspace around the package, which is copied if Git has it.
         root = TOOLCHAINS[checked.library.language].root_of(source, source)
-        root = root if _commit_of(commit, root) else source
+        root = root if commit_of(commit, root) else source
         _copy_revision(commit, root, scratch)
         if not (copy := scratch / source.relative_to(root)).is_dir():
             raise LibraryError(f"revision {commit[:10]} has no files in {source}: {_OTHER_BASES}")
-        name = commit[:10] if commit.startswith(text) else f"{text} ({commit[:10]})"
-        return ChosenBase(choose(checked.name, copy), name)
+        return ChosenBase(choose(checked.name, copy), found.name, commit)
     if re.fullmatch(r"v?\d+(\.\d+)+([-+].*)?", text):
         try:
             release = choose(f"{checked.name}@{text}")
@@ -75,48 +66,50 @@ def choose_base(text: str, checked: LibraryChoice, scratch: Path) -> ChosenBase:
                 f"one such as {checked.library.versions[0]}"
             ) from None
         return ChosenBase(release, f"release {release.version}")
-    if source and _commit_of(f"refs/remotes/origin/{text}", source):
-        raise LibraryError(
+    raise unknown_base(text, source, "directory or release")
+
+
+def find_base(text: str, source: Path | None) -> FoundBase | None:
+    """Return the directory, or the revision of the checkout ``source``, that ``text`` names.
+
+    Raises:
+        LibraryError: if it is empty or ambiguous, or names the checkout.
+    """
+    if not text.strip():
+        raise LibraryError("--against is empty: give a revision, a release or a directory")
+    commit = commit_of(text, source) if source else None
+    if os.path.isdir(text):
+        if commit:
+            raise LibraryError(
+                f"--against {text} is both a directory and a revision: write ./{text} or {text}~0"
+            )
+        if Path(text).resolve() == source:
+            raise LibraryError(
+                f"--against {text} is the checkout itself: for its last commit, write HEAD"
+            )
+        return FoundBase(text, None)
+    if commit is None:
+        return None
+    return FoundBase(commit[:10] if commit.startswith(text) else f"{text} ({commit[:10]})", commit)
+
+
+def unknown_base(text: str, source: Path | None, others: str) -> LibraryError:
+    """Return the error for a ``text`` that is no revision of ``source``, and none of ``others``."""
+    if source and commit_of(f"refs/remotes/origin/{text}", source):
+        return LibraryError(
             f"--against {text}: only the remote has that branch; write origin/{text}"
         )
-    raise LibraryError(f"--against {text!r} is no directory or release, and {_why_unknown(source)}")
+    return LibraryError(f"--against {text!r} is no {others}, and {_why_unknown(source, others)}")
 
 
-def _git(directory: Path, *arguments: str, given: bytes = b"") -> bytes:
-    """Return the output of a Git command that is ``given`` this input."""
-    environment = {name: value for name, value in os.environ.items() if name not in _OF_HOOKS}
-    try:
-        done = subprocess.run(  # noqa: S603 - the user's Git
-            ["git", "-C", directory, *arguments],  # noqa: S607
-            input=given,
-            capture_output=True,
-            check=False,
-            env=environment | _READ_ONLY,
-        )
-    except OSError as error:
-        raise _GitFailed(f"cannot start git: {error.strerror}") from None
-    if done.returncode:
-        raise _GitFailed(" ".join(done.stderr.decode(errors="replace").split()))
-    return done.stdout
-
-
-def _commit_of(revision: str, source: Path) -> str | None:
-    """Return the hash of the commit that ``revision`` names, if it names one."""
-    try:
-        found = _git(source, "rev-parse", "--verify", "--end-of-options", f"{revision}^{{commit}}")
-    except _GitFailed:
-        return None
-    return found.decode().strip() if found.strip().isalnum() else None
-
-
-def _why_unknown(source: Path | None) -> str:
+def _why_unknown(source: Path | None, others: str) -> str:
     """Return why a revision was not found in ``source``, and the remedy."""
     if source is None:
         return "a revision needs a checkout: add --source DIR"
     try:
-        is_shallow = _git(source, "rev-parse", "--is-shallow-repository").strip() == b"true"
-    except _GitFailed as failed:
-        return f"the revisions of {source} cannot be read ({failed}): {_OTHER_BASES}"
+        is_shallow = git(source, "rev-parse", "--is-shallow-repository").strip() == b"true"
+    except GitFailed as failed:
+        return f"the revisions of {source} cannot be read ({failed}): give --against a {others}"
     if is_shallow:
         return (
             f"{source} is a shallow clone without that revision: run git fetch --unshallow and "
@@ -126,50 +119,29 @@ def _why_unknown(source: Path | None) -> str:
 
 
 def _copy_revision(commit: str, root: Path, target: Path) -> None:
-    """Write the files that the directory ``root`` had at ``commit``, except hidden and large ones.
-    ``git archive`` would run filters, and leave out the files that are marked ``export-ignore``."""
-    files, links = dict[str, bytes](), dict[str, bytes]()
-    try:
-        blobs = _blobs_of(commit, root)
-        hashes = b"".join(blob.hash + b"\n" for blob in blobs)
-        contents = io.BytesIO(_git(root, "cat-file", "--batch", given=hashes))
-    except _GitFailed as failed:
-        raise LibraryError(
-            f"cannot read revision {commit[:10]} ({failed}): use a clone without --filter, or "
-            f"{_OTHER_BASES}"
-        ) from None
-    if not blobs:
+    """Write the files that ``root`` had at ``commit``, except hidden and large ones."""
+    tree = revision_tree(
+        commit, root, lambda path, size: "/." not in f"/{path}" and size <= LARGEST_FILE
+    )
+    if not tree:
         raise LibraryError(f"revision {commit[:10]} has no files in {root}: {_OTHER_BASES}")
-    for blob in blobs:
-        # Git prints a header line, the contents and a newline for each file.
-        contents.readline()
-        (links if blob.is_link else files)[blob.path] = contents.read(blob.size + 1)[:-1]
-    # Links are first written as plain files, so that no file is written through a link.
-    mirror(files | links, target)
-    for path, destination in links.items():
-        (target / path).unlink()
-        (target / path).symlink_to(os.fsdecode(destination))
+    write_tree(tree, target)
 
 
-class _Blob(NamedTuple):
-    path: str
-    hash: bytes
-    size: int
-    is_link: bool
+def with_adapters(base: ChosenBase, checked: LibraryChoice, scratch: Path) -> list[LibraryChoice]:
+    """Return ``base`` with each adapter that may fit it, the best first.
 
-
-def _blobs_of(commit: str, root: Path) -> list[_Blob]:
-    """Return the files below ``root`` at ``commit``, except hidden and large files."""
-    blobs = []
-    for line in _git(root, "ls-tree", "-r", "-l", "-z", commit).split(b"\0")[:-1]:
-        details, _, path = line.partition(b"\t")
-        mode, kind, digest, size = details.split()
-        if kind != b"blob" or b"/." in b"/" + path:
-            continue
-        if not size.isdigit():
-            raise _GitFailed(f"{os.fsdecode(path)} was not fetched")
-        if int(size) <= LARGEST_FILE:
-            blobs.append(_Blob(os.fsdecode(path), digest, int(size), mode == _LINK_MODE))
-    if sum(blob.size for blob in blobs) > LARGEST_CHECKOUT:
-        raise LibraryError(f"revision {commit[:10]} is too large to copy: {_OTHER_BASES}")
-    return blobs
+    If the ``checked`` library has a copy of the shipped adapter, that is the base's own copy, which
+    is written into ``scratch``. A base without one gets today's, or else the shipped adapter.
+    """
+    choice = base.choice
+    if not checked.folder:
+        return [choice]
+    folder = Path(checked.folder).resolve()
+    if base.commit and commit_of(base.commit, folder):
+        write_tree(revision_tree(base.commit, folder), scratch)
+    elif checked.source and choice.source:
+        scratch = Path(choice.source, os.path.relpath(folder, Path(checked.source).resolve()))
+    if (scratch / MANIFEST).is_file() and scratch.resolve() != folder:
+        return [structs.replace(choice, folder=str(scratch))]
+    return [structs.replace(choice, folder=checked.folder), choice]

@@ -143,9 +143,16 @@ def _read_checkout(choice: LibraryChoice, tools: type[Toolchain]) -> Checkout | 
     if choice.source is None:
         return None
     try:
-        return tools.read_checkout(choice.library, Path(choice.source).resolve())
+        checkout = tools.read_checkout(choice.library, Path(choice.source).resolve())
     except OSError as error:
         raise LibraryError(f"cannot read {error.filename}: {error.strerror}") from None
+    copies = tuple(  # of the adapter, which is no part of the library
+        name.removesuffix(MANIFEST)
+        for name, content in checkout.files.items()
+        if name.endswith(f"/{MANIFEST}") and b"[protocol_code]" in content
+    )
+    files = {name: text for name, text in checkout.files.items() if not name.startswith(copies)}
+    return replace(checkout, files=files)
 
 
 def _cache_key(

@@ -58,12 +58,15 @@ def build_error(failures: Sequence[CompileError], toolchain: Toolchain) -> Libra
             f"{' or '.join(choice.library.versions)}: correct the checkout, or apply its change to "
             "such a release"
         )
+    elif choice.folder and mismatches:
+        message = f"the adapter in {choice.folder} does not fit {choice} ({nearest.line}): adapt it"
     elif choice.source is not None and (mismatches or not others):
         package = toolchain.find_package(choice.library, Path(choice.source).resolve())
         message = (
             f"{choice} ({_version_of(package)}) has an API that raft-ref does not support: the "
             f"adapter does not build with it ({nearest.line}). Check a revision with the API of "
-            f"{', '.join(choice.library.versions)}, or update raft-ref"
+            f"{', '.join(choice.library.versions)}, or update raft-ref, or adapt the copy that "
+            f"raft-ref adapter new --library {choice.name} DIR writes"
         )
     elif choice.source is not None and broken:
         message = f"{choice} does not compile by itself ({nearest.line}): correct the checkout"

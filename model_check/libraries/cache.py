@@ -19,6 +19,8 @@ from model_check.libraries.catalogue import LibraryError
 
 KEPT_BUILDS = 8
 """The number of most recently used builds that each library keeps, besides the builds in use."""
+KEPT_COPIES = 16
+"""The number of most recently used copies of projects that are kept, besides those in use."""
 MOST_WORK_BYTES = 2 << 30
 """The size above which a work directory is emptied. It grows because Cargo keeps the output for
 every compiler and version."""
@@ -34,6 +36,42 @@ def cache_directory() -> Path:
         return (user_cache() / "libraries").resolve()
     except OSError as error:
         raise LibraryError(f"{error.strerror}: set XDG_CACHE_HOME to an absolute path") from None
+
+
+def reserved_directory(name: str) -> Path:
+    """Return a directory for a copy of a project, which is this process's own until it ends. It has
+    what an earlier process left under this ``name``. Old directories are removed."""
+    copies, number = cache_directory() / "projects", 0
+    copies.mkdir(parents=True, exist_ok=True)
+    with (copies.parent / "projects.lock").open("w") as lock:
+        _flock(lock.fileno(), "LOCK_EX")
+        while _reserved(path := copies / f"{name}-{number}") is None:
+            number += 1
+        os.utime(path)
+        for old in sorted(copies.glob("*-*"), key=os.path.getmtime)[:-KEPT_COPIES]:
+            if (descriptor := _reserved(old)) is not None:
+                with suppress(OSError):  # a build may have left read-only folders
+                    _remove(old, copies)
+                os.close(descriptor)
+    return path
+
+
+def _reserved(path: Path) -> int | None:
+    """Return the descriptor of a new lock on a directory; None if it is in use."""
+    path.mkdir(exist_ok=True)
+    descriptor = os.open(path, os.O_RDONLY)
+    if _flock(descriptor, "LOCK_EX", waits=False):
+        return descriptor
+    os.close(descriptor)
+    return None
+
+
+def _remove(path: Path, root: Path) -> None:
+    """Delete a directory below the locked ``root``. It is renamed first, so that a killed process
+    leaves no partial build."""
+    trash = root / "trash"
+    shutil.rmtree(trash, ignore_errors=True)
+    shutil.rmtree(path.rename(trash))
 
 
 class BuildCache:
@@ -77,7 +115,7 @@ class BuildCache:
                 _flock(file.fileno(), "LOCK_EX")
             try:
                 if sum(path.lstat().st_size for path in self.work.rglob("*")) > MOST_WORK_BYTES:
-                    self._remove(self.work)
+                    _remove(self.work, self._root)
                 self.work.mkdir(exist_ok=True)
                 yield file.fileno()
             finally:  # closing is not enough: a compiler's daemon may have inherited the lock
@@ -86,23 +124,16 @@ class BuildCache:
     def add(self, key: str, output: Path) -> None:
         """Move ``output`` into the cache, which must be `locked`, and remove old builds."""
         if (self._builds / key).exists():  # its program was deleted
-            self._remove(self._builds / key)
+            _remove(self._builds / key, self._root)
         by_use = sorted(self._builds.iterdir(), key=lambda build: -build.stat().st_mtime_ns)
         output.rename(self._builds / key)
         for path in filter(Path.is_dir, by_use[KEPT_BUILDS - 1 :]):
             descriptor = os.open(path, os.O_RDONLY)
             try:
                 if _flock(descriptor, "LOCK_EX", waits=False):
-                    self._remove(path)
+                    _remove(path, self._root)
             finally:
                 os.close(descriptor)
-
-    def _remove(self, path: Path) -> None:
-        """Delete a directory. It is renamed first, so that a killed process leaves no partial
-        build."""
-        trash = self._root / "trash"
-        shutil.rmtree(trash, ignore_errors=True)
-        shutil.rmtree(path.rename(trash))
 
 
 def _flock(descriptor: int, operation: str, *, waits: bool = True) -> bool:

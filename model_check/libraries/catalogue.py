@@ -17,6 +17,8 @@ import msgspec
 
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.raft.setup import NetworkName
+from raft_ref.files.documents import read_toml
+from raft_ref.files.errors import InputError
 
 SHIPPED = Path(__file__).parent
 """The directory with a folder for each library."""
@@ -83,11 +85,18 @@ class Library(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=T
     limits: str = ""
     """The parts of the library that the harness leaves out, as a passing verdict names them."""
     protocol_code: ProtocolCode = ProtocolCode()
+    folder: str | None = None
+    """The user's folder from which the manifest was read, if the adapter is a copy."""
 
     @property
     def directory(self) -> Path:
         """The directory of the adapter's sources."""
-        return SHIPPED / self.name.replace("-", "_")
+        return Path(self.folder) if self.folder else SHIPPED / self.name.replace("-", "_")
+
+    @property
+    def known_bugs_file(self) -> Path:
+        """The file that names the known bugs of its releases."""
+        return self.directory / "findings" / "known.toml"
 
 
 def libraries() -> dict[str, Library]:
@@ -95,6 +104,34 @@ def libraries() -> dict[str, Library]:
     paths = sorted(SHIPPED.glob(f"*/{MANIFEST}"))
     found = (msgspec.toml.decode(path.read_bytes(), type=Library) for path in paths)
     return {library.name: library for library in found}
+
+
+def copied_library(folder: str) -> Library:
+    """Return the manifest of a user's copy of a shipped adapter.
+
+    Raises:
+        LibraryError: if ``folder`` has no such copy.
+    """
+    path, command = Path(folder, MANIFEST), "raft-ref adapter new --library NAME DIR"
+    try:
+        library = msgspec.convert(read_toml(path) | {"folder": folder}, Library)
+    except OSError as error:
+        raise LibraryError(f"cannot read {path} ({error.strerror}): {command} writes it") from None
+    except InputError as error:
+        raise LibraryError(str(error)) from None
+    except msgspec.ValidationError as error:
+        raise LibraryError(f"{path}: {error}; correct it") from None
+    if library.name not in libraries() or not library.versions:
+        raise LibraryError(
+            f"{path} lacks the name and versions of a shipped library: restore them, or for your "
+            "own Raft, set build and adapter under [conform] in raft-ref.toml"
+        )
+    return library
+
+
+def as_folder(path: str) -> str:
+    """Return ``path`` with a slash, by which it differs from the name of a library."""
+    return path if "/" in path else f"./{path}"
 
 
 def harness_conditions() -> dict[str, set[str]]:
@@ -113,6 +150,8 @@ class LibraryChoice(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fi
     version: str | None = None
     source: str | None = None
     """The directory of the checkout, as it was given. There is then no version."""
+    folder: str | msgspec.UnsetType = msgspec.UNSET
+    """The directory of the user's copy of the adapter, if that replaces the shipped one."""
 
     def __str__(self) -> str:
         return f"{self.name} {self.version or f'in {self.source}'}"
@@ -120,7 +159,7 @@ class LibraryChoice(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fi
     @property
     def library(self) -> Library:
         """The manifest."""
-        return libraries()[self.name]
+        return copied_library(self.folder) if self.folder else libraries()[self.name]
 
     @property
     def package(self) -> str:
@@ -132,18 +171,26 @@ class LibraryChoice(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fi
     def arguments(self) -> tuple[str, ...]:
         """The options that make this choice."""
         if self.source is None:
-            return "--library", f"{self.name}@{self.version}"
-        return "--library", self.name, "--source", self.source
+            return "--library", f"{self.folder or self.name}@{self.version}"
+        return "--library", self.folder or self.name, "--source", self.source
 
 
 def choose(text: str, source: Path | None = None) -> LibraryChoice:
-    """Return the choice that ``NAME[@VERSION]`` and the directory of a checkout stand for.
+    """Return the choice that ``NAME[@VERSION]`` and the directory of a checkout stand for. A
+    name with a slash is the folder of a copied adapter.
 
     Raises:
         LibraryError: if there is no such library, or the version cannot be that of a release.
     """
-    name, at_sign, version = text.partition("@")
+    above, slash, last = text.rpartition("/")
+    name, at_sign, version = last.partition("@")
     known = libraries()
+    folder: str | msgspec.UnsetType = msgspec.UNSET
+    if slash and text.partition("@")[0] not in known:
+        copied = copied_library(folder := f"{above}/{name}")
+        name, known = copied.name, {copied.name: copied}
+    else:
+        name, at_sign, version = text.partition("@")
     if name not in known:
         raise LibraryError(
             f"there is no library {name!r}: choose one of {', '.join(known)}, or write an adapter "
@@ -152,10 +199,10 @@ def choose(text: str, source: Path | None = None) -> LibraryChoice:
     if source is None:
         library = known[name]
         version = _full_version(library, version) if at_sign else library.versions[0]
-        return LibraryChoice(name=name, version=version)
+        return LibraryChoice(name=name, version=version, folder=folder)
     if at_sign:
         raise LibraryError(f"a checkout has its own version: leave out @{version}, or the source")
-    return LibraryChoice(name=name, source=str(source))
+    return LibraryChoice(name=name, source=str(source), folder=folder)
 
 
 def _full_version(library: Library, text: str) -> str:
@@ -183,6 +230,11 @@ class LibraryAdapter(Adapter):
     choice: LibraryChoice
 
     @property
+    def arguments(self) -> tuple[str, ...]:
+        """The options that name the library."""
+        return self.choice.arguments
+
+    @property
     def reuses_processes(self) -> bool:
         """Whether searches share its processes, which pays only on a JVM. A native program is at
         full speed within milliseconds."""
@@ -192,9 +244,3 @@ class LibraryAdapter(Adapter):
 def choice_of(adapter: Adapter) -> LibraryChoice | None:
     """Return the library behind ``adapter``; None if the adapter is the user's own."""
     return adapter.choice if isinstance(adapter, LibraryAdapter) else None
-
-
-def arguments_of(adapter: Adapter) -> tuple[str, ...]:
-    """Return the last words of a raft-ref command line that starts ``adapter``."""
-    choice = choice_of(adapter)
-    return ("--", *adapter.command) if choice is None else choice.arguments

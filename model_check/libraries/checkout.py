@@ -49,7 +49,12 @@ def directories(root: Path, depth: int = 64, ancestors: tuple[Path, ...] = ()) -
 
 
 def _is_generated(directory: Path) -> bool:
-    is_named = directory.name.startswith(".") or directory.name in ("node_modules", "__pycache__")
+    return directory.name.startswith(".") or is_tool_output(directory)
+
+
+def is_tool_output(directory: Path) -> bool:
+    """Return whether ``directory`` has a tool's outputs, caches or installed packages."""
+    is_named = directory.name in ("node_modules", "__pycache__")
     return is_named or any((directory / marker).exists() for marker in _OUTPUT_MARKERS)
 
 

@@ -2,7 +2,7 @@
 
 Each library's folder declares them in ``findings/known.toml``, with one ``[[bug]]`` table for each
 `KnownBug`. A schedule is a text file with the steps of one run. ``raft-ref conform replay NAME
---library LIBRARY`` plays the file ``findings/NAME.txt``.
+--library LIBRARY`` plays the file ``findings/NAME.txt``. A project names its own such file.
 
 A finding is recognized by its *signatures*: each is a violation with the conditions of its run
 (``needs``), such as a restart. An entry of a bug matches if the run has at least its conditions.
@@ -27,21 +27,24 @@ from model_check.findings.races import accepts
 from model_check.findings.settings import SettingValue
 from model_check.findings.signature import RunSignatures, Signature
 from model_check.libraries.catalogue import Library, LibraryError, harness_conditions
+from model_check.libraries.projects.file import Project
+from raft_ref.files.documents import read_toml
+from raft_ref.files.errors import InputError
 
 
 class KnownBug(msgspec.Struct, kw_only=True, forbid_unknown_fields=True, dict=True):
     """A finding in an unchanged release whose cause is understood. Its texts are Markdown."""
 
     name: Annotated[str, msgspec.Meta(pattern="^[a-z0-9]+(-[a-z0-9]+)*$")]
-    kind: KnownKind
+    kind: KnownKind = "bug"
     summary: str
-    versions: Annotated[tuple[str, ...], msgspec.Meta(min_length=1)]
-    """The tested releases that have the bug."""
+    versions: tuple[str, ...] = ()
+    """The tested releases that have the bug; for a project, such Git revisions."""
     settings: tuple[Annotated[str, msgspec.Meta(pattern="^[^=]+=[^=]+$")], ...] = ()
     """The settings that some server must have, as a finding prints them: ``NAME=VALUE``."""
-    harm: str
+    harm: str = ""
     """The worst consequence that a run with this bug has shown."""
-    upstream: str
+    upstream: str = ""
     """Reports and fixes in the library's own project."""
     page: str | None = None
     """The name of its page in ``docs/findings/``."""
@@ -75,24 +78,29 @@ class KnownBug(msgspec.Struct, kw_only=True, forbid_unknown_fields=True, dict=Tr
 
 
 class _KnownBugsFile(msgspec.Struct, forbid_unknown_fields=True):
-    bug: list[KnownBug]
+    bug: list[dict[str, object]] = []
 
 
-def known_bugs_of(library: Library) -> list[KnownBug]:
-    """Return the library's known bugs, in the order of its file.
+def known_bugs_of(owner: Library | Project) -> list[KnownBug]:
+    """Return the known bugs of a library or a project, in the order of its file.
 
     Raises:
         LibraryError: if the file is malformed.
     """
-    path = library.directory / "findings" / "known.toml"
-    if not path.exists():
+    path, bugs, place = owner.known_bugs_file, [], ""
+    if path is None or not path.exists():
         return []
     try:
-        bugs = msgspec.toml.decode(path.read_bytes(), type=_KnownBugsFile).bug
-        # Reading `signatures` validates the entries; the list is never empty.
-        names = Counter(bug.name for bug in bugs if bug.signatures)
-    except msgspec.DecodeError as error:
-        raise LibraryError(f"{path}: {error}; correct it") from None
+        for number, table in enumerate(msgspec.convert(read_toml(path), _KnownBugsFile).bug, 1):
+            place = f", bug {table.get('name', number)!r}"
+            bug = msgspec.convert(table, KnownBug)
+            if bug.signatures:  # reading them validates the entries; the list is never empty
+                bugs.append(bug)
+    except InputError as error:
+        raise LibraryError(f"{path}{place}: {error}" if place else str(error)) from None
+    except (msgspec.DecodeError, ValueError) as error:
+        raise LibraryError(f"{path}{place}: {error}; correct it") from None
+    names = Counter(bug.name for bug in bugs)
     if repeated := [name for name, count in names.items() if count > 1]:
         raise LibraryError(f"{path}: two bugs are called {repeated[0]}; rename one")
     return bugs
@@ -189,6 +197,7 @@ def without_consequences(
     return run.of_finding
 
 
-def shipped_schedules(library: Library) -> dict[str, Path]:
-    """Return the paths of the library's schedules by name, in alphabetical order."""
-    return dict(sorted((path.stem, path) for path in library.directory.glob("findings/*.txt")))
+def shipped_schedules(owner: Library | Project) -> dict[str, Path]:
+    """Return the paths of the schedules of the known bugs by name, in alphabetical order."""
+    paths = owner.known_bugs_file.parent.glob("*.txt") if owner.known_bugs_file else ()
+    return dict(sorted((path.stem, path) for path in paths))

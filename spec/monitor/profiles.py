@@ -32,6 +32,9 @@ from spec.rule_forms import Mismatch, NotDecidable, Rule
 ON_APPLY = "members_on_apply"
 VARIANT_FEATURES = MEMBERSHIP | {ON_APPLY}
 """The features that tell the protocols of membership apart."""
+PROFILE_KEYS = "departure", "membership", "includes", "strict"
+PROJECT_TABLE = "conform"
+"""The table of a project's settings, which may share a file with a profile."""
 
 _PROMISE_BY_NEED = {
     "late_applying": ("read.reflects_applied", "sent.read_is_of_leader"),
@@ -281,7 +284,11 @@ def _profile_in(name: str, data: dict[str, Any]) -> Profile:
     included, is_strict = data.pop("includes", []), data.pop("strict", False)
     if not isinstance(is_strict, bool):
         raise ValueError("strict must be true or false")
-    if data or not isinstance(tables, dict) or not isinstance(included, list):
+    if (
+        data.keys() - {PROJECT_TABLE}
+        or not isinstance(tables, dict)
+        or not isinstance(included, list)
+    ):
         raise ValueError(
             "it must consist of membership = [...], includes = [...], strict = true and tables "
             "such as [departure.my-name]"

@@ -123,14 +123,19 @@ def test_a_build_keeps_its_process_until_the_adapter_differs():
 )
 def test_a_tested_release_has_only_its_own_known_bugs(base, known, monkeypatch, capsys):
     bugs = Fake(versions=["1"], signatures=["a"]), Fake(versions=["2"], signatures=["b"])
-    monkeypatch.setattr(command, "choose_base", lambda name, *_: (Fake(version=name), name))
+    monkeypatch.setattr(
+        command, "choose_base", lambda name, *_: Fake(choice=Fake(version=name), name=name)
+    )
     monkeypatch.setattr(command, "known_bugs_of", lambda _: bugs)
     monkeypatch.setattr(command, "library_command", lambda choice, **_: choice.version)
     options = command.AgainstOptions(against=base)
     with click.Command("conform", params=[click.Option(["--update-baseline"])]).make_context(
         "conform", []
     ):
-        assert options.built(Fake(version="2", library=Fake(versions=["1", "2"]))).known == known
+        assert (
+            options.built(Fake(version="2", folder=None, library=Fake(versions=["1", "2"]))).known
+            == known
+        )
         with pytest.raises(click.UsageError, match="needs --library"):
             options.built(None)
     assert ("nothing can be new" in capsys.readouterr().err) == (base == "2")

@@ -11,7 +11,9 @@ from model_check.cli.options.groups import (
     option_field,
 )
 from model_check.cli.options.library import LibraryOptions, library_adapter
+from model_check.cli.options.project import project_command, project_use
 from model_check.cli.options.values import POSITIVE
+from model_check.libraries.projects.file import PROJECT_FILE, Project, ProjectAdapter
 from model_check.oracle.adapter.cluster import Adapter, OptionsRefused
 from model_check.oracle.adapter.process import STEP_TIMEOUT, AdapterFailed
 from raft_ref.entry.systems import require
@@ -20,12 +22,14 @@ from raft_ref.entry.systems import require
 def option_pairs(
     _context: object, _option: object, texts: tuple[str, ...]
 ) -> tuple[tuple[str, str], ...]:
-    """The names and values that ``--option`` was given."""
+    """The names and values that ``--option`` was given, and the project file's others."""
     pairs = [text.partition("=") for text in texts]
     for name, equals, _ in pairs:
         if not name or not equals:
             raise click.BadParameter("an option of an adapter looks like NAME=VALUE")
-    return tuple(sorted((name, value) for name, _, value in pairs))
+    return tuple(
+        sorted([*project_use().options.items(), *((name, value) for name, _, value in pairs)])
+    )
 
 
 def refuse_bad_options(adapter: Adapter, failed: AdapterFailed | None) -> None:
@@ -52,7 +56,9 @@ def refuse_bad_options(adapter: Adapter, failed: AdapterFailed | None) -> None:
     ]
     if (blamed or starts_with()) and not starts_with(*options):
         words = " ".join(
-            f"--option {shlex.quote('='.join(option))}" for option in blamed or options
+            f"--option {shlex.quote('='.join(option))}"
+            + (f" of {adapter.project_file}" if option[0] in project_use().options else "")
+            for option in blamed or options
         )
         raise click.ClickException(
             f"the adapter refuses {words} ({failed}): give another value, or leave it out"
@@ -77,19 +83,35 @@ class AdapterOptions(LibraryOptions):
         help="Seconds that the adapter has to answer a request.",
     )
 
-    def with_servers(self, servers: int) -> Adapter:
-        """The adapter, with this many servers. That of a library is built if need be.
+    @property
+    def project(self) -> Project | None:
+        """The project whose file builds and starts the adapter."""
+        return project_use().project
 
-        Raises:
-            click.ClickException: if none is given, or it cannot be built.
-        """
-        if not self.has_adapter:
-            raise click.UsageError("Missing argument '-- COMMAND...', or --library NAME")
-        require("adapters")  # before workers are started
-        adapter = Adapter(
+    def unbuilt(self, servers: int) -> Adapter:
+        """The adapter with this many servers, still without the command of a library or project."""
+        return Adapter(
             command=self.command,
             servers=servers,
             options=self.adapter_options,
             step_timeout=self.step_timeout,
+            project_file=project_use().file,
         )
+
+    def with_servers(self, servers: int) -> Adapter:
+        """The adapter, with this many servers. That of a library or project is built if need be.
+
+        Raises:
+            click.ClickException: if none is given, or it cannot be built.
+        """
+        if not (self.has_adapter or self.project):
+            raise click.UsageError(
+                "Missing argument '-- COMMAND...', or --library NAME, or a "
+                f'{PROJECT_FILE} with adapter = "COMMAND" under [conform]'
+            )
+        require("adapters")  # before workers are started
+        adapter = self.unbuilt(servers)
+        if project := self.project:
+            adapter = replace(adapter, command=project_command(project))
+            return ProjectAdapter(**vars(adapter), project=project)
         return adapter if self.library is None else library_adapter(self.library, adapter)

@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 import shlex
-import time
 from collections.abc import Iterable, Mapping
-from contextlib import closing
+from contextlib import closing, suppress
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
@@ -14,8 +13,9 @@ from typing import Any
 
 import click
 
+from model_check.cli.options.building import building, tell
 from model_check.cli.options.groups import option_field, parameter_field
-from model_check.cli.output import live_status
+from model_check.cli.options.project import use_project_file
 from model_check.cli.verbose import is_verbose
 from model_check.kernel.distributed.pool import sent_to_actors
 from model_check.libraries.build import TOOLCHAINS, built
@@ -35,12 +35,12 @@ from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.settings import BASE
 from model_check.present.text.paragraph import WIDTH
 from model_check.present.text.summary import as_rows, count
-from raft_ref.entry.systems import require
 from spec.monitor.profiles import PAPER, Profile, profile_named
 
 
 class _LibraryOption(click.Option):
-    """``--library``, which is read before all other options but ``--verbose``."""
+    """``--library``, which is read before all other options but ``--verbose``. So it also reads
+    the project file, for the commands that cannot do without an adapter."""
 
     def handle_parse_result(
         self, ctx: click.Context, opts: Mapping[str, Any], args: list[str]
@@ -48,6 +48,10 @@ class _LibraryOption(click.Option):
         for parameter in ctx.command.params:
             if parameter.name == "verbose":
                 parameter.handle_parse_result(ctx, opts, args)
+        needs_adapter = str(ctx.command.name).split()[0] in ("conform", "test")
+        only_prints = ctx.resilient_parsing or "help" in opts or opts.get("library_name") == "list"
+        if needs_adapter and not only_prints:
+            use_project_file(ctx, opts)
         return super().handle_parse_result(ctx, opts, args)
 
 
@@ -61,8 +65,10 @@ def _on_library(context: click.Context, _option: object, text: str | None) -> st
             )
         click.echo("To see a known finding: raft-ref conform replay NAME --library LIBRARY")
         context.exit()
-    if text and (library := libraries().get(text.partition("@")[0])):
-        context.default_map = {"network": library.network}
+    if text:
+        with suppress(LibraryError):  # `LibraryOptions` reports it
+            network = choose(text).library.network
+            context.default_map = {"network": network, **(context.default_map or {})}
     return text
 
 
@@ -107,7 +113,8 @@ class LibraryOptions:
         callback=_on_library,
         help=f"Instead of a command: one of {', '.join(libraries())}. Build the adapter that is "
         "shipped for this library, and use its profile and network by default. --library list "
-        "shows their versions and options, and with --verbose their known bugs.",
+        "shows their versions and options, and with --verbose their known bugs. ./DIR names a "
+        "copy that raft-ref adapter new --library has written.",
     )
     source: Path | None = option_field(
         "--source",
@@ -204,20 +211,11 @@ def library_command(
     Raises:
         click.ClickException: if it cannot be built.
     """
-    require("adapters")
-    start, name = time.monotonic(), name or str(choice)
-
-    def tell(line: str) -> None:
-        click.echo(line.replace(str(choice), name, 1), err=True)
-
-    try:
-        with live_status(f"building the adapter for {name}"):
-            command = built(choice, tell, instrumentation)
-    except LibraryError as error:
-        raise click.ClickException(str(error)) from None
-    if (context := click.get_current_context(silent=True)) is None:
-        return command
-    context.with_resource(sent_to_actors(partial(installer_of, choice, command)))
-    if context.obj is not None:  # a cold cache must not use up --budget, and so change the verdict
-        context.obj += time.monotonic() - start
+    name = name or str(choice)
+    with building(f"the adapter for {name}"):
+        command = built(
+            choice, lambda line: tell(line.replace(str(choice), name, 1)), instrumentation
+        )
+    if (context := click.get_current_context(silent=True)) is not None:
+        context.with_resource(sent_to_actors(partial(installer_of, choice, command)))
     return command

@@ -10,9 +10,16 @@ from typing import Any, TypeVar
 
 import click
 
-from raft_ref.files.documents import read_text
+from raft_ref.files.documents import read_text, read_toml
 from raft_ref.files.errors import InputError
-from spec.monitor.profiles import Profile, ProfileError, UnexploredProfile, lock_of, profile_named
+from spec.monitor.profiles import (
+    PROJECT_TABLE,
+    Profile,
+    ProfileError,
+    UnexploredProfile,
+    lock_of,
+    profile_named,
+)
 
 _F = TypeVar("_F", bound=Callable[..., Any])
 
@@ -58,13 +65,21 @@ def _from_standard_input(ctx: click.Context | None) -> Profile:
         raise ProfileError(str(error).replace(str(path), "standard input")) from None
 
 
+def has_profile(path: Path) -> bool:
+    """Return whether the file exists, and has anything but a project's settings alone."""
+    try:
+        return path.exists() and read_toml(path).keys() != {PROJECT_TABLE}
+    except (OSError, InputError):
+        return True  # reading the profile reports it
+
+
 def profile_option(otherwise: str) -> Callable[[_F], _F]:
     """``--profile``, whose value is None without it and without `OWN_FILE`; ``otherwise`` says
     what applies then."""
     return click.option(
         "--profile",
         type=ProfileOption(),
-        default=lambda: OWN_FILE if Path(OWN_FILE).exists() else None,
+        default=lambda: OWN_FILE if has_profile(Path(OWN_FILE)) else None,
         show_default=False,
         help="Allow what the implementation does differently on purpose: one of raft-ref rules "
         f"profiles, or a file of deviations. By default {OWN_FILE}, if the current directory has "

@@ -96,7 +96,8 @@ func (f *field[T]) in(node any) *T {
 // or has another type.
 func findField(within reflect.Type, path string, wanted reflect.Type) []uintptr {
 	missing := AdapterError(fmt.Sprintf(
-		"this version of the library has no field %s.%s of type %v: adapt private.go", within.Name(), path, wanted))
+		"this version of the library has no field %s.%s of type %v: adapt private.go in your copy of "+
+			"the adapter, which `raft-ref adapter new --library etcd-raft DIR` writes", within.Name(), path, wanted))
 	offsets := []uintptr{0}
 	followPointer := func() {
 		if within.Kind() == reflect.Pointer {

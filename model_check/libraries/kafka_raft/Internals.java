@@ -178,6 +178,7 @@ final class Internals {
 
   private static Protocol.Failure unsupported(String difference) {
     return new Protocol.Failure(Protocol.Failure.MALFORMED,
-        difference + ": check a revision that is closer to a tested release, or update raft-ref");
+        difference + ": update raft-ref, or adapt Internals.java in your copy of the adapter, which"
+            + " `raft-ref adapter new --library kafka-raft DIR` writes");
   }
 }

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import hashlib
+import os
 import shutil
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
@@ -77,6 +78,18 @@ class Adapter:
     """The term and index at which the cluster starts; by default, it is new."""
     settings: ChosenSettings = ()
     """The options that a search has chosen. The user's `options` overrule them."""
+    project_file: str = ""
+    """The project file from which the check has its adapter or some settings, if any."""
+
+    @property
+    def arguments(self) -> tuple[str, ...]:
+        """The last words of a raft-ref command line that starts it."""
+        return "--", *self.command
+
+    @property
+    def named_files(self) -> list[Path]:
+        """The paths that the words of its command would have as files."""
+        return [Path(shutil.which(word) or word) for word in self.command]
 
     @property
     def all_options(self) -> dict[str, str]:
@@ -104,11 +117,8 @@ class Adapter:
     def identity(self, init: InitOk) -> dict[str, str]:
         """The identity of the implementation and its setup: what was learnt about it is valid only
         as long as none of this changes. Files that the command names count with their contents."""
-        digests = []
-        for word in self.command:
-            path = Path(shutil.which(word) or word)
-            if path.is_file():
-                digests.append(hashlib.sha256(path.read_bytes()).hexdigest())
+        files = filter(os.path.isfile, self.named_files)
+        digests = [hashlib.sha256(path.read_bytes()).hexdigest() for path in files]
         return {
             "adapter": init.name,
             "command": " ".join(self.command),

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from contextlib import closing
 from dataclasses import replace
-from typing import Any, NamedTuple, cast
+from typing import Any, NamedTuple, TypeAlias, cast
 
 from model_check.drive.against.comparison import BaseComparison
 from model_check.drive.run import Run
@@ -17,6 +17,7 @@ from model_check.drive.servers import Servers
 from model_check.findings.monitor import protects
 from model_check.findings.signature import Baseline
 from model_check.findings.stall import Stall
+from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.settings import BASE
 from model_check.oracle.foreign.finding import Finding
 from model_check.oracle.foreign.signatures import signatures_at_end, signatures_in
@@ -26,18 +27,26 @@ from spec.monitor.checker import RuleChecker
 from spec.monitor.run import RuleViolation
 from spec.properties import PROPERTY_NAMES
 
+OwnOptions: TypeAlias = tuple[tuple[str, str | None], ...]
+
+
+def with_own_options(adapter: Adapter, options: OwnOptions) -> Adapter:
+    """Return ``adapter`` with these values of ``options``, and without those that are None."""
+    merged = dict((*adapter.options, *options)).items()
+    return replace(adapter, options=tuple((name, it) for name, it in merged if it is not None))
+
 
 class AdapterBuild:
     """A build in a process of its own: the base that ``command`` starts, or by default the checked
-    build."""
+    build. It gets these values for some ``options``, or no value for None."""
 
-    def __init__(self, command: tuple[str, ...] | None = None) -> None:
-        self._command = command
+    def __init__(self, command: tuple[str, ...] | None = None, options: OwnOptions = ()) -> None:
+        self._command, self._options = command, options
         self._root: AdapterServers | None = None
         """The servers with which the process has started."""
 
     def __reduce__(self) -> tuple[object, ...]:
-        return AdapterBuild, (self._command,)
+        return AdapterBuild, (self._command, self._options)
 
     def like(self, servers: Servers[Any]) -> AdapterServers | None:
         """Return servers of this build with the number, settings and initial term and index of
@@ -45,7 +54,9 @@ class AdapterBuild:
         out."""
         given = cast(AdapterServers, servers).given
         adapter = replace(
-            given.adapter, command=self._command or given.adapter.command, settings=()
+            with_own_options(given.adapter, self._options),
+            command=self._command or given.adapter.command,
+            settings=(),
         )
         space = replace(given.space, age=None, ignored=frozenset())
         setup = replace(given, adapter=adapter, space=space)
@@ -54,7 +65,8 @@ class AdapterBuild:
         if self._root is None or _fixed_parts(self._root.given) != _fixed_parts(setup):
             self.close()
             self._root = AdapterServers(setup)
-        declared = {BASE, *(setting.option for setting in self._root.reader.init.settings)}
+        declared = {setting.option for setting in self._root.reader.init.settings}
+        declared |= {BASE} if declared else set()
         chosen = tuple(option for option in given.adapter.settings if option[0] in declared)
         return self._root.started(servers.setup.age, chosen)
 
@@ -76,9 +88,11 @@ def _fixed_parts(setup: ForeignSetup) -> tuple[object, ...]:
     return setup.adapter, setup.profile, setup.space.properties, setup.baseline
 
 
-def comparison_with(command: tuple[str, ...], known: Baseline = ()) -> BaseComparison:
+def comparison_with(
+    command: tuple[str, ...], known: Baseline = (), options: OwnOptions = ()
+) -> BaseComparison:
     """Return a comparison with the base that ``command`` starts. It must be closed."""
-    return BaseComparison(AdapterBuild(command), AdapterBuild(), known)
+    return BaseComparison(AdapterBuild(command, options), AdapterBuild(), known)
 
 
 class ComparedFinding(NamedTuple):

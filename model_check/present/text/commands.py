@@ -9,7 +9,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from model_check.libraries.catalogue import arguments_of, choice_of
+from model_check.libraries.catalogue import choice_of
+from model_check.libraries.projects.file import project_of
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.process import STEP_TIMEOUT
 from model_check.oracle.setup import JUDGED_AS_RULES, ForeignSetup
@@ -21,7 +22,8 @@ def explore_command(setup: ForeignSetup, file: str) -> Iterator[str]:
     """Yield the words of the command that steps through the schedule ``file`` in the browser."""
     yield from ("raft-ref", "explore", "--replay", file)
     yield from profile_arguments(setup)
-    yield from arguments_of(setup.adapter)
+    # Without an adapter, this command takes the reference core, not the project file.
+    yield from setup.adapter.arguments or ("--", *setup.adapter.command)
 
 
 def replay_command(setup: ForeignSetup, file: str) -> Iterator[str]:
@@ -40,7 +42,7 @@ def adapter_arguments(adapter: Adapter) -> Iterator[str]:
     """Yield the last words of a replay's command: the step timeout, and the adapter."""
     if adapter.step_timeout != STEP_TIMEOUT:
         yield from ("--step-timeout", f"{adapter.step_timeout:g}")
-    yield from arguments_of(adapter)
+    yield from adapter.arguments
 
 
 def profile_arguments(setup: ForeignSetup) -> tuple[str, ...]:
@@ -48,6 +50,8 @@ def profile_arguments(setup: ForeignSetup) -> tuple[str, ...]:
     that profile is the default for the adapter."""
     choice = choice_of(setup.adapter)
     default = PAPER.name if choice is None else choice.library.profile
+    if (project := project_of(setup.adapter)) and project.table.profile:
+        return "--profile", setup.profile.name  # a flag may have overruled the file
     return () if setup.profile.name == default else ("--profile", setup.profile.name)
 
 

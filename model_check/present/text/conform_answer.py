@@ -29,7 +29,11 @@ from model_check.present.text.commands import chosen_properties, replay_command
 from model_check.present.text.known import known_caveat, marked
 from model_check.present.text.locations import location_rows
 from model_check.present.text.notes import note_rows
-from model_check.present.text.verdict_text import VerdictText, verdict_on_finding
+from model_check.present.text.verdict_text import (
+    VerdictText,
+    project_file_phrase,
+    verdict_on_finding,
+)
 from model_check.present.text.wording import plain, unjudged_rows
 from raft_ref import PreVote, PreVoteReply, RequestVote, RequestVoteReply
 from spec.describe import describe_undecidable, unknown_kinds
@@ -68,7 +72,7 @@ def conform_answer(text: VerdictText) -> ShortAnswer:
         headline=headline + STILL_PASSES if is_pass and is_known else headline,
         is_pass=is_pass,
         causes=causes,
-        checked=f"{name}: {text.scope}",
+        checked=f"{name}{project_file_phrase(setup.adapter)}: {text.scope}",
         caveats=[known_caveat(known), *_caveats(text), *map(_commit_by_vote_hint, explained)],
         effort=text.effort,
         advice="" if worst else advice,

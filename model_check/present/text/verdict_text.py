@@ -31,9 +31,10 @@ from model_check.findings.cost import Cost
 from model_check.findings.known import known_text
 from model_check.findings.settings import SettingValue, settings_phrase
 from model_check.findings.severity import severity_of
-from model_check.libraries.catalogue import arguments_of, choice_of
+from model_check.libraries.catalogue import choice_of
 from model_check.libraries.coverage.meter import CodeCoverage
 from model_check.libraries.locating.location import CauseLocation
+from model_check.libraries.projects.file import project_of
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.observed import settings_of
 from model_check.oracle.adapter.process import AdapterFailed
@@ -212,7 +213,7 @@ def _as_pytest(setup: ForeignSetup, findings: Sequence[Finding]) -> str:
         Redoing(finding.violation, schedule_text(setup, finding.run), setup.profile.name)
         for finding in findings
     ]
-    return as_foreign_pytest(runs, arguments_of(setup.adapter))
+    return as_foreign_pytest(runs, setup.adapter.arguments)
 
 
 def describe_cost(cost: Cost | None) -> Iterator[str]:
@@ -290,7 +291,14 @@ def describe_adapter(name: str, setup: ForeignSetup) -> Iterator[tuple[str, str]
 
 def describe_command(adapter: Adapter) -> str:
     """Return the adapter's command line, or the options that name its shipped library."""
-    return shlex.join(arguments_of(adapter)).removeprefix("-- ")
+    project = project_of(adapter)
+    words = project.table.adapter if project else shlex.join(adapter.arguments).removeprefix("-- ")
+    return f"{words}{project_file_phrase(adapter)}"
+
+
+def project_file_phrase(adapter: Adapter) -> str:
+    """Return the words that name the project file after an adapter, if the check used one."""
+    return adapter.project_file and f", with {adapter.project_file}"
 
 
 def _describe_options(setup: ForeignSetup) -> str:

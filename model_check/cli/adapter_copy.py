@@ -1,0 +1,68 @@
+"""``raft-ref adapter new --library``: copies a shipped adapter into a checkout of its library."""
+
+from __future__ import annotations
+
+import json
+import os
+import shlex
+from pathlib import Path
+
+import click
+
+from model_check.cli.output import usable
+from model_check.libraries.build import TOOLCHAINS
+from model_check.libraries.catalogue import Library, LibraryError, as_folder, libraries
+from model_check.libraries.checkout import mirror, read_files
+from model_check.libraries.projects.file import PROJECT_FILE, repository_root
+from model_check.present.text.summary import as_rows
+
+
+def copy_adapter(name: str, directory: Path) -> None:
+    """Copy the library's adapter and known bugs, and write a project file that uses the copy,
+    unless the checkout has one.
+
+    Raises:
+        click.ClickException: if ``directory`` has files, or cannot be written.
+    """
+    library = libraries()[name]
+    files = {
+        path: content
+        for path, content in read_files(library.directory).items()
+        if not path.startswith("history/") and path != "README.md"
+    }
+    with usable(directory):
+        if directory.exists() and any(directory.iterdir()):
+            raise click.ClickException(
+                f"{directory} is not empty: choose a new one, such as {directory / 'raft-check'}"
+            )
+        root = _checkout_around(directory.resolve(), library)
+        mirror(files, directory)
+        rows = _project_rows(directory.resolve(), root) if root else []
+    source = os.path.relpath(root) if root else "CHECKOUT"
+    flags = shlex.join(["--library", as_folder(str(directory)), "--source", source])
+    rows.append(("or" if rows else "check", f"raft-ref conform {flags}"))
+    click.echo("\n".join([f"copied the adapter for {name} into {directory}", *as_rows(rows)]))
+
+
+def _checkout_around(directory: Path, library: Library) -> Path | None:
+    """Return the root of the library's checkout in which ``directory`` lies, if there is one."""
+    here = Path.cwd()
+    root = repository_root(directory) or (here if here in directory.parents else directory.parent)
+    try:
+        TOOLCHAINS[library.language].find_package(library, root)
+    except (LibraryError, OSError):
+        return None
+    return root
+
+
+def _project_rows(directory: Path, root: Path) -> list[tuple[str, str]]:
+    """Write the project file if there is none, and return the rows that say how to go on."""
+    path = Path(os.path.relpath(root / PROJECT_FILE))
+    folder = json.dumps(as_folder(os.path.relpath(directory, root)), ensure_ascii=False)
+    lines = f"library = {folder}", 'source = "."'
+    there = "" if Path.cwd().is_relative_to(root) else f"cd {shlex.quote(str(path.parent))} && "
+    check = "check", f"{there}raft-ref conform"
+    if os.path.lexists(path):
+        return [("edit", f"{path}: under [conform], set {' and '.join(lines)}"), check]
+    path.write_text("\n".join(["[conform]", *lines, ""]), "utf-8")
+    return [("wrote", str(path)), check]

@@ -1,0 +1,37 @@
+"""The progress, the errors and the time of a build, for libraries and projects alike."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+import click
+
+from model_check.cli.output import live_status
+from model_check.libraries.catalogue import LibraryError
+from raft_ref.entry.systems import require
+
+
+def tell(line: str) -> None:
+    """Show a line of progress."""
+    click.echo(line, err=True)
+
+
+@contextmanager
+def building(what: str) -> Iterator[None]:
+    """Show that ``what`` is being built, and stop the clock of ``--budget`` meanwhile.
+
+    Raises:
+        click.ClickException: for a `LibraryError`.
+    """
+    require("adapters")
+    start = time.monotonic()
+    try:
+        with live_status(f"building {what}"):
+            yield
+    except LibraryError as error:
+        raise click.ClickException(str(error)) from None
+    context = click.get_current_context(silent=True)
+    if context is not None and context.obj is not None:  # a cold cache must not change the verdict
+        context.obj += time.monotonic() - start

@@ -1,0 +1,6 @@
+"""A *project*: a Raft in any language, whose ``raft-ref.toml`` builds and starts its adapter.
+
+`file` reads that file. `build` runs its build, in place or in a copy of some `trees` of files, and
+`relocation` keeps such a copy from using the original. `base` builds an earlier revision, if need
+be with today's `adapter_files`.
+"""
