@@ -8,7 +8,7 @@ result in the `cache`. `known_bugs` has the named bugs of its releases, with the
 `release` gets the sources of a release, and `base` those that ``--against`` names.
 A build has `probes`, which record the code that runs. By these, `locating` names the functions
 behind a finding. `coverage` measures the code that a check runs. `transfer` copies a build to the
-nodes of a Ray cluster.
+nodes of a Ray cluster. `projects` builds a user's own Raft, by the commands of its project file.
 
 To add a library:
 

@@ -15,13 +15,13 @@ from typing import NamedTuple
 
 from msgspec import structs
 
-from model_check.libraries.base import find_base, unknown_base
 from model_check.libraries.catalogue import LibraryError
 from model_check.libraries.projects.adapter_files import is_build_file, lent_files, project_tree
 from model_check.libraries.projects.build import built_copy
 from model_check.libraries.projects.file import PROJECT_FILE, Project, read_project
 from model_check.libraries.projects.relocation import Relocation
 from model_check.libraries.projects.trees import Tree, revision_tree, work_tree
+from model_check.libraries.revisions import find_base, unknown_base
 from raft_ref.files.text import listed
 
 
@@ -131,4 +131,5 @@ def built_base(
         return built_copy(project, base.tree, purpose, say)
     except LibraryError as error:
         hint = lent and "; if the adapter needs more of today's files, list all as adapter_files"
+        hint = hint or "; a base has only the repository's files, and none that Git ignores"
         raise LibraryError(f"{error}{hint}") from None

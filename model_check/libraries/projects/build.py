@@ -24,6 +24,7 @@ from model_check.libraries.processes import run_tool
 from model_check.libraries.projects.file import Project
 from model_check.libraries.projects.relocation import Relocation
 from model_check.libraries.projects.trees import Tree, write_tree
+from model_check.oracle.kits import install_kits
 from raft_ref.files.text import abridged, printable
 
 _SHOWN_LINES = 40
@@ -43,6 +44,10 @@ def build_project(project: Project, say: Callable[[str], None]) -> None:
     """
     build, program = project.table.build, project.program
     environment = {**outside_hooks(), **dict(project.environment)}
+    try:
+        install_kits(project.directory)
+    except OSError as error:
+        raise LibraryError(f"cannot write {error.filename}: {error.strerror}") from None
     if build:
         exit_code, output = run_tool(["/bin/sh", "-ec", build], project.directory, environment)
         if exit_code:

@@ -1,0 +1,74 @@
+"""A bare ``raft-ref conform`` compares a user's project with its base, and names its known bugs."""
+
+import json
+import sys
+from pathlib import Path
+
+import pytest
+
+from model_check.drive.against import nearby
+from raft_ref.examples import toy
+from tests.ladder.test_surveys import guided
+from tests.support import projects
+from tests.support.projects import commit, git, project_file, write
+
+repository, raft_ref = projects.repository, projects.raft_ref
+
+TOY = Path(toy.__file__).read_text("utf-8")
+FORGETFUL = TOY.replace('self.bug == "forgets-vote"', "True")
+KEYS = {"adapter": f"{sys.executable} adapter.py", "workers": 1}
+KNOWN = """
+[[bug]]
+name = "amnesia"
+summary = "a restart loses the vote"
+versions = ["v1"]
+corrupts_state = true
+finding = [{violates = "RESTART-VOTE", key = ""}]
+"""
+
+
+@pytest.fixture(autouse=True)
+def _small_plan(repository, monkeypatch):
+    monkeypatch.setattr("model_check.oracle.self_test.checks.RANDOM_RUNS", 1)
+    monkeypatch.setattr(
+        "model_check.ladder.subject.Subject.plan", lambda *_: [guided("adapter", 400)]
+    )
+    monkeypatch.setattr("model_check.ladder.execution.missed_situations", lambda *_: ())
+    monkeypatch.setattr("model_check.ladder.costs.STEPS", {"standard": 20})
+    monkeypatch.setattr(nearby, "MOST_TRIES", 12)
+    monkeypatch.setenv("RAFT_REF_VERBOSE", "0")
+
+
+@pytest.mark.parametrize(("base", "expected"), [(TOY, 1), (FORGETFUL, 0)], ids=["new", "old"])
+def test_only_a_new_bug_fails(raft_ref, base, expected):
+    commit({"adapter.py": base} | project_file(**KEYS, against="HEAD"))
+    write({"adapter.py": f"{FORGETFUL}# a change\n"})
+    code, output = raft_ref("conform", "--json", "report.json")
+    assert (code, "with raft-ref.toml" in output) == (expected, True), output
+    assert json.loads(Path("report.json").read_text())["project_file"] == "raft-ref.toml"
+
+
+def test_the_base_has_the_options_of_its_own_file(raft_ref):
+    commit({"adapter.py": TOY} | project_file(**KEYS))
+    write(project_file('options.bug = "forgets-vote"', **KEYS))
+    assert raft_ref("conform", "--against", "HEAD")[0] == 1
+    assert raft_ref("conform", "--against", "HEAD", "--option", "bug=forgets-vote")[0] == 0
+
+
+def test_an_old_bug_stays_old_if_the_adapter_has_a_new_event(raft_ref):
+    blind = FORGETFUL.replace('"unsupported": []', '"unsupported": ["propose"]')
+    commit({"adapter.py": blind} | project_file(**KEYS))
+    write({"adapter.py": FORGETFUL})
+    code, output = raft_ref("conform", "--against", "HEAD")
+    assert (code, "the base's adapter lacks propose" in output) == (0, True), output
+
+
+@pytest.mark.parametrize("is_confirmed", [True, False])
+def test_a_known_bug_is_confirmed_on_its_revision(raft_ref, is_confirmed):
+    commit({"adapter.py": FORGETFUL if is_confirmed else TOY} | project_file(**KEYS))
+    git("tag", "v1")
+    write({"adapter.py": FORGETFUL, "known.toml": KNOWN})
+    write(project_file(**KEYS, known_bugs="known.toml"))
+    code, output = raft_ref("conform", "--stop-at-first")
+    assert (code, "known bug amnesia" in output) == (1, True), output
+    assert ("unconfirmed" not in output) == is_confirmed
