@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-import shlex
 from dataclasses import dataclass, replace
 from pathlib import Path
 
 import click
 
-from model_check.cli.adapter_copy import copy_adapter
+from model_check.cli.adapter_new import new_command
 from model_check.cli.determinism import saved_nondeterminism
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.adapter import AdapterOptions, refuse_bad_options
@@ -19,12 +18,10 @@ from model_check.cli.options.groups import (
 )
 from model_check.cli.options.project import chosen
 from model_check.cli.options.settings import settings_field
-from model_check.cli.output import require_writable, usable, write_json
-from model_check.libraries.catalogue import libraries
+from model_check.cli.output import require_writable, write_json
 from model_check.oracle.self_test.checks import self_test, with_five_servers
 from model_check.oracle.self_test.simulation import with_simulation
 from model_check.oracle.self_test.visibility import visibility_after
-from model_check.oracle.skeletons import SKELETONS, skeleton_files
 from model_check.present.json.self_test import self_test_report
 from model_check.present.text.self_test import describe_self_test
 from model_check.present.text.summary import as_rows
@@ -45,47 +42,7 @@ def adapter_command(context: click.Context) -> None:
         click.echo(context.get_help())
 
 
-@adapter_command.command("new")
-@click.option("--lang", type=click.Choice([*SKELETONS]), help="The language of your Raft.")
-@click.option(
-    "--library",
-    type=click.Choice([*libraries()]),
-    help="Instead: copy the adapter that is shipped for this library, to change it with your "
-    "checkout.",
-)
-@click.argument("directory", metavar="DIR", type=click.Path(file_okay=False, path_type=Path))
-def new_command(*, lang: str | None, library: str | None, directory: Path) -> None:
-    """Write an adapter to start from into DIR.
-
-    It works as it is written: it has a small Raft, which you replace with yours. No file is
-    overwritten.
-
-    Exit codes: 0 it was written, 2 usage error.
-    """
-    if library and not lang:
-        copy_adapter(library, directory)
-        return
-    if library or not lang:
-        raise click.UsageError(
-            f"give either --lang, with one of {', '.join(SKELETONS)}, or --library"
-        )
-    skeleton = SKELETONS[lang]
-    texts = {directory / name: text for name, text in skeleton_files(lang).items()}
-    with usable(directory):
-        for path in texts:
-            if path.exists():
-                raise click.ClickException(f"{path} exists: delete it, or choose another directory")
-        for path, text in texts.items():
-            path.parent.mkdir(parents=True, exist_ok=True)
-            path.write_text(text, "utf-8")
-    rows = (
-        ("needs", skeleton.needs),
-        ("go there", f"cd {shlex.quote(str(directory))}"),
-        ("build", skeleton.build),
-        ("test", f"raft-ref adapter test -- {skeleton.run}"),
-        ("check", f"raft-ref conform -- {skeleton.run}"),
-    )
-    click.echo("\n".join([f"wrote {', '.join(map(str, texts))}", *as_rows(rows)]))
+adapter_command.add_command(new_command)
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -1,6 +1,7 @@
 """A user's project for tests: the Python skeleton's Raft, and an adapter in a file of its own."""
 
 import json
+import os
 import subprocess
 import sys
 from pathlib import Path
@@ -68,3 +69,10 @@ def raft_ref(capsys):
         return run([*words]), " ".join("".join(capsys.readouterr()).split())
 
     return ran
+
+
+def fake_raft_ref(directory, script):
+    """Return a PATH on which raft-ref is this shell script."""
+    write({directory / "raft-ref": f"#!/bin/sh\n{script}\n"})
+    (directory / "raft-ref").chmod(0o755)
+    return f"{directory}{os.pathsep}{os.environ['PATH']}"

@@ -16,6 +16,8 @@ class Skeleton:
     needs: str
     build: str = ""
     run: str
+    outputs: tuple[str, ...] = ()
+    """The files that the commands leave, as patterns for Git."""
 
 
 SKELETONS = {
@@ -23,14 +25,16 @@ SKELETONS = {
         needs="a C compiler and Jansson (Debian: gcc libjansson-dev)",
         build="cc -Wall -Wextra -o adapter adapter.c -ljansson",
         run="./adapter",
+        outputs=("/adapter",),
     ),
     "erlang": Skeleton(
         needs="Erlang and Jiffy (Debian: erlang-base erlang-jiffy)", run="escript adapter.erl"
     ),
     "go": Skeleton(
-        needs="Go (Debian: golang-go)",
+        needs="Go 1.19 (Debian: golang-go)",
         build="go build -o adapter adapter.go protocol.go simulation*.go",
         run="./adapter",
+        outputs=("/adapter",),
     ),
     "java": Skeleton(
         needs="Java 17, and Maven, which fetches Gson (Debian: default-jdk-headless maven)",
@@ -38,13 +42,15 @@ SKELETONS = {
         "javac -cp 'lib/*' Adapter.java Protocol.java Simulation*.java",
         # Otherwise, an exception that simulations have often thrown loses its message.
         run="java -XX:-OmitStackTraceInFastThrow -cp 'lib/*:.' Adapter",
+        outputs=("*.class", "/lib/", "/target/"),
     ),
     "javascript": Skeleton(needs="Node.js (Debian: nodejs)", run="node adapter.mjs"),
-    "python": Skeleton(needs="Python 3.11", run="python3 adapter.py"),
+    "python": Skeleton(needs="Python 3.11", run="python3 adapter.py", outputs=("__pycache__/",)),
     "rust": Skeleton(
         needs="Cargo, which fetches serde and serde_json (Debian: cargo)",
         build="cargo build",
         run="target/debug/adapter",
+        outputs=("/target/",),
     ),
 }
 """By language."""

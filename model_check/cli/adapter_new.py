@@ -1,0 +1,133 @@
+"""``raft-ref adapter new``: sets up a project for the check."""
+
+from __future__ import annotations
+
+import shlex
+from pathlib import Path
+
+import click
+
+from model_check.cli.adapter_copy import copy_adapter
+from model_check.cli.options.profile import has_profile
+from model_check.cli.output import usable
+from model_check.libraries.catalogue import LibraryError, libraries
+from model_check.libraries.projects.file import PROJECT_FILE, Project, find_project
+from model_check.libraries.projects.scaffold.files import Scaffold
+from model_check.libraries.projects.scaffold.layout import DEFAULT_FOLDER, choose_layout, relative
+from model_check.libraries.projects.scaffold.plan import ON_KIT, plan_project
+from model_check.libraries.projects.scaffold.workflow import add_workflow
+from model_check.oracle.kits import install_kits
+from model_check.oracle.skeletons import SKELETONS
+from model_check.present.text.summary import as_rows
+from raft_ref.files.errors import InputError
+
+
+@click.command("new")
+@click.option("--lang", type=click.Choice([*SKELETONS]), help="The language of your Raft.")
+@click.option(
+    "--library",
+    type=click.Choice([*libraries()]),
+    help="Instead: copy the adapter that is shipped for this library, to change it with your "
+    "checkout.",
+)
+@click.option(
+    "--kit/--no-kit",
+    default=None,
+    help="In Go and Rust: a short adapter on the kit, which owns the disk (the default without "
+    "DIR), or a plain skeleton, which also suits leases and followers that pull.",
+)
+@click.option(
+    "--workflow",
+    is_flag=True,
+    help="Also write a GitHub workflow for pull requests; in an existing project, only that.",
+)
+@click.argument(
+    "directory", metavar="[DIR]", required=False, type=click.Path(file_okay=False, path_type=Path)
+)
+def new_command(
+    *,
+    lang: str | None,
+    library: str | None,
+    kit: bool | None,
+    workflow: bool,
+    directory: Path | None,
+) -> None:
+    """Set up your checkout: an adapter, raft-ref.toml and a test.
+
+    The adapter goes into DIR, by default raft-check. It passes raft-ref conform as it is written:
+    it has a small Raft, which you replace with yours. No file is overwritten.
+
+    Exit codes: 0 it was written, 2 usage error.
+    """
+    if library and not lang:
+        if workflow or kit is not None:
+            raise click.UsageError(
+                "--kit and --workflow need --lang: for a workflow, copy the adapter first, and "
+                f"then give --lang {libraries()[library].language} --workflow"
+            )
+        copy_adapter(library, directory or DEFAULT_FOLDER)
+        return
+    if library or not lang:
+        raise click.UsageError(
+            f"give either --lang, with one of {', '.join(SKELETONS)}, or --library"
+        )
+    if kit and lang not in ON_KIT:
+        raise click.UsageError(f"only {' and '.join(ON_KIT)} have a kit: leave out --kit")
+    try:
+        with usable(directory or DEFAULT_FOLDER):
+            if directory is None and (project := _existing_project()):
+                _extend(project, lang, workflow=workflow)
+            else:
+                _create(lang, directory, kit=kit, workflow=workflow)
+    except (LibraryError, InputError) as error:
+        raise click.ClickException(str(error)) from None
+
+
+def _existing_project() -> Project | None:
+    project = find_project(Path.cwd(), is_needed=False)
+    return project if project and (project.table.adapter or project.table.library) else None
+
+
+def _extend(project: Project, language: str, *, workflow: bool) -> None:
+    if not workflow:
+        raise LibraryError(f"{project} exists, and has an adapter: for a second one, give a DIR")
+    add_workflow(scaffold := Scaffold(), language, project.directory)
+    scaffold.write()
+    _report(scaffold, [])
+
+
+def _create(language: str, directory: Path | None, *, kit: bool | None, workflow: bool) -> None:
+    # Scripts that give DIR alone rely on the skeleton's files, its build, and the default depth.
+    is_dir_alone = directory is not None and kit is None
+    on_kit = language in ON_KIT and kit is not False and not is_dir_alone
+    layout, own_file = choose_layout(directory), Path.cwd() / PROJECT_FILE
+    profile = own_file if not is_dir_alone and has_profile(own_file) else None
+    scaffold = plan_project(
+        language, layout, on_kit=on_kit, is_quick=workflow or not is_dir_alone, profile=profile
+    )
+    if workflow:
+        add_workflow(scaffold, language, layout.project)
+    scaffold.write()
+    if on_kit:
+        install_kits(layout.project)  # for the editor
+    elif is_dir_alone and language in ON_KIT:
+        scaffold.advice.append(
+            ("or", "with --kit, the adapter is short, and crashes come between writes")
+        )
+    skeleton = SKELETONS[language]
+    there = relative(layout.folder if is_dir_alone else layout.project)
+    command = f" -- {skeleton.run}" if is_dir_alone else ""
+    rows = [
+        ("needs", scaffold.needs),
+        ("go there", "" if there == "." else f"cd {shlex.quote(there)}"),
+        ("build", skeleton.build if is_dir_alone else ""),
+        ("test", f"raft-ref adapter test{command}"),
+        ("check", f"raft-ref conform{command}"),
+        ("in one step", "raft-ref conform") if is_dir_alone else ("as a test", scaffold.test),
+    ]
+    _report(scaffold, rows)
+
+
+def _report(scaffold: Scaffold, rows: list[tuple[str, str]]) -> None:
+    written = ", ".join(map(relative, scaffold.files))
+    click.echo("\n".join([f"wrote {written}", *as_rows([*rows, *scaffold.advice])]))

@@ -1,0 +1,195 @@
+"""``raft-ref adapter new``, as far as it needs no compiler; see also ``tests/integration/kits``."""
+
+import json
+import sys
+import textwrap
+from importlib import metadata
+from pathlib import Path
+
+import pytest
+
+from model_check.cli.main import run
+from model_check.libraries.projects.file import find_project
+from model_check.libraries.projects.scaffold.workflow import WORKFLOW, install_source
+from model_check.oracle.skeletons import SKELETONS, skeleton_files
+from tests.integration.packaging.shell import attempt, succeed
+from tests.support.projects import commit, fake_raft_ref, write
+
+
+@pytest.fixture(autouse=True)
+def checkout(tmp_path, monkeypatch):
+    succeed("git init -q 'my raft'", tmp_path)
+    monkeypatch.chdir(tmp_path / "my raft")
+    return Path.cwd()
+
+
+def new(language, *words):
+    return run(["adapter", "new", "--lang", language, *words])
+
+
+def contents():
+    return {path: path.is_file() and path.read_bytes() for path in Path().rglob("*")}
+
+
+@pytest.mark.parametrize("language", SKELETONS)
+def test_each_language_gets_a_project_file(language, checkout):
+    assert new(language) == 0
+    table = find_project(checkout).table
+    assert (table.adapter_files, table.depth) == (("raft-check",), "quick")
+    assert bool(table.build) == bool(SKELETONS[language].build)
+    assert ".raft-ref" not in succeed("git status --porcelain", checkout)
+    assert not WORKFLOW.exists()
+
+
+@pytest.mark.parametrize("language", SKELETONS)
+def test_a_directory_alone_gets_the_skeleton_and_keeps_the_default_depth(language, capsys):
+    assert new(language, "mine") == 0
+    for name, text in skeleton_files(language).items():
+        assert Path("mine", name).read_text("utf-8") == text
+    assert SKELETONS[language].build in capsys.readouterr().out
+    assert not Path("mine/go.mod").exists()  # a script may go on with `go mod init`
+    assert find_project(Path.cwd()).table.depth is None
+
+
+def test_a_directory_outside_the_checkout_has_all_files(tmp_path):
+    before = contents()
+    assert new("go", "--kit", "--workflow", "../mine") == 0
+    assert contents() == before
+    assert find_project(tmp_path / "mine").table.adapter == "./adapter"
+
+
+@pytest.mark.parametrize("module", ["mine.py", "src/mine.py"])
+def test_a_python_adapter_imports_the_checkout(module, checkout):
+    write({module: ""})
+    assert new("python", "tools/my check") == 0
+    adapter = Path("tools/my check/adapter.py")
+    adapter.write_text("import mine\n" + adapter.read_text())
+    assert run(["adapter", "test", "--servers=1"]) == 0
+
+
+@pytest.mark.parametrize(
+    "name", ["raft-check/go.mod", "raft-check", "raft_ref_test.go", ".github", str(WORKFLOW)]
+)
+def test_nothing_is_written_if_a_file_is_in_the_way(name, checkout):
+    write({"go.mod": "module a", name: "module b"})
+    before = contents()
+    assert new("go", "--workflow") == 2
+    assert contents() == before
+
+
+def test_a_profile_is_kept_and_used(checkout, capsys):
+    write({"raft-ref.toml": 'name = "mine"\n'})
+    before = contents()
+    assert new("python") == 0
+    assert before.items() < contents().items()
+    assert find_project(checkout / "raft-check").table.profile == "../raft-ref.toml"
+    assert "cd raft-check" in capsys.readouterr().out
+
+
+def test_the_users_own_files_in_the_directory_are_kept(checkout, capsys):
+    write(dict.fromkeys(["raft-ref.toml", "Makefile", ".gitignore"], "# mine"))
+    before = contents()
+    assert new("c", ".") == 0
+    assert before.items() < contents().items()
+    assert 'set build = "cc ' in capsys.readouterr().out
+
+
+def test_an_existing_project_can_gain_only_a_workflow_or_a_second_adapter():
+    assert new("python") == 0
+    before = contents()
+    assert (new("go"), new("python", "--workflow")) == (2, 0)
+    assert {path for path, text in contents().items() - before.items() if text} == {WORKFLOW}
+    assert new("go", "second") == 0
+    assert find_project(Path("second")).table.adapter == "./adapter"
+
+
+def test_the_go_module_repeats_what_go_does_not_inherit(checkout):
+    manifest = """
+        module "example.com/raft/v3" // the library
+        go 1.14
+        replace (
+            a.org/fork v1.0.0 => b.org/fork v1.0.1
+            a.org/local => "./third party"
+        )
+    """
+    work = "go 1.23.1\nuse .\nuse (\n./log\n)"
+    files = {"go.mod": manifest, "go.work": work, "log/go.mod": "module gopkg.in/log.v2"}
+    files |= {"a.go": "//go:build ignore\npackage main", "b.go": "/* package no */ package raft"}
+    write(files)
+    assert new("go") == 0
+    assert {*map(str.strip, Path("raft-check/go.mod").read_text().splitlines())} >= {
+        "module example.com/raft/v3/raft-check",
+        "go 1.23.1",
+        "example.com/raft/v3 v3.0.0",
+        "example.com/raft/v3 => ..",
+        "gopkg.in/log.v2 v2.0.0",
+        "gopkg.in/log.v2 => ../log",
+        "a.org/fork v1.0.0 => b.org/fork v1.0.1",
+        'a.org/local => "../third party"',
+    }
+    assert Path("raft_ref_test.go").read_text().startswith("package raft_test\n")
+
+
+@pytest.mark.parametrize(
+    ("language", "files", "words"),
+    [
+        ("python", {}, "leave out --kit"),
+        ("go", {"go.mod": "go 1.22"}, "go.mod names no module"),
+    ],
+)
+def test_bad_input_is_named(language, files, words, checkout, capsys):
+    write(files)
+    assert new(language, "--kit") == 2
+    assert words in capsys.readouterr().err
+
+
+def test_the_test_for_pytest_fails_with_the_answer(checkout, tmp_path, monkeypatch):
+    assert new("python") == 0
+    path = checkout / "raft-check/test_raft_ref.py"
+    exec(path.read_text(), module := {"__file__": path})  # noqa: S102
+    monkeypatch.setattr(sys, "executable", str(tmp_path / "python"))
+    monkeypatch.setenv("PATH", "")
+    with pytest.raises(pytest.fail.Exception, match="not on the PATH"):
+        module["test_raft_conforms"]()
+    fake_raft_ref(tmp_path, "test -f raft-ref.toml")
+    module["test_raft_conforms"]()
+    fake_raft_ref(tmp_path, "echo violates; exit 1")
+    with pytest.raises(pytest.fail.Exception, match="violates"):
+        module["test_raft_conforms"]()
+
+
+@pytest.mark.parametrize(
+    ("url", "source"),
+    [
+        ("https://example.com/raft-ref", "git+https://example.com/raft-ref@abc"),
+        ("https://me:secret@example.com:8443/r", "git+https://example.com:8443/r@abc"),
+        ("ssh://git@example.com:22/r.git", "git+https://example.com/r.git@abc"),
+        ("file:///home/me/raft-ref", ""),
+        (None, ""),
+    ],
+)
+def test_the_workflow_installs_the_same_commit(url, source, tmp_path, monkeypatch, capsys):
+    if url:
+        origin = {"url": url, "vcs_info": {"vcs": "git", "commit_id": "abc"}}
+        (tmp_path / "direct_url.json").write_text(json.dumps(origin))
+    monkeypatch.setattr(metadata, "distribution", lambda _: metadata.Distribution.at(tmp_path))
+    assert (install_source(), new("c", "--workflow")) == (source, 0)
+    assert f'RAFT_REF_SOURCE: "{source}"' in WORKFLOW.read_text()
+    assert ("fill in" in capsys.readouterr().out) == (not source)
+
+
+@pytest.mark.parametrize(
+    ("adds_adapter", "against", "alone", "expected"),
+    [(True, 2, 0, 0), (True, 2, 1, 1), (True, 1, 0, 1), (True, 0, 1, 0), (False, 2, 0, 2)],
+)
+def test_only_the_first_pull_request_may_go_without_a_base(
+    adds_adapter, against, alone, expected, checkout, tmp_path
+):
+    commit({"raft.py": ""})
+    assert new("python", "--workflow") == 0
+    commit({})
+    if not adds_adapter:
+        commit({"raft.py": "pass"})
+    path = fake_raft_ref(tmp_path, f'test "$2" = --against && exit {against}; exit {alone}')
+    script = textwrap.dedent(WORKFLOW.read_text().split("run: |")[1].split("- uses")[0])
+    assert attempt(script, checkout, PATH=path).returncode == expected
