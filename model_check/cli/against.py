@@ -28,9 +28,10 @@ from model_check.oracle.adapter.cluster import Adapter, OptionsRefused
 from model_check.oracle.adapter.declarations import REPEAT, WIDE_LIMITS
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.replies import InitOk
-from model_check.oracle.guided.against import OwnOptions, comparison_with, with_own_options
+from model_check.oracle.guided.against import BaseDifferences, comparison_with
 from model_check.oracle.self_test.checks import self_test
 from model_check.oracle.setup import ForeignSetup
+from raft_ref.features import MEMBERSHIP
 from raft_ref.files.text import listed
 
 _REMEDY = "Give --against a base that works, or leave it out"
@@ -56,8 +57,10 @@ class BuiltBase(NamedTuple):
             click.ClickException: if the base's adapter does not start with its options.
         """
         today = _handshake(setup.adapter)  # first, since the options may be wrong for both
+        options = self._own_options(setup.adapter)
+        plainest = BaseDifferences(options, has_fixed_members=True).applied_to(setup.adapter)
         try:
-            options, init = self._started(replace(setup.adapter, command=self.command))
+            init = _handshake(replace(plainest, command=self.command))
         except AdapterFailed as failed:
             said = "".join(f" ({line})" for line in failed.stderr[-1:])
             problem = f"the base, {self.name}, does not start: {failed.reason}{said}"
@@ -67,22 +70,24 @@ class BuiltBase(NamedTuple):
                 f"warning: the base's adapter lacks {listed(lacking, 6)}: an old bug that only "
                 "shows with that counts as new"
             )
-        if WIDE_LIMITS not in init.reports:
+        if WIDE_LIMITS in lacking:
             options += ((WIDE_LIMITS, None),)
-        comparison = comparison_with(self.command, self.known, options)
+        is_fixed = MEMBERSHIP.isdisjoint(init.features) and not MEMBERSHIP.isdisjoint(
+            today.features
+        )
+        comparison = comparison_with(self.command, self.known, BaseDifferences(options, is_fixed))
         click.get_current_context().call_on_close(comparison.close)
         return replace(setup, base=comparison)
 
-    def _started(self, adapter: Adapter) -> tuple[OwnOptions, InitOk]:
-        """Return the options in which the base differs, and its handshake. Each revision has those
-        of its own project file, since a change of them is part of the change. Flags go to both."""
-        options: OwnOptions = ()
-        if isinstance(self.choice, Project):
-            in_file = project_use().options
-            flagged = dict(adapter.options).keys() - in_file.keys()
-            own = {**dict.fromkeys(in_file), **self.choice.options}
-            options = tuple(option for option in own.items() if option[0] not in flagged)
-        return options, _handshake(with_own_options(adapter, options))
+    def _own_options(self, adapter: Adapter) -> tuple[tuple[str, str | None], ...]:
+        """Return the options in which the base differs. Each revision has those of its own project
+        file, since a change of them is part of the change. Flags go to both."""
+        if not isinstance(self.choice, Project):
+            return ()
+        in_file = project_use().options
+        flagged = dict(adapter.options).keys() - in_file.keys()
+        own = {**dict.fromkeys(in_file), **self.choice.options}
+        return tuple(option for option in own.items() if option[0] not in flagged)
 
 
 def _handshake(adapter: Adapter) -> InitOk:

@@ -17,7 +17,9 @@ from model_check.kernel.deadline import Deadline
 from model_check.ladder.foreign import ForeignSubject
 from model_check.ladder.results import RungResult
 from model_check.oracle.guided.adapter import AdapterServers
-from model_check.oracle.guided.against import AdapterBuild, comparison_with
+from model_check.oracle.guided.against import AdapterBuild, BaseDifferences, comparison_with
+from model_check.raft.age import ClusterAge
+from model_check.raft.bounds import Bounds
 from raft_ref import ElectionTimeout, Restart
 from raft_ref.examples import toy
 from tests.ladder.test_ladder import rung_named
@@ -108,6 +110,19 @@ def test_an_exploration_says_that_it_compares_only_one_run(subject_of, monkeypat
     monkeypatch.setattr(type(subject.searches), "search", explore)
     result = subject.complete(rung, frozenset(), Deadline(), stop_at_first=False)
     assert (result.findings, "only one run" in result.remark) == ((), True)
+
+
+def test_a_base_without_membership_or_ages_takes_runs_in_a_plain_cluster():
+    toy, age = setup_of("toy"), ClusterAge(term=255)
+    bounds = Bounds(servers=4, voters=3)
+    given = replace(
+        toy, adapter=replace(toy.adapter, servers=4), space=replace(toy.space, bounds=bounds)
+    )
+    with closing(
+        AdapterBuild(toy.adapter.command, BaseDifferences(has_fixed_members=True))
+    ) as base:
+        servers = base.like(Fake(given=given.aged(age), setup=Fake(age=age)))
+        assert [state.current_term for state in servers.initial] == [0] * 4
 
 
 def test_a_build_keeps_its_process_until_the_adapter_differs():

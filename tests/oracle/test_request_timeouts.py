@@ -104,6 +104,13 @@ def test_with_unknown_kinds_a_stall_that_no_timer_ends_is_reported(start):
     assert heal(with_lost_entry(start("own-kinds,refuses-3"))).stall.key == "not-caught-up"
 
 
+@pytest.mark.parametrize("name", ["resends_snapshots", "answers_every_read", "no_unknown_fetches"])
+def test_a_capability_holds_only_if_the_handshake_has_it(start, monkeypatch, name):
+    assert not getattr(start(), name)
+    monkeypatch.setattr("raft_ref.adapter.AdapterServer.progress_capabilities", lambda _: [name])
+    assert getattr(start(), name)
+
+
 def test_an_adapter_can_declare_that_unknown_kinds_are_no_fetches(start):
     servers = start("no-event,own-kinds")
     servers.no_unknown_fetches = True

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from contextlib import closing
 from dataclasses import replace
-from typing import Any, NamedTuple, TypeAlias, cast
+from typing import Any, NamedTuple, cast
 
 from model_check.drive.against.comparison import BaseComparison
 from model_check.drive.run import Run
@@ -18,47 +18,66 @@ from model_check.findings.monitor import protects
 from model_check.findings.signature import Baseline
 from model_check.findings.stall import Stall
 from model_check.oracle.adapter.cluster import Adapter
+from model_check.oracle.adapter.declarations import INITIAL_SNAPSHOT
 from model_check.oracle.adapter.settings import BASE
 from model_check.oracle.foreign.finding import Finding
 from model_check.oracle.foreign.signatures import signatures_at_end, signatures_in
 from model_check.oracle.guided.adapter import AdapterServers
 from model_check.oracle.setup import ForeignSetup
+from model_check.raft.bounds import Bounds
 from spec.monitor.checker import RuleChecker
 from spec.monitor.run import RuleViolation
 from spec.properties import PROPERTY_NAMES
 
-OwnOptions: TypeAlias = tuple[tuple[str, str | None], ...]
+
+class BaseDifferences(NamedTuple):
+    """The ways in which a base must be started differently from the checked build."""
+
+    options: tuple[tuple[str, str | None], ...] = ()
+    """Its own values of options; None for an option that it does not get."""
+    has_fixed_members: bool = False
+    """Whether only the checked build can begin with servers that are no voters."""
+
+    def applied_to(self, adapter: Adapter) -> Adapter:
+        """Return ``adapter`` with the base's options and voters."""
+        merged = dict((*adapter.options, *self.options)).items()
+        return replace(
+            adapter,
+            options=tuple((name, value) for name, value in merged if value is not None),
+            voters=None if self.has_fixed_members else adapter.voters,
+        )
 
 
-def with_own_options(adapter: Adapter, options: OwnOptions) -> Adapter:
-    """Return ``adapter`` with these values of ``options``, and without those that are None."""
-    merged = dict((*adapter.options, *options)).items()
-    return replace(adapter, options=tuple((name, it) for name, it in merged if it is not None))
+_ALIKE = BaseDifferences()
 
 
 class AdapterBuild:
     """A build in a process of its own: the base that ``command`` starts, or by default the checked
-    build. It gets these values for some ``options``, or no value for None."""
+    build."""
 
-    def __init__(self, command: tuple[str, ...] | None = None, options: OwnOptions = ()) -> None:
-        self._command, self._options = command, options
+    def __init__(
+        self, command: tuple[str, ...] | None = None, differences: BaseDifferences = _ALIKE
+    ) -> None:
+        self._command, self._differences = command, differences
         self._root: AdapterServers | None = None
         """The servers with which the process has started."""
 
     def __reduce__(self) -> tuple[object, ...]:
-        return AdapterBuild, (self._command, self._options)
+        return AdapterBuild, (self._command, self._differences)
 
     def like(self, servers: Servers[Any]) -> AdapterServers | None:
         """Return servers of this build with the number, settings and initial term and index of
         ``servers``; None if the build refuses these. Settings that this build lacks are left
-        out."""
+        out. So are an initial term and non-voters, if the base's adapter has no such thing."""
         given = cast(AdapterServers, servers).given
         adapter = replace(
-            with_own_options(given.adapter, self._options),
+            self._differences.applied_to(given.adapter),
             command=self._command or given.adapter.command,
             settings=(),
         )
         space = replace(given.space, age=None, ignored=frozenset())
+        if self._differences.has_fixed_members:
+            space = replace(space, bounds=Bounds(servers=adapter.servers))
         setup = replace(given, adapter=adapter, space=space)
         if self._command:
             setup = replace(setup, baseline=(), base=None)
@@ -68,7 +87,8 @@ class AdapterBuild:
         declared = {setting.option for setting in self._root.reader.init.settings}
         declared |= {BASE} if declared else set()
         chosen = tuple(option for option in given.adapter.settings if option[0] in declared)
-        return self._root.started(servers.setup.age, chosen)
+        has_no_ages = self._command and INITIAL_SNAPSHOT not in self._root.reader.init.provided
+        return self._root.started(None if has_no_ages else servers.setup.age, chosen)
 
     def is_open(self, servers: Servers[Any]) -> bool:
         """Return whether servers that `like` has returned can still be used."""
@@ -89,10 +109,10 @@ def _fixed_parts(setup: ForeignSetup) -> tuple[object, ...]:
 
 
 def comparison_with(
-    command: tuple[str, ...], known: Baseline = (), options: OwnOptions = ()
+    command: tuple[str, ...], known: Baseline = (), differences: BaseDifferences = _ALIKE
 ) -> BaseComparison:
     """Return a comparison with the base that ``command`` starts. It must be closed."""
-    return BaseComparison(AdapterBuild(command, options), AdapterBuild(), known)
+    return BaseComparison(AdapterBuild(command, differences), AdapterBuild(), known)
 
 
 class ComparedFinding(NamedTuple):
