@@ -33,7 +33,11 @@ from model_check.ladder.results import RungFinding, RungResult
 from model_check.ladder.rungs import Rung, SchedulesToPlay
 from model_check.ladder.shortcuts import repeats_whole_runs, with_shortcuts
 from model_check.ladder.subject import Subject
-from model_check.oracle.adapter.declarations import SOLE_VOTER_WAITS, WIDE_LIMITS
+from model_check.oracle.adapter.declarations import (
+    PARTIAL_FINGERPRINTS,
+    SOLE_VOTER_WAITS,
+    WIDE_LIMITS,
+)
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.replies import InitOk
 from model_check.oracle.adapter.reuse import start_or_reuse
@@ -124,7 +128,8 @@ class AdapterSearches:
     def _is_exact(self, rung: Rung) -> bool:
         """Whether states must be restored by repeating whole runs, not by a shorter path to the
         same fingerprint."""
-        return self.tested.failure is not None or repeats_whole_runs(rung)
+        is_partial = PARTIAL_FINGERPRINTS in self.init.provided
+        return is_partial or self.tested.failure is not None or repeats_whole_runs(rung)
 
     def _sized(self, rung: Rung) -> Rung:
         """Return ``rung``, scaled down unless the adapter can widen the library's limits."""
@@ -239,6 +244,8 @@ class AdapterSearches:
         or steps counts as completing it, with a remark."""
         if hidden := sorted(self.tested.hidden.intersection(NEEDED)):
             return RungResult.skipped(rung, f"the adapter does not give {', '.join(hidden)}")
+        if PARTIAL_FINGERPRINTS in self.init.provided:
+            return RungResult.skipped(rung, "the adapter's fingerprints are partial")
         means = Means(workers=1, eager=setup.space.network == "replayable")
         budget = Budget(max_states=rung.max_states, deadline=deadline)
         # No table of steps is shared: the result would depend on the worker's earlier rungs.

@@ -31,6 +31,7 @@ TOKEN = random.random()  # noqa: S311 - no secret
 class CarelessServer(ExampleServer):
     def __init__(self, node: int, nodes: list[int], options: dict[str, str]) -> None:
         self.mistake, self.lacks = options["mistake"], options.get("lacks")
+        self.declares = options.get("declares", "").split()
         self.heartbeats = self.restarts = 0
         super().__init__(node, nodes, options)
         SENT.clear()
@@ -79,6 +80,9 @@ class CarelessServer(ExampleServer):
 
     def provides(self, method: str) -> bool:
         return method not in ("redirect", self.lacks) and self.mistake != f"no-{method}"
+
+    def progress_capabilities(self) -> list[str]:
+        return self.declares
 
     def fingerprint(self) -> str:
         fields = {key: each for key, each in vars(self).items() if self.mistake != f"omits-{key}"}

@@ -55,9 +55,11 @@ ANSWERS_EVERY_READ = "answers_every_read"
 """In `InitOk.reports`: a leader that has committed in its term lists no dropped read as pending."""
 NO_UNKNOWN_FETCHES = "no_unknown_fetches"
 """In `InitOk.reports`: no message of the adapter's own kinds is a follower's fetch."""
+PARTIAL_FINGERPRINTS = "partial_fingerprints"
+"""In `InitOk.reports`: fingerprints omit state, so no state may be taken for another."""
 CAPABILITIES = (
     *(SOLE_VOTER_WAITS, INITIAL_SNAPSHOT, REPEAT, WIDE_LIMITS, MEMBERS_ON_ARRIVAL),
-    *(RESENDS_SNAPSHOTS, ANSWERS_EVERY_READ, NO_UNKNOWN_FETCHES),
+    *(RESENDS_SNAPSHOTS, ANSWERS_EVERY_READ, NO_UNKNOWN_FETCHES, PARTIAL_FINGERPRINTS),
 )
 DECLARED_AS = {"reads": "read", "backlog": "apply_turn"}
 """By field of a state: the name that declares it, if that is another one."""

@@ -187,6 +187,9 @@ class _ConformanceCheck:
                 f"{', '.join(hidden)}, which bounds the exploration and is not observable"
             )
             return self._conformance()
+        if not self._table.merges_states:
+            self._found.stopped_by = "the adapter's partial fingerprints, which identify no state"
+            return self._conformance()
         try:
             self._search()
         except KeyboardInterrupt as interrupt:

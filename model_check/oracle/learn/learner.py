@@ -139,7 +139,8 @@ class Learner:
         Raises:
             AdapterFailed: if a step has another outcome than the learnt one.
         """
-        confirm(self._adapter, self.table, run, before_each, histories=self.table.events_to)
+        histories = self.table.events_to if self.table.merges_states else None
+        confirm(self._adapter, self.table, run, before_each, histories=histories)
 
     def _submit(self, shares: list[list[LocalEvent]]) -> list[Future[list[EventReply | str]]]:
         table = self.table
@@ -260,7 +261,10 @@ class _RepeatingCluster:
         expected = [] if in_place else [ForeignStep(table.initial[node - 1])]
         expected += [step for _, step in history]
         for number, (step, again) in enumerate(zip(expected, replies, strict=True)):
-            if (now := table.read_from(self.process, node, again)) != step:
+            now = table.read_from(self.process, node, again)
+            if number:
+                now = table.identified((node, expected[number - 1].state, events[number - 1]), now)
+            if now != step:
                 what = (
                     f"server {node} is not deterministic: event {number} of its history had "
                     f"another outcome before"
@@ -269,5 +273,5 @@ class _RepeatingCluster:
                 )
                 fault = self.process.failed(f"{what}: {difference(step, now)}", again)
                 raise self._not_repeated(fault, past, key)
-        self._states[node] = table.read_from(self.process, node, reply).state
+        self._states[node] = table.identified(key, table.read_from(self.process, node, reply)).state
         return reply

@@ -7,12 +7,15 @@ interrupted exploration loses nothing, and the next one continues where it ended
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
+from hashlib import sha256
 from pathlib import Path
 from typing import TypeAlias
 
 import msgspec
 
 from model_check.oracle.adapter.cluster import Adapter, Cluster
+from model_check.oracle.adapter.declarations import PARTIAL_FINGERPRINTS
 from model_check.oracle.adapter.observed import ForeignEvent, ObservedState
 from model_check.oracle.adapter.replies import AnyEventReply, EventReply, InitOk
 from model_check.oracle.adapter.schedule import decode_local_event, encode_local_event
@@ -106,6 +109,20 @@ class Table(StepReader):
         """The events of `history`."""
         return [event for event, _ in self.history(node, state)]
 
+    @property
+    def merges_states(self) -> bool:
+        """Whether two histories that lead to the same fingerprint have led to the same state."""
+        return PARTIAL_FINGERPRINTS not in self.init.reports
+
+    def identified(self, key: LocalEvent, step: ForeignStep) -> ForeignStep:
+        """Return ``step`` with a fingerprint that identifies its state. A partial fingerprint is
+        replaced by a digest of the server's history."""
+        if self.merges_states:
+            return step
+        node, before, event = key
+        digest = sha256((before.fingerprint + encode_local_event(node, event)).encode())
+        return replace(step, state=replace(step.state, fingerprint=digest.hexdigest()))
+
     def add(self, key: LocalEvent, learnt: EventReply | str) -> None:
         """Add a step: the reply to an event, or how the server failed on it."""
         row = 0
@@ -137,7 +154,7 @@ class Table(StepReader):
         if isinstance(learnt, str):
             self._steps[key] = ForeignStep(before, failure=learnt)
             return
-        step = self._steps[key] = self.read(node, learnt)
+        step = self._steps[key] = self.identified(key, self.read(node, learnt))
         if (node, step.state) not in self._origins:
             self._origins[node, step.state] = key
             self._states[node, step.state.fingerprint] = step.state

@@ -14,7 +14,7 @@ from model_check.drive.configurations import last_members
 from model_check.findings.conditions import CUSTOM
 from model_check.kernel.deadline import Deadline
 from model_check.oracle.adapter.cluster import Adapter, Cluster, OptionsRefused
-from model_check.oracle.adapter.declarations import EVENT_TYPES
+from model_check.oracle.adapter.declarations import EVENT_TYPES, PARTIAL_FINGERPRINTS
 from model_check.oracle.adapter.observed import Arrival, ForeignEvent, ObservedState
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.replies import EventReply, InitOk
@@ -163,6 +163,8 @@ def self_test(
             repeater = StepRepeater(adapter, cluster, reader.initial, check_time)
             for name in repeater.checks(runs):
                 result = replace(result, passed=(*result.passed, name))
+            if PARTIAL_FINGERPRINTS in reader.init.provided:
+                return result
             endless = tuple(_endless_fingerprints(cluster, result.steps))
             return replace(result, endless_fingerprints=endless)
     except AdapterFailed as failure:

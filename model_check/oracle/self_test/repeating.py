@@ -12,7 +12,7 @@ from itertools import chain
 from typing import Literal, TypeAlias
 
 from model_check.oracle.adapter.cluster import Adapter, Cluster
-from model_check.oracle.adapter.declarations import REPEAT
+from model_check.oracle.adapter.declarations import PARTIAL_FINGERPRINTS, REPEAT
 from model_check.oracle.adapter.observed import ForeignEvent, ObservedState
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.replies import AdapterReply
@@ -93,12 +93,12 @@ class StepRepeater:
             for node in self._initial:
                 self._reset(node)
                 self._repeat([step for step in run if step.node == node], _NOT_ISOLATED)
-        if REPEAT in self._cluster.init.provided:
-            for run in runs:
-                self._repeat_at_once({step.node: step for step in run}.values())
+        for run in runs if REPEAT in self._cluster.init.provided else ():
+            self._repeat_at_once({step.node: step for step in run}.values())
         yield "isolation"
-        self._exchange_histories([*chain(*runs)])
-        yield "fingerprint"
+        if PARTIAL_FINGERPRINTS not in self._cluster.init.provided:
+            self._exchange_histories([*chain(*runs)])
+            yield "fingerprint"
 
     def _reset(self, node: NodeId) -> None:
         (reply,) = self._cluster.perform(node, [], from_start=True)

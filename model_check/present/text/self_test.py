@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from math import ceil
 
 from model_check.libraries.catalogue import choice_of
+from model_check.oracle.adapter.declarations import PARTIAL_FINGERPRINTS
 from model_check.oracle.adapter.settings import SettingPart
 from model_check.oracle.self_test.checks import CHECKS, SelfTest
 from model_check.oracle.self_test.visibility import Visibility
@@ -47,11 +48,15 @@ def _rows(result: SelfTest) -> Iterator[tuple[str, str]]:
     unread = ", ".join(kind for kind, is_read in result.kinds.items() if not is_read)
     yield "other kinds", unread and f"{unread}: delivered, but no rule reads them"
     yield from ((name, CHECKS[name]) for name in result.passed)
+    is_partial = result.init is not None and PARTIAL_FINGERPRINTS in result.init.provided
+    if is_partial:
+        yield "fingerprint", "declared as partial, so explorations are skipped"
     yield "five servers", result.five_servers
     if result.verdict == "passed" and result.init:
         yield from _simulation_rows(result, result.init.simulation_speed)
     if result.failure is not None:
-        if not_passed := [*CHECKS][len(result.passed) :]:  # the checks run in this order
+        checks = [name for name in CHECKS if not (is_partial and name == "fingerprint")]
+        if not_passed := checks[len(result.passed) :]:  # the checks run in this order
             yield not_passed[0], "FAILED"
         yield "request", result.failure.request
         yield "reply", result.failure.reply
