@@ -168,6 +168,9 @@ pub struct About {
     pub requires: Vec<&'static str>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub harmless_kinds: Vec<&'static str>,
+    /// Phrases for the faults and features that the adapter does not exercise.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub left_out: Vec<&'static str>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub events: Vec<CustomEvent>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -301,7 +304,7 @@ pub enum Answer {
     Refused { command: String },
 }
 
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Members {
     pub voters: BTreeSet<Id>,
@@ -356,6 +359,16 @@ impl Log {
         });
     }
 
+    /// The term of the last among the first `length` entries.
+    pub fn term_within(&self, length: u64) -> Option<u64> {
+        let mut end = 0;
+        let runs = self.0.iter().take_while(|run| {
+            end += run.count;
+            end - run.count < length
+        });
+        runs.last().map(|run| run.first.term)
+    }
+
     /// The last configuration among the first `length` entries.
     pub fn members_within(&self, length: u64) -> Option<&Members> {
         let mut end = 0;
@@ -392,7 +405,7 @@ pub struct Applied {
     pub entry: Entry,
 }
 
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Position {
     pub index: u64,
     pub term: u64,
@@ -445,14 +458,29 @@ pub enum Body {
     /// `raft.Fetch` and the other kinds of a Raft that pulls, with an object of their fields; or a
     /// kind of your own, with any fields. See `About::harmless_kinds`.
     Other { kind: String, fields: Value },
+    /// Any other body, with the library's name for the message, which reports show.
+    Named { name: String, body: Box<Body> },
+}
+
+impl Body {
+    fn kind_and_fields(&self) -> Value {
+        match self {
+            Self::Other { kind, fields } => json!({"kind": kind, "fields": fields}),
+            Self::Named { name, body } => {
+                let mut body = body.kind_and_fields();
+                if body["kind"] != *name {
+                    body["fields"]["name"] = json!(name);
+                }
+                body
+            }
+            known => json!(known),
+        }
+    }
 }
 
 impl Serialize for Message {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let mut body = match &self.body {
-            Body::Other { kind, fields } => json!({"kind": kind, "fields": fields}),
-            known => json!(known),
-        };
+        let mut body = self.body.kind_and_fields();
         let mut fields = body["fields"].take();
         fields["term"] = self.term.into();
         if let Value::Object(fields) = &mut fields {
@@ -470,7 +498,7 @@ impl Serialize for Message {
     }
 }
 
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Role {
     #[default]
@@ -729,6 +757,13 @@ impl<S: Server> Cluster<S> {
     }
 }
 
+struct AdapterError(String);
+
+/// Ends the request with an error that is the adapter's fault, and says nothing about the Raft.
+pub fn adapter_error(text: impl Into<String>) -> ! {
+    panic::panic_any(AdapterError(text.into()))
+}
+
 /// The first panic of this request, even if a runtime has caught it in one of its tasks.
 static PANIC: Mutex<Option<String>> = Mutex::new(None);
 
@@ -770,7 +805,10 @@ fn reply<S: Server>(
     let (code, text) = match (outcome, PANIC.lock().unwrap().take()) {
         (Ok(Ok(())), None) => return,
         (Ok(Err(error)), None) => error,
-        (_, text) => (CRASH, text.unwrap_or_default()),
+        (outcome, text) => match outcome.map_err(|cause| cause.downcast::<AdapterError>()) {
+            Err(Ok(error)) => malformed(error.0),
+            _ => (CRASH, text.unwrap_or_default()),
+        },
     };
     line.text.truncate(start);
     line.field("type", &"error");

@@ -315,6 +315,10 @@ impl Message {
             }
             Body::ReadIndex { .. } => ("ReadIndex", false, 0, 0),
             Body::ReadIndexReply { index, .. } => ("ReadIndexReply", false, index, 0),
+            Body::Named { body, .. } => {
+                let (body, payload) = (*body, it.payload);
+                return Self::of(protocol::Message { from, to, term, body, payload });
+            }
             Body::Other { ref kind, ref fields } => {
                 let is_yes = it.read_fields(kind, fields);
                 (kind.as_str(), is_yes, it.entry.index, it.entry.term)

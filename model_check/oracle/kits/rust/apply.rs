@@ -1,0 +1,114 @@
+//! The apply thread, and the snapshots of its state machine. The machine keeps no commands, since
+//! raft-ref checks them as they are applied.
+
+use crate::protocol::Applied;
+use crate::server::Server;
+use crate::world::{Callback, World};
+use crate::{Host, Node, Snapshot};
+use std::collections::VecDeque;
+
+/// A snapshot or a batch of entries, with the work that waits for it.
+pub struct Task<N: Node> {
+    pub snapshot: Option<Snapshot>,
+    pub entries: VecDeque<N::Entry>,
+    pub callbacks: Vec<Callback<N>>,
+}
+
+impl<N: Node> Task<N> {
+    pub fn new(snapshot: Option<Snapshot>, entries: Vec<N::Entry>) -> Self {
+        Self { snapshot, entries: entries.into(), callbacks: Vec::new() }
+    }
+}
+
+impl<N: Node> Host<N> {
+    /// Lets the apply thread take one turn. A turn ends after a change of members, so that events
+    /// can come between two changes.
+    pub(crate) fn apply_next(&self, node: &mut N) {
+        let snapshot = self.world().tasks.front_mut().and_then(|task| task.snapshot.take());
+        if let Some(snapshot) = snapshot {
+            self.world().advance_machine(snapshot.clone());
+            self.world().out.restored = Some(snapshot.last());
+            if let Some(restored) = self.setup.library.restored {
+                restored(node, &snapshot);
+            }
+        }
+        let next_entry = || self.world().tasks.front_mut()?.entries.pop_front();
+        while next_entry().is_some_and(|entry| !self.apply_entry(node, &entry)) {}
+        let world = &mut *self.world();
+        if let Some(task) = world.tasks.front_mut().filter(|task| task.entries.is_empty()) {
+            world.callbacks.extend(task.callbacks.drain(..));
+            world.tasks.pop_front();
+        }
+    }
+
+    /// Applies an entry, and returns whether it has changed the members.
+    fn apply_entry(&self, node: &mut N, entry: &N::Entry) -> bool {
+        if let Some(applied) = self.setup.library.applied {
+            applied(node, entry);
+        }
+        let mut world = self.world();
+        let mut members = world.machine.members.clone();
+        let described = N::describe_entry(entry, &members);
+        world.answer_client(&described);
+        let (at, entry) = (described.at, described.report(&mut members));
+        let is_change = entry.members.is_some();
+        world.out.applied.push(Applied { index: at.index, entry });
+        if is_change {
+            world.lasting.learners |= world.added_learners(&members);
+            if self.setup.features.may_lose_reads && members.is_sole_voter(self.id()) {
+                world.reads.remove_unconfirmed(|_| true); // no reply will confirm them
+            }
+        }
+        world.advance_machine(Snapshot::new(at.index, at.term, members));
+        is_change
+    }
+}
+
+impl<N: Node> World<N> {
+    fn advance_machine(&mut self, next: Snapshot) {
+        let (id, stops) = (self.setup.id, self.setup.features.stops_when_removed);
+        self.lasting.is_removed |= stops && self.machine.members.has(id) && !next.members.has(id);
+        self.machine = next;
+    }
+
+    /// Returns whether the node waits for the apply thread.
+    pub fn awaits_apply(&self) -> bool {
+        self.tasks.iter().any(|task| !task.callbacks.is_empty())
+    }
+
+    /// Returns a snapshot of the state machine, if the log can be compacted up to `index` with it.
+    fn snapshot_for(&self, index: u64) -> Option<Snapshot> {
+        let (machine, base, stored) =
+            (&self.machine, self.saved.base().index, self.saved.snapshot.index);
+        let is_new = index > base || machine.index > stored;
+        let fits = base <= index && index.max(stored) <= machine.index;
+        (is_new && fits && self.saved.holds(machine.last()))
+            .then(|| Snapshot::new(machine.index, machine.term, machine.members.clone()))
+    }
+
+    /// Counts a read of the log, and compacts the log if a race is due.
+    pub fn race(&mut self) {
+        // The library may not know yet what this event has applied.
+        let is_known = self.out.applied.is_empty() && self.out.restored.is_none();
+        let index = self.machine.index;
+        if self.race > 0 && self.may_race && is_known && index > self.saved.base().index {
+            self.race -= 1;
+            if let Some(snapshot) = self.snapshot_for(index).filter(|_| self.race == 0) {
+                self.save_compaction(snapshot, index);
+            }
+        }
+    }
+}
+
+impl<N: Node> Server<N> {
+    /// Lets the node take a snapshot of the state machine, and discard the entries up to `index`.
+    pub fn compact(&mut self, index: u64) {
+        let is_saved = self.log().base() == self.host.disk().base();
+        let snapshot = self.world().snapshot_for(index).filter(|_| is_saved);
+        if let (Some(compact), Some(snapshot), Some(node)) =
+            (self.library().compact, snapshot, &mut self.node)
+        {
+            compact(node, snapshot, index);
+        }
+    }
+}

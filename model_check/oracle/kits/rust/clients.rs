@@ -1,0 +1,122 @@
+//! The requests of clients and operators: commands, reads and changes of members.
+
+use crate::server::Server;
+use crate::world::World;
+use crate::{Answer, Change, Entry, Id, Members, Node, Position, Proposal, Role, Suffrage};
+
+/// The difference between the ids of a server's reads. The remainder is the server.
+pub const READ_ID_STEP: u64 = 100;
+
+/// A client that waits at a leader for a command of that term.
+#[derive(Hash)]
+pub struct Client {
+    command: String,
+    entry: Position,
+}
+
+impl<N: Node> World<N> {
+    /// Answers the client of an applied entry, and forgets the clients of earlier entries.
+    pub fn answer_client(&mut self, applied: &Entry) {
+        let Position { index, term } = applied.at;
+        let reached = self.clients.partition_point(|client| client.entry.index <= index);
+        for Client { command, entry } in self.clients.drain(..reached) {
+            if entry == applied.at && command.as_bytes() == applied.command {
+                self.out.answers.push(Answer::Committed { command, index, term });
+            }
+        }
+    }
+
+    /// Sorts the answers of an event, since a library may keep its clients in a `HashMap`.
+    pub fn sort_answers(&mut self) {
+        self.out.answers.sort_by_cached_key(|answer| match answer {
+            Answer::Accepted { index, .. } | Answer::Committed { index, .. } => (None, *index),
+            Answer::Refused { command } => (Some(command.clone()), 0),
+        });
+    }
+}
+
+impl<N: Node> Server<N> {
+    pub fn propose(&mut self, command: String) {
+        let (status, last) = (self.status(), self.log().last_index());
+        let is_taken = self.act(|node| node.propose(command.clone().into()));
+        let mut world = self.world();
+        if !is_taken {
+            world.out.answers.push(Answer::Refused { command });
+        } else if status.role == Role::Leader && !self.features().own_answers {
+            // A client that expects the same entry has not got it, although it was not refused.
+            let kept = world.clients.partition_point(|client| client.entry.index <= last);
+            world.clients.truncate(kept);
+            let entry = Position { index: last + 1, term: status.term };
+            world.clients.push_back(Client { command, entry });
+        }
+        world.out.redirect =
+            status.leader.filter(|&id| status.role != Role::Leader && id != self.host.id());
+    }
+
+    /// Begins a read. It stays pending in later terms, in case the library still answers it.
+    pub fn read(&mut self, number: u64) {
+        if self.takes_reads() {
+            let mut world = self.world();
+            world.lasting.reads_begun += 1;
+            let id = world.lasting.reads_begun * READ_ID_STEP + self.host.id();
+            world.reads.begin(number, id);
+            drop(world);
+            self.submit_read(id);
+        }
+    }
+
+    pub fn retry_read(&mut self) {
+        let oldest = self.world().reads.retryable();
+        if let Some(id) = oldest.filter(|_| self.takes_reads()) {
+            self.submit_read(id);
+        }
+    }
+
+    fn takes_reads(&self) -> bool {
+        self.leads() || self.features().follower_reads
+    }
+
+    fn submit_read(&mut self, id: u64) {
+        self.begin_round();
+        self.call(self.library().read, id);
+    }
+
+    /// Asks a leader for other members, if one call of the node leads there from the last
+    /// configuration in its log.
+    pub fn change(&mut self, wanted: &Members) {
+        let log = self.log();
+        let (old, is_joint) = (log.last_members(), !wanted.outgoing.is_empty());
+        match (&old.changes_to(wanted)[..], self.library().joint) {
+            _ if !self.leads() => {}
+            ([], Some((_, leave))) if !is_joint => self.act(leave),
+            ([change], _) if !is_joint => self.call(self.library().change, *change),
+            (changes @ [_, ..], Some((enter, _))) if is_joint && wanted.outgoing == old.voters => {
+                self.act(|node| enter(node, changes))
+            }
+            _ => {}
+        }
+    }
+
+    /// Asks a leader to make a server what it already is.
+    pub fn change_nothing(&mut self, id: Id) {
+        let now = self.log().last_members().suffrage(id);
+        // Where ids are unique, removing a non-member would bar it without raft-ref's knowledge.
+        if self.leads() && (now != Suffrage::NonMember || !self.features().stops_when_removed) {
+            self.call(self.library().change, Change { id, from: now, to: now });
+        }
+    }
+
+    /// Proposes a change after an empty entry, and before a removal that must be refused.
+    pub fn change_in_batch(&mut self, wanted: &Members) {
+        let [change] = self.log().last_members().changes_to(wanted)[..] else { return };
+        let mut batch = vec![Proposal::Command(Vec::new()), Proposal::Change(change)];
+        let other = wanted.voters.iter().find(|&&id| id != self.host.id() && id != change.id);
+        if let Some(&id) = other.filter(|_| wanted.voters.len() > 1) {
+            let removal = Change { id, from: Suffrage::Voter, to: Suffrage::NonMember };
+            batch.push(Proposal::Change(removal));
+        }
+        if self.leads() && wanted.outgoing.is_empty() {
+            self.call(self.library().propose_batch, batch);
+        }
+    }
+}

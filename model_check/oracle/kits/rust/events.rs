@@ -1,0 +1,131 @@
+//! The calls and faults for which raft-ref has no standard event. Saved runs contain their names.
+
+use crate::protocol::{adapter_error, CustomEvent, Event, ListedEvent};
+use crate::server::Server;
+use crate::setup::Setup;
+use crate::world::World;
+use crate::{Node, Proposal, Role, Timer};
+
+const CAMPAIGN: &str = "Campaign";
+const UNREACHABLE: &str = "Unreachable";
+const SNAPSHOT_SENT: &str = "SnapshotSent";
+const SNAPSHOT_FAILED: &str = "SnapshotFailed";
+const RETRY_READ: &str = "RetryRead";
+const REDUNDANT_CHANGE: &str = "RedundantChange";
+const BATCH_OF_COMMANDS: &str = "BatchOfCommands";
+const BATCH_OF_CHANGES: &str = "BatchOfChanges";
+const LATE_FLUSH: &str = "LateFlush";
+const RACING_COMPACTION: &str = "RacingCompaction";
+const SHUTDOWN: &str = "Shutdown";
+
+/// Returns the events that the library's functions and features allow.
+pub fn declarations<N: Node>(Setup { library, features, .. }: &Setup<N>) -> Vec<CustomEvent> {
+    let new = CustomEvent::new;
+    let at_server = |name, about| CustomEvent { argument: Some("server"), ..new(name, about) };
+    let like = |like, name, about| CustomEvent { like: Some(like), ..new(name, about) };
+    let listed = |event| CustomEvent { listed_only: true, ..event };
+    let mut events = Vec::new();
+    if library.campaign.is_some() {
+        events.push(like("election_timeout", CAMPAIGN, "the application asks for an election"));
+    }
+    if library.unreachable.is_some() {
+        let event = at_server(UNREACHABLE, "a message could not be sent");
+        events.push(CustomEvent { weight: 2.0, ..event });
+    }
+    if library.snapshot_sent.is_some() {
+        events.push(listed(at_server(SNAPSHOT_SENT, "a snapshot was sent")));
+        events.push(listed(at_server(SNAPSHOT_FAILED, "a snapshot could not be sent")));
+    }
+    if features.read_retries {
+        events.push(listed(new(RETRY_READ, "the oldest read is repeated with its id")));
+    }
+    if library.change.is_some() {
+        let event = at_server(REDUNDANT_CHANGE, "makes a server what it already is");
+        events.push(CustomEvent { roles: &[Role::Leader], ..event });
+    }
+    if library.propose_batch.is_some() {
+        let about = "one call has the command and an empty entry";
+        events.push(like("propose", BATCH_OF_COMMANDS, about));
+    }
+    if library.propose_batch.is_some() && library.change.is_some() {
+        let about = "one call has an empty entry, the change, and a removal";
+        events.push(like("change", BATCH_OF_CHANGES, about));
+    }
+    if library.unflushed.is_some() {
+        let event = new(LATE_FLUSH, "the library's work gathers until an empty write ends");
+        events.push(CustomEvent { arms: true, weight: 2.0, ..event });
+    }
+    if features.concurrent_compaction {
+        let event =
+            new(RACING_COMPACTION, "the log is compacted after this number of further reads");
+        events.push(CustomEvent {
+            argument: Some("number"),
+            max: 11,
+            arms: true,
+            weight: 4.0,
+            ..event
+        });
+    }
+    if features.stops_when_removed {
+        events.push(listed(new(SHUTDOWN, "the application stops the removed server")));
+    }
+    events.extend(library.calls.iter().map(|call| call.event));
+    events
+}
+
+impl<N: Node> Server<N> {
+    pub fn run_custom(&mut self, name: &str, argument: u64, like: Option<Event>) {
+        let library = self.library();
+        if let Some(call) = library.calls.iter().find(|call| call.event.name == name) {
+            return self.call(Some(call.run), argument);
+        }
+        match (name, like) {
+            (CAMPAIGN, _) => self.campaign(),
+            (UNREACHABLE, _) if argument == self.host.id() => {}
+            (UNREACHABLE, _) => self.call(library.unreachable, argument),
+            (SNAPSHOT_SENT, _) => self.report_snapshot(argument, true),
+            (SNAPSHOT_FAILED, _) => self.report_snapshot(argument, false),
+            (RETRY_READ, _) => self.retry_read(),
+            (REDUNDANT_CHANGE, _) => self.change_nothing(argument),
+            (BATCH_OF_COMMANDS, Some(Event::Propose { command })) => {
+                let batch = [command.into(), Vec::new()].map(Proposal::Command);
+                self.call(library.propose_batch, batch.into());
+            }
+            (BATCH_OF_CHANGES, Some(Event::Change { members })) => self.change_in_batch(&members),
+            (LATE_FLUSH, _) => self.world().pause(),
+            (RACING_COMPACTION, _) => self.world().race = argument + 1,
+            (SHUTDOWN, _) => self.shut_down(),
+            _ => adapter_error(format!("this adapter has no event {name}")),
+        }
+    }
+
+    fn campaign(&mut self) {
+        let Some(campaign) = self.library().campaign else { return };
+        if self.features().sticky {
+            self.timeout(Timer::Contact); // as an election timeout would
+        }
+        self.act(campaign);
+    }
+}
+
+impl<N: Node> World<N> {
+    /// Returns the events that the application owes.
+    pub fn due_events(&self) -> Vec<ListedEvent> {
+        let is_due = self.lasting.is_removed && !self.is_shut_down;
+        Vec::from_iter(is_due.then_some(ListedEvent { name: SHUTDOWN, argument: 0 }))
+    }
+
+    /// Returns the events that matter in this state.
+    pub fn offered_events(&self) -> Vec<ListedEvent> {
+        let mut events = Vec::new();
+        for &argument in &self.snapshots_to {
+            events.extend(
+                [SNAPSHOT_SENT, SNAPSHOT_FAILED].map(|name| ListedEvent { name, argument }),
+            );
+        }
+        if self.setup.features.read_retries && self.reads.retryable().is_some() {
+            events.push(ListedEvent { name: RETRY_READ, argument: 0 });
+        }
+        events
+    }
+}

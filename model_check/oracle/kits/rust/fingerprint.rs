@@ -1,0 +1,64 @@
+//! The digest by which raft-ref recognizes a state. The protocol adds all that `State` shows.
+//!
+//! Without `Library::fingerprint`, the library's private state is missing. The adapter then
+//! declares `partial_fingerprints`, and raft-ref never takes one state for another.
+
+use crate::disk::Save;
+use crate::server::Server;
+use crate::world::{Callback, World};
+use crate::Node;
+use std::collections::hash_map::DefaultHasher;
+use std::hash::{Hash, Hasher};
+
+impl<N: Node> Server<N> {
+    pub fn digest(&self) -> u64 {
+        let hasher = &mut DefaultHasher::new();
+        (self.node.is_some(), self.status()).hash(hasher);
+        match self.library().fingerprint.zip(self.node.as_ref()) {
+            Some((fingerprint, node)) => fingerprint(node).hash(hasher),
+            // The searches prefer steps that change a state, and messages show a leader's progress.
+            None => self.world().last_sent.hash(hasher),
+        }
+        self.world().hash(hasher);
+        hasher.finish()
+    }
+}
+
+impl<N: Node> Hash for World<N> {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        (self.lasting, self.blocking, self.has_revealed, self.race, &self.machine).hash(hasher);
+        (&self.clients, &self.reads, &self.rounds).hash(hasher);
+        (self.out.applied.len(), self.out.messages.len()).hash(hasher);
+        for disk in [&self.durable, &self.saved] {
+            (disk.term, disk.vote, disk.commit, &disk.snapshot, &disk.data).hash(hasher);
+        }
+        for write in &self.writes {
+            (write.is_pause, &write.callbacks).hash(hasher);
+            for save in &write.saves {
+                match save {
+                    Save::State { commit, .. } => commit.hash(hasher),
+                    Save::Snapshot(it) | Save::Compaction(it, _) => it.hash(hasher),
+                    Save::Data(data) => data.hash(hasher),
+                    Save::Entries(_) | Save::Truncation(_) => {}
+                }
+            }
+        }
+        for task in &self.tasks {
+            (&task.snapshot, task.entries.len(), &task.callbacks).hash(hasher);
+            if self.setup.library.fingerprint.is_some() {
+                for entry in &task.entries {
+                    N::describe_entry(entry, &self.machine.members).hash(hasher);
+                }
+            }
+        }
+    }
+}
+
+impl<N> Hash for Callback<N> {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        match self {
+            Self::Message(bytes) => bytes.hash(hasher),
+            Self::Closure(_) => hasher.write_u8(0),
+        }
+    }
+}

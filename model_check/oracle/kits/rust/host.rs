@@ -1,0 +1,240 @@
+//! The calls by which a node hands its library's work to the kit.
+
+use crate::apply::Task;
+use crate::disk::Save;
+use crate::protocol::BrokenPromise;
+use crate::setup::Setup;
+use crate::world::{last_of, Callback, World};
+use crate::{Answer, Disk, Id, Node, Snapshot, Suffrage};
+#[cfg(doc)]
+use crate::{Features, Library};
+use std::collections::BTreeSet;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::{fmt, mem};
+
+/// The world of one server. Call it in the most daring order that the library's documentation
+/// allows: each wait that you add hides the bugs that it prevents.
+///
+/// Each save is a write of its own. Writes become durable in order, but at any later time, so a
+/// crash can come before and between them. `send` and `apply` do not wait for them, except after
+/// `sync`.
+///
+/// A clone is a handle to the same world, and is `Send` and `Sync` if the entries are. After a
+/// crash, old handles have no effect, so a `Drop` of the library saves nothing.
+pub struct Host<N: Node> {
+    pub(crate) setup: Arc<Setup<N>>,
+    world: Arc<Mutex<World<N>>>,
+}
+
+impl<N: Node> Host<N> {
+    /// Returns the server's id.
+    pub fn id(&self) -> Id {
+        self.setup.id
+    }
+
+    /// Returns all that the node has saved so far, durable or not. In `start`, that is what the
+    /// crash has left. The call is cheap, so it can serve each read of the library's storage.
+    pub fn disk(&self) -> Arc<Disk<N::Entry>> {
+        self.world().saved.clone()
+    }
+
+    /// Returns the state machine: its last applied entry, and the members as of that entry. After a
+    /// restart, it is the disk's snapshot.
+    pub fn machine(&self) -> Snapshot {
+        self.world().machine.clone()
+    }
+
+    /// Returns, in `start`, whether the server starts for the first time and with an empty disk.
+    pub fn is_new(&self) -> bool {
+        self.world().is_new
+    }
+
+    /// Returns the first voters, if the server is new and is among them.
+    pub fn bootstrap_voters(&self) -> Option<&BTreeSet<Id>> {
+        Some(&self.setup.voters).filter(|voters| self.is_new() && voters.contains(&self.id()))
+    }
+
+    /// Returns whether the server was first added as a voter or as a learner. It stays the same
+    /// after a promotion and a restart, and needs [`Features::starts_on_join`].
+    pub fn joined_as(&self) -> Suffrage {
+        if self.world().lasting.joined_as_learner {
+            Suffrage::Learner
+        } else {
+            Suffrage::Voter
+        }
+    }
+
+    /// Writes the term, the vote and the commit index, which is 0 if the library stores none. A
+    /// vote of 0 counts as `None`.
+    pub fn save_state(&self, term: u64, vote: impl Into<Option<Id>>, commit: u64) {
+        let (vote, mut world) = (vote.into().filter(|&id| id != 0), self.world());
+        if (term, vote) != (world.saved.term, world.saved.vote) {
+            world.save(Save::State { term, vote, commit });
+        } else if commit != world.saved.commit {
+            world.save_quietly(Save::State { term, vote, commit });
+        }
+    }
+
+    /// Writes consecutive entries in place of all entries from the first of them on. A crash may
+    /// keep only some.
+    pub fn save_entries(&self, entries: impl IntoIterator<Item = N::Entry>) {
+        let (entries, mut world) = (Vec::from_iter(entries), self.world());
+        let half = &entries[..entries.len() / 2];
+        if self.setup.splits_writes && last_of::<N>(half).is_some_and(|it| !world.saved.holds(it)) {
+            world.save(Save::Entries(half.to_vec()));
+        }
+        if !entries.is_empty() {
+            world.save(Save::Entries(entries));
+        }
+    }
+
+    /// Deletes the entries after `index`.
+    pub fn truncate(&self, index: u64) {
+        if index < self.disk().last_index() {
+            self.world().save(Save::Truncation(index));
+        }
+    }
+
+    /// Writes a leader's snapshot in place of the whole log. Also call `restore`.
+    pub fn save_snapshot(&self, snapshot: Snapshot) {
+        self.world().save(Save::Snapshot(snapshot));
+    }
+
+    /// Writes a snapshot whose last entry is in the log, and discards the entries up to `index`. It
+    /// raises the stored commit index to the snapshot.
+    pub fn save_compaction(&self, snapshot: Snapshot, index: u64) {
+        self.world().save_compaction(snapshot, index);
+    }
+
+    /// Replaces [`Disk::data`], which has what else the library stores.
+    pub fn save_data(&self, data: Vec<u8>) {
+        self.world().save_quietly(Save::Data(data));
+    }
+
+    /// Makes one write of the saves in the function. Use it only if the library requires such a
+    /// storage, or brings it.
+    pub fn atomically<T>(&self, saves: impl FnOnce() -> T) -> T {
+        let was_atomic = mem::replace(&mut self.world().is_atomic, true);
+        let (result, mut world) = (saves(), self.world());
+        world.is_atomic = was_atomic;
+        world.is_write_open &= was_atomic || !self.setup.splits_writes;
+        result
+    }
+
+    /// Blocks the server until all writes are durable. The call returns at once, but later messages
+    /// wait for the writes, and so does the next event. A crash meanwhile loses the messages.
+    pub fn sync(&self) {
+        let mut world = self.world();
+        world.blocking = world.close_write();
+    }
+
+    /// Sends messages now. A message to the server itself is never lost.
+    pub fn send(&self, messages: impl IntoIterator<Item = N::Message>) {
+        for message in messages {
+            let world = &mut *self.world();
+            world.send_after(world.blocking, &message);
+        }
+    }
+
+    /// Sends messages once the writes so far are durable. The server runs on meanwhile.
+    pub fn send_after_save(&self, messages: impl IntoIterator<Item = N::Message>) {
+        for message in messages {
+            let mut world = self.world();
+            let writes = world.close_write();
+            world.send_after(writes, &message);
+        }
+    }
+
+    /// Calls `done` once the writes so far are durable. The server runs on meanwhile.
+    pub fn after_save(&self, done: impl FnOnce(&mut N) + Send + 'static) {
+        let mut world = self.world();
+        let writes = world.close_write();
+        world.call_after(writes, Callback::Closure(Box::new(done)));
+    }
+
+    /// Passes committed entries, including no-ops and changes, to the apply thread, which may lag.
+    pub fn apply(&self, entries: impl IntoIterator<Item = N::Entry>) {
+        let (entries, mut world) = (Vec::from_iter(entries), self.world());
+        if let Some(last) = last_of::<N>(&entries) {
+            world.reveal(0, last.index);
+            world.tasks.push_back(Task::new(None, entries));
+        }
+    }
+
+    /// Passes a leader's snapshot to the apply thread.
+    pub fn restore(&self, snapshot: Snapshot) {
+        self.world().tasks.push_back(Task::new(Some(snapshot), Vec::new()));
+    }
+
+    /// Returns when the apply thread has done all its work. That work needs the node, so write
+    /// `self.host.clone().wait_for_apply(self)`.
+    pub fn wait_for_apply(&self, node: &mut N) {
+        while !self.world().tasks.is_empty() {
+            self.apply_next(node);
+        }
+    }
+
+    /// Calls `done` once the apply thread has done its work so far.
+    pub fn after_apply(&self, done: impl FnOnce(&mut N) + Send + 'static) {
+        let (callback, mut world) = (Callback::Closure(Box::new(done)), self.world());
+        match world.tasks.back_mut() {
+            Some(task) => task.callbacks.push(callback),
+            None => world.callbacks.push_back(callback),
+        }
+    }
+
+    /// Lets the kit answer a read once the entries up to `index` are applied.
+    pub fn read_ready(&self, id: u64, index: u64) {
+        self.world().reads.confirm(id, index);
+    }
+
+    /// Ends a read that the library has refused.
+    pub fn read_failed(&self, id: u64) {
+        self.world().reads.remove(id);
+    }
+
+    /// Reports what the library has told the client of a command, such as a late refusal. Without
+    /// [`Features::own_answers`], the kit answers `Committed` when the command's entry is applied.
+    pub fn answer(&self, answer: Answer) {
+        let mut world = self.world();
+        if let Answer::Committed { index, .. } = answer {
+            world.reveal(0, index);
+        }
+        world.out.answers.push(answer);
+    }
+
+    /// Marks a point at which another thread may compact the disk, without [`Library::compact`].
+    /// With [`Features::concurrent_compaction`], call it first in each read of the log.
+    pub fn race(&self) {
+        self.world().race();
+    }
+
+    /// Reports that the promise of this name is broken, unless the condition holds.
+    pub fn require(&self, promise: &'static str, condition: bool, details: impl fmt::Display) {
+        if !condition {
+            let details = details.to_string();
+            self.world().out.broken.push(BrokenPromise { promise, details });
+        }
+    }
+
+    pub(crate) fn new(world: World<N>) -> Self {
+        Self { setup: world.setup.clone(), world: Arc::new(world.into()) }
+    }
+
+    /// Locks the world. The guard must be gone before the node is called.
+    pub(crate) fn world(&self) -> MutexGuard<'_, World<N>> {
+        self.world.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl<N: Node> Clone for Host<N> {
+    fn clone(&self) -> Self {
+        Self { setup: self.setup.clone(), world: self.world.clone() }
+    }
+}
+
+impl<N: Node> fmt::Debug for Host<N> {
+    fn fmt(&self, formatter: &mut fmt::Formatter) -> fmt::Result {
+        formatter.debug_tuple("Host").field(&self.id()).finish()
+    }
+}

@@ -1,0 +1,326 @@
+//! One server as raft-ref sees it: its starts and its shutdown, its events, and its state.
+
+use crate::protocol::{self, About, Effects, Event, Init, State};
+use crate::setup::{self, Cluster};
+use crate::world::{Callback, Lasting, World};
+use crate::{Disk, Features, Host, Id, Library, Members, Node, Position, Role};
+use crate::{Snapshot, Status, Timer, Unflushed};
+use std::{mem, rc::Rc, sync::MutexGuard};
+
+/// The number of calls in a row without progress that count as a livelock.
+const MAX_IDLE_CALLS: usize = 50_000;
+/// The number of messages at which a batch ends, so that bursts stay cheap.
+const MAX_UNFLUSHED: usize = 64;
+
+/// A node with its host.
+pub struct Server<N: Node> {
+    /// `None` until a server with `Features::starts_on_join` has joined.
+    pub node: Option<N>,
+    pub host: Host<N>,
+    config: Rc<N::Config>,
+}
+
+impl<N: Node> protocol::Server for Server<N> {
+    type Settings = Cluster<N>;
+
+    const SIMULATION_SPEED: u32 = N::STEPS_PER_SECOND;
+
+    fn configure(init: &mut Init) -> Result<(About, Cluster<N>), String> {
+        setup::configure(init)
+    }
+
+    fn new(id: Id, cluster: &Cluster<N>, origin: Position) -> Self {
+        let (setup, config) = cluster[id as usize - 1].clone();
+        let members = Members::new(&setup.voters, [], []);
+        let mut disk = Disk::new(match origin.index {
+            0 if setup.features.bootstraps => Snapshot::default(),
+            0 => Snapshot::new(0, 0, members),
+            index => Snapshot::new(index, origin.term, members),
+        });
+        let waits_to_join = setup.features.starts_on_join && !setup.voters.contains(&id);
+        if waits_to_join {
+            disk.term = origin.term;
+        }
+        let host = Host::new(World::new(setup, disk, Lasting::default()));
+        let mut server = Self { node: None, host, config };
+        if !waits_to_join {
+            server.start(origin.index == 0);
+            server.finish_work();
+        }
+        if origin.term > server.world().durable.term {
+            server.host.save_state(origin.term, None, server.host.disk().commit);
+            server.world().complete_write();
+            server.restart();
+            server.finish_work();
+        }
+        server.finish_event();
+        server // its first event has the outputs so far
+    }
+
+    fn handle(&mut self, event: Event) -> Effects {
+        let runs = self.node.is_some() || matches!(event, Event::Deliver { .. });
+        if runs && (matches!(event, Event::Restart) || !self.world().is_shut_down) {
+            match event {
+                Event::Restart => self.restart(),
+                Event::Persist => self.persist(),
+                Event::ApplyTurn => self.apply_next(),
+                input => self.dispatch(input),
+            }
+            self.settle();
+        }
+        self.finish_event();
+        mem::take(&mut self.world().out)
+    }
+
+    fn state(&self) -> State {
+        let (status, log, library, node) =
+            (self.status(), self.log(), self.library(), self.node.as_ref());
+        let transferee = library.transfer.and_then(|(_, transferee)| transferee(node?));
+        let members = library
+            .members
+            .map(|members| node.map_or_else(|| self.host.machine().members, members));
+        let world = self.world();
+        let disk = world.setup.has_slow_disk.then(|| world.report_disk(status, &log));
+        State {
+            stored: log.report(status.term, status.vote, library.has_membership()),
+            role: status.role,
+            commit_index: status.commit,
+            disk: disk.unwrap_or_default(),
+            transferee: transferee.filter(|&id| id != 0),
+            reads: protocol::Reads {
+                pending: world.reads.numbers(),
+                round: world.rounds.begun,
+                expired: 0,
+            },
+            members: members.unwrap_or_default(),
+            backlog: world.tasks.len(),
+            shut_down: world.is_shut_down,
+            skips_pre_vote: world.setup.skips_pre_vote,
+            due: world.due_events(),
+            offered: world.offered_events(),
+            ..State::default()
+        }
+    }
+
+    fn fingerprint(&self) -> String {
+        self.digest().to_string()
+    }
+}
+
+impl<N: Node> Server<N> {
+    pub fn world(&self) -> MutexGuard<'_, World<N>> {
+        self.host.world()
+    }
+
+    pub fn library(&self) -> &Library<N> {
+        &self.host.setup.library
+    }
+
+    pub fn features(&self) -> &Features {
+        &self.host.setup.features
+    }
+
+    pub fn status(&self) -> Status {
+        let Some(status) = self.node.as_ref().map(N::status) else {
+            let disk = self.host.disk();
+            return Status { term: disk.term, commit: disk.commit, ..Status::default() };
+        };
+        let server = |id: Option<Id>| id.filter(|&id| id != 0);
+        Status { vote: server(status.vote), leader: server(status.leader), ..status }
+    }
+
+    pub fn leads(&self) -> bool {
+        self.status().role == Role::Leader
+    }
+
+    pub fn unflushed(&self) -> Unflushed<'_, N> {
+        self.library().unflushed.and_then(|show| self.node.as_ref().map(show)).unwrap_or_default()
+    }
+
+    /// Lets the node act. Only then can a compaction race with it, and not while it is observed.
+    pub fn act<T>(&mut self, action: impl FnOnce(&mut N) -> T) -> T {
+        let allow_races = |may_race| {
+            if self.host.setup.features.concurrent_compaction {
+                self.host.world().may_race = may_race;
+            }
+        };
+        allow_races(true);
+        let result = action(self.node.as_mut().expect("the server has joined"));
+        allow_races(false);
+        result
+    }
+
+    /// Calls an optional function of the node.
+    pub fn call<A>(&mut self, function: Option<fn(&mut N, A)>, argument: A) {
+        if let Some(function) = function {
+            self.act(|node| function(node, argument));
+        }
+    }
+
+    fn start(&mut self, is_new: bool) {
+        self.world().is_new = is_new;
+        self.node = Some(N::start(self.host.clone(), &self.config));
+        self.world().is_new = false;
+    }
+
+    /// Crashes the server, and starts a node in a new world with the durable state.
+    fn restart(&mut self) {
+        let old = self.world();
+        let host = Host::new(World::new(old.setup.clone(), old.durable.clone(), old.lasting));
+        drop(old);
+        *self = Self { node: None, host, config: self.config.clone() };
+        self.start(false);
+    }
+
+    /// Starts a server to which the cluster has sent its first message.
+    pub fn join(&mut self) {
+        let is_learner = self.world().lasting.learners >> self.host.id() & 1 == 1;
+        self.world().lasting.joined_as_learner = is_learner;
+        self.start(self.status().term == 0);
+    }
+
+    /// Stops a removed server, after its outstanding work.
+    pub fn shut_down(&mut self) {
+        if self.world().lasting.is_removed {
+            self.finish_work();
+            let world = &mut *self.world();
+            world.is_shut_down = true;
+            (world.reads, world.clients, world.snapshots_to) = Default::default();
+        }
+    }
+
+    /// Completes all writes and applies all entries.
+    fn finish_work(&mut self) {
+        let has_work = |world: &World<N>| world.writes.len() + world.tasks.len() > 0;
+        self.settle();
+        while has_work(&self.world()) {
+            self.persist();
+            self.settle();
+        }
+        self.world().close_write();
+    }
+
+    /// Handles an event that a server takes only after its sync.
+    fn dispatch(&mut self, event: Event) {
+        while self.world().blocking > 0 {
+            self.world().complete_write();
+        }
+        match event {
+            Event::Deliver { from, payload } => self.deliver(from, &payload),
+            Event::Propose { command } => self.propose(command),
+            Event::Read { read } => self.read(read),
+            Event::Change { members } => self.change(&members),
+            Event::Transfer { target } => self.call(self.library().transfer.unzip().0, target),
+            Event::Compact { index } => self.compact(index),
+            Event::ElectionTimeout => self.timeout(Timer::Election),
+            Event::ContactLost => self.timeout(Timer::Contact),
+            Event::HeartbeatTimeout => self.timeout(Timer::Heartbeat),
+            Event::QuorumCheck | Event::TransferTimeout => self.timeout(Timer::Leader),
+            Event::Custom { name, argument, like } => {
+                self.run_custom(&name, argument, like.map(|event| *event))
+            }
+            _ => {}
+        }
+        if self.host.setup.flushes_late && self.has_unflushed_state() && !self.world().is_shut_down
+        {
+            self.world().pause();
+        }
+    }
+
+    /// Completes the oldest write. A node without a write waits for its apply thread instead.
+    fn persist(&mut self) {
+        if !self.world().complete_write() {
+            let host = self.host.clone();
+            self.act(|node| host.wait_for_apply(node));
+        }
+    }
+
+    fn apply_next(&mut self) {
+        let host = self.host.clone();
+        self.act(|node| host.apply_next(node));
+    }
+
+    /// Does all work that need not wait for the events `persist` and `apply_turn`.
+    fn settle(&mut self) {
+        let (mut idle, mut applied) = (0, 0);
+        while self.work_once() {
+            let index = self.world().machine.index;
+            (idle, applied) = if index > applied { (0, index) } else { (idle + 1, applied) };
+            assert!(
+                idle < MAX_IDLE_CALLS,
+                "the server never comes to rest: it still has work after {idle} calls"
+            );
+        }
+    }
+
+    /// Does the most urgent work of `settle`, and returns whether there was any.
+    fn work_once(&mut self) -> bool {
+        let (id, has_slow_disk) = (self.host.id(), self.host.setup.has_slow_disk);
+        let mut world = self.world();
+        let callback = world.callbacks.pop_front();
+        if callback.is_none() && !has_slow_disk && world.complete_write() {
+            return true;
+        }
+        let applies = !world.tasks.is_empty() && !world.setup.has_slow_apply;
+        let flush = self.library().flush.filter(|_| !world.is_paused());
+        drop(world);
+        match callback {
+            Some(Callback::Message(bytes)) => self.act(|node| node.step(id, N::decode(&bytes))),
+            Some(Callback::Closure(done)) => self.act(done),
+            None if applies => self.apply_next(),
+            None => return flush.is_some_and(|flush| self.flush(flush)) || self.end_wait(),
+        }
+        true
+    }
+
+    /// Calls `flush`, and returns whether it had work, even if it does not say so.
+    fn flush(&mut self, flush: fn(&mut N) -> bool) -> bool {
+        let work = |world: &World<N>| (world.actions, world.tasks.len(), world.callbacks.len());
+        let before = work(&self.world());
+        self.act(flush) || work(&self.world()) != before
+    }
+
+    /// Ends a wait that must not outlast the event, and returns whether there was one.
+    fn end_wait(&mut self) -> bool {
+        let world = self.world();
+        let (has_writes, is_full) =
+            (!world.writes.is_empty(), world.unflushed.len() > MAX_UNFLUSHED);
+        let is_unseen = !world.setup.has_slow_disk && world.awaits_apply(); // no disk shows it
+        drop(world);
+        if has_writes && (is_full || self.runs_ahead()) {
+            return self.world().complete_write();
+        }
+        let applies = is_unseen && (!self.unflushed().2.is_empty() || self.has_unflushed_state());
+        if applies {
+            self.apply_next();
+        }
+        applies
+    }
+
+    /// Collects the outputs of an event.
+    fn finish_event(&self) {
+        let (status, log, (_, _, unflushed)) = (self.status(), self.log(), self.unflushed());
+        let world = &mut *self.world();
+        world.is_write_open = false;
+        world.has_revealed &= !world.writes.is_empty();
+        world.rounds.track(status.term);
+        world.finish_messages(unflushed, &log);
+        world.sort_answers();
+        world.out.read_ready = world.reads.answer(world.machine.index);
+    }
+}
+
+impl<N: Node> Drop for Server<N> {
+    /// Frees the waiting closures, since one that holds a host would keep its world alive.
+    fn drop(&mut self) {
+        self.node = None;
+        let mut world = self.world();
+        world.blocking = 0;
+        let _dropped_after_the_lock = (
+            mem::take(&mut world.writes),
+            mem::take(&mut world.tasks),
+            mem::take(&mut world.callbacks),
+        );
+        drop(world);
+    }
+}

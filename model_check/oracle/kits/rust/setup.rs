@@ -1,0 +1,142 @@
+//! The handshake: what an adapter declares to raft-ref follows from its functions and features.
+
+use crate::messages::FORWARDED;
+use crate::protocol::{About, Init};
+use crate::settings::WIDE_LIMITS;
+use crate::{events, Features, Id, Library, Node, Settings};
+use std::{collections::BTreeSet, rc::Rc, sync::Arc};
+
+/// The part of a server that is the same in all runs with the same settings.
+pub struct Setup<N: Node> {
+    pub id: Id,
+    pub voters: BTreeSet<Id>,
+    pub library: Library<N>,
+    pub features: Features,
+    pub skips_pre_vote: bool,
+    pub has_slow_disk: bool,
+    pub splits_writes: bool,
+    pub has_slow_apply: bool,
+    pub flushes_late: bool,
+}
+
+/// The setup and the configuration of each server, by rising id.
+pub type Cluster<N> = Vec<(Arc<Setup<N>>, Rc<<N as Node>::Config>)>;
+
+/// Answers the request `init`.
+pub fn configure<N: Node>(init: &mut Init) -> Result<(About, Cluster<N>), String> {
+    let (ids, voters) = (init.nodes.clone(), init.voters());
+    let (mut settings, mut servers) = (Settings::new(init), Vec::new());
+    for id in ids {
+        settings.id = id;
+        let (config, features) = N::configure(&mut settings);
+        servers.push((Setup::new(&mut settings, features, voters.clone()), config));
+    }
+    settings.error.map_or(Ok(()), Err)?;
+    let pre_vote = servers.iter().any(|(setup, _)| setup.features.pre_vote);
+    for (setup, _) in &mut servers {
+        setup.skips_pre_vote = pre_vote && !setup.features.pre_vote;
+        setup.features.pre_vote = pre_vote;
+    }
+    let (first, _) = servers.first().ok_or("a cluster needs a server")?;
+    if let Some(name) = servers.iter().find_map(|(it, _)| difference(it.features, first.features)) {
+        return Err(format!("the servers differ in {name}: declare its setting as shared()"));
+    }
+    first.check_functions()?;
+    let mut about = first.declarations();
+    about.reports.extend(settings.has_wide_limits.then_some(WIDE_LIMITS));
+    Ok((about, servers.into_iter().map(|(setup, config)| (setup.into(), config.into())).collect()))
+}
+
+/// Returns the name of a feature that only one of two servers has.
+fn difference(one: Features, other: Features) -> Option<String> {
+    let (one, other) = (one != other).then(|| (format!("{one:#?}"), format!("{other:#?}")))?;
+    let (line, _) = one.lines().zip(other.lines()).find(|(one, other)| one != other)?;
+    Some(line.split_once(':')?.0.trim().into())
+}
+
+impl<N: Node> Setup<N> {
+    fn new(settings: &mut Settings, mut features: Features, voters: BTreeSet<Id>) -> Self {
+        let library = N::library();
+        // A feature counts once it has its functions, so that an adapter can grow in steps.
+        features.follower_reads &= library.read.is_some();
+        features.read_retries &= library.read.is_some();
+        features.auto_leave &= library.joint.is_some();
+        features.concurrent_compaction &= library.compact.is_some();
+        features.stops_when_removed &= library.has_membership();
+
+        let seldom = &[false, false, true];
+        let mut shared =
+            |name, about, draw: &[bool]| settings.fault(name, about, draw).shared().get();
+        let has_slow_disk = shared("slow_disk", "a crash can come before a write", &[true; 4]);
+        let splits =
+            shared("split_writes", "a crash can come between two writes of one event", seldom);
+        let lags = shared("slow_apply", "the apply thread lags", &[true; 2]);
+        let about = "the work of several events gathers in one write";
+        let flushes_late =
+            library.unflushed.is_some() && settings.fault("late_flush", about, seldom).get();
+        Self {
+            id: settings.id,
+            voters,
+            library,
+            features,
+            skips_pre_vote: false,
+            has_slow_disk,
+            splits_writes: splits && has_slow_disk,
+            has_slow_apply: lags && !features.applies_at_once,
+            flushes_late,
+        }
+    }
+
+    /// Refuses functions that cannot work as they are given.
+    fn check_functions(&self) -> Result<(), String> {
+        if self.library.unflushed.is_some() && self.library.flush.is_none() {
+            return Err("the Library has `unflushed`, but no `flush`: add that function".into());
+        }
+        Ok(())
+    }
+
+    /// Returns the features, events and fields that the servers provide.
+    fn declarations(&self) -> About {
+        let Self { library, features, .. } = self;
+        let (has_membership, has_reads) = (library.has_membership(), library.read.is_some());
+        let mut about = About {
+            name: library.name,
+            harmless_kinds: vec![FORWARDED],
+            left_out: library.left_out.clone(),
+            events: events::declarations(self),
+            promises: library.promises.clone(),
+            ..About::default()
+        };
+        let mut declare = |is_on: bool, features: &'static str, reports: &'static str| {
+            if is_on {
+                about.features.extend(features.split_whitespace());
+                about.reports.extend(reports.split_whitespace());
+            }
+        };
+        declare(true, "", "applied redirect answers no_unknown_fetches");
+        declare(library.fingerprint.is_none(), "", "partial_fingerprints");
+        declare(!features.new_clusters_only, "", "initial_snapshot");
+        declare(self.has_slow_disk, "", "disk sole_voter_waits");
+        declare(self.has_slow_apply, "", "apply_turn");
+        declare(features.no_op, "noop", "");
+        declare(features.pre_vote, "pre_vote", "");
+        declare(features.sticky, "sticky", "contact_lost");
+        declare(features.check_quorum, "check_quorum", "quorum_check");
+        declare(library.transfer.is_some(), "transfer", "transfer transfer_timeout transferee");
+        declare(library.compact.is_some(), "snapshots", "compact");
+        declare(library.snapshot_sent.is_some(), "", "resends_snapshots");
+        declare(has_reads, "read_index", "read");
+        declare(has_reads && !features.may_lose_reads, "", "answers_every_read");
+        declare(features.follower_reads, "follower_reads", "");
+        declare(has_membership, "", "change");
+        declare(has_membership && library.members.is_some(), "", "members");
+        declare(has_membership && features.members_on_apply, "members_on_apply", "");
+        declare(library.change.is_some(), "single_server_changes", "");
+        declare(library.joint.is_some(), "joint_consensus", "");
+        declare(features.auto_leave, "auto_leave", "");
+        if has_membership && (features.unique_ids || features.stops_when_removed) {
+            about.requires.push("unique_ids");
+        }
+        about
+    }
+}

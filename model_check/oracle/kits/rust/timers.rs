@@ -1,0 +1,65 @@
+//! The timers of a server. raft-ref has no clock: it decides which timer expires.
+
+use crate::server::Server;
+use crate::{Host, Node};
+
+/// A timeout. The kit fires each timer only in the roles that have it.
+///
+/// If one tick drives all timers, keep them apart: set the library's counters before you tick. If
+/// they are private, see [`Host::tick_until_it_acts`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Timer {
+    /// Lets the longest election timeout pass at a non-leader.
+    Election,
+    /// Makes a leader send heartbeats, and repeat what was lost.
+    Heartbeat,
+    /// Lets the shortest election timeout pass at a non-leader, without an election. It comes only
+    /// with [`crate::Features::sticky`].
+    Contact,
+    /// Lets an election timeout pass at a leader, which checks its quorum and gives up a transfer.
+    /// It comes only with those features.
+    Leader,
+}
+
+impl<N: Node> Host<N> {
+    /// Ticks until the node sends, saves or changes its status, but at most `limit` times. This
+    /// fires [`Timer::Election`] and [`Timer::Heartbeat`] in a library with private timers, even
+    /// if its timeouts are random. `limit` must cover the longest timeout.
+    ///
+    /// ```ignore
+    /// self.host.clone().tick_until_it_acts(self, 20, |node| node.raft.tick());
+    /// ```
+    pub fn tick_until_it_acts(&self, node: &mut N, limit: usize, mut tick: impl FnMut(&mut N)) {
+        let library = &self.setup.library;
+        let observe = |node: &N| {
+            let unsent = library.unflushed.map(|unflushed| unflushed(node).2.len());
+            (unsent, node.status(), self.world().actions)
+        };
+        let before = observe(node);
+        for _ in 0..limit {
+            tick(node);
+            if let (Some(flush), None) = (library.flush, library.unflushed) {
+                while flush(node) && observe(node) == before {}
+            }
+            if observe(node) != before {
+                return;
+            }
+        }
+    }
+}
+
+impl<N: Node> Server<N> {
+    pub fn timeout(&mut self, timer: Timer) {
+        if self.leads() != matches!(timer, Timer::Heartbeat | Timer::Leader) {
+            return;
+        }
+        self.act(|node| node.timeout(timer));
+        if timer == Timer::Heartbeat {
+            // Either report is valid, since a snapshot that was sent in full may still be lost.
+            let peers = self.world().snapshots_to.clone();
+            for peer in peers {
+                self.report_snapshot(peer, self.host.id() % 2 == 0);
+            }
+        }
+    }
+}

@@ -1,0 +1,122 @@
+//! The state behind a host. Its methods run under the host's lock, and so never call a node.
+
+use crate::apply::Task;
+use crate::clients::Client;
+use crate::disk::Save;
+use crate::messages::{Outgoing, Rounds};
+use crate::parts::{LogView, Reads};
+use crate::protocol::Effects;
+use crate::setup::Setup;
+use crate::writes::Write;
+use crate::{Disk, Id, Members, Node, Position, Snapshot};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::sync::Arc;
+
+/// The state, besides the disk, that survives a crash.
+#[derive(Clone, Copy, Default, Hash)]
+pub struct Lasting {
+    pub reads_begun: u64,
+    /// A bit for each server that is known to have joined as a learner. It travels with the
+    /// messages, and stands for the operator's knowledge.
+    pub learners: u64,
+    pub joined_as_learner: bool,
+    pub is_removed: bool,
+}
+
+/// Work for the node that has waited for the disk or the apply thread.
+pub enum Callback<N> {
+    /// An encoded message of the server to itself.
+    Message(Vec<u8>),
+    Closure(Box<dyn FnOnce(&mut N) + Send>),
+}
+
+/// The world of a server from one start to its crash.
+pub struct World<N: Node> {
+    pub setup: Arc<Setup<N>>,
+    pub lasting: Lasting,
+    pub is_new: bool,
+    pub is_shut_down: bool,
+    pub out: Effects,
+    /// Counts the saves and the sends, to show whether a tick has done anything.
+    pub actions: u64,
+
+    pub durable: Disk<N::Entry>,
+    pub saved: Arc<Disk<N::Entry>>,
+    /// The saves at an idle disk that are in no write yet; see `save_quietly`.
+    pub quiet: Vec<Save<N::Entry>>,
+    pub writes: VecDeque<Write<N>>,
+    /// The number of the oldest writes, for which a sync waits.
+    pub blocking: usize,
+    /// Whether the next save joins the last write.
+    pub is_write_open: bool,
+    pub is_atomic: bool,
+    /// Whether a term or a commit has got out before its write; see `runs_ahead`.
+    pub has_revealed: bool,
+    pub callbacks: VecDeque<Callback<N>>,
+
+    /// The messages that leave in this event.
+    pub leaving: Vec<Outgoing<N::Entry>>,
+    /// The messages that are still in the library.
+    pub unflushed: Vec<Outgoing<N::Entry>>,
+    /// The last message to each peer.
+    pub last_sent: BTreeMap<Id, Vec<u8>>,
+    pub before_compaction: Option<LogView>,
+    /// The peers about whose snapshot the library awaits a report.
+    pub snapshots_to: BTreeSet<Id>,
+
+    pub machine: Snapshot,
+    pub tasks: VecDeque<Task<N>>,
+    /// Counts down the calls of `race` until a compaction.
+    pub race: u64,
+    pub may_race: bool,
+
+    pub clients: VecDeque<Client>,
+    pub reads: Reads,
+    pub rounds: Rounds,
+}
+
+impl<N: Node> World<N> {
+    pub fn new(setup: Arc<Setup<N>>, durable: Disk<N::Entry>, lasting: Lasting) -> Self {
+        Self {
+            setup,
+            lasting,
+            is_new: false,
+            is_shut_down: false,
+            out: Effects::default(),
+            actions: 0,
+            machine: durable.snapshot.clone(),
+            saved: durable.clone().into(),
+            durable,
+            quiet: Vec::new(),
+            writes: VecDeque::new(),
+            blocking: 0,
+            is_write_open: false,
+            is_atomic: false,
+            has_revealed: false,
+            callbacks: VecDeque::new(),
+            leaving: Vec::new(),
+            unflushed: Vec::new(),
+            last_sent: BTreeMap::new(),
+            before_compaction: None,
+            snapshots_to: BTreeSet::new(),
+            tasks: VecDeque::new(),
+            race: 0,
+            may_race: false,
+            clients: VecDeque::new(),
+            reads: Reads::default(),
+            rounds: Rounds::default(),
+        }
+    }
+
+    /// Returns a bit for each learner that the state machine does not know.
+    pub fn added_learners(&self, members: &Members) -> u64 {
+        let is_added =
+            |&&id: &&Id| self.setup.features.starts_on_join && !self.machine.members.has(id);
+        members.learners.iter().filter(is_added).map(|id| 1 << id).sum()
+    }
+}
+
+/// Returns the index and the term of the last entry.
+pub fn last_of<N: Node>(entries: &[N::Entry]) -> Option<Position> {
+    entries.last().map(|entry| N::describe_entry(entry, &Members::default()).at)
+}
