@@ -209,6 +209,8 @@ class MoveRemoval(Generic[MessageT]):
         run = (
             self._last.checkpoints[shared] if shared else Run(servers, only=old.violated)
         ).resume()
+        if is_literal and not without:
+            run.prefetch(move.action for move in moves[:-1])
         sent, missed = dict(enumerate(record.sent)), 0
         max_length = len(moves) - 1 if without else len(moves)
         long_burst_starts = {

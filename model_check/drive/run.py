@@ -12,7 +12,7 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from collections import defaultdict, deque
 from collections.abc import Iterable, Iterator, Sequence
-from itertools import takewhile
+from itertools import islice, takewhile
 from typing import Any, Generic, NamedTuple, TypeVar, cast
 
 from model_check.drive.configurations import is_requestable
@@ -165,6 +165,8 @@ class Run(Generic[MessageT]):
     ) -> Run[MessageT]:
         """The run of ``actions``, up to the first that is impossible or violates ``only``."""
         run = cls(servers, only).resume()
+        if isinstance(actions, Sequence):  # an iterator may check a deadline between the actions
+            run.prefetch(actions[:-1])
         copies = defaultdict[MessageT, deque[SentMessage[MessageT]]](deque)
         for action in takewhile(lambda _: run.violated is None, actions):
             if isinstance(action, Occur):
@@ -252,6 +254,12 @@ class Run(Generic[MessageT]):
         """A copy that can take steps, until another run on the same servers is resumed."""
         self.servers.restore((move.action for move in self.moves), self.states)
         return self.copy()
+
+    def prefetch(self, expected: Iterable[Action[EnvironmentEvent, MessageT]]) -> None:
+        """Tell the servers the likely next actions; see `Servers.prefetch`. Leave out an action on
+        which a server may well fail, such as the last of a counterexample."""
+        past = (move.action for move in islice(self.moves, len(self.moves)))
+        self.servers.prefetch(past, self.states, expected)
 
     # --- what can happen -----------------------------------------------------------------------
 

@@ -215,6 +215,15 @@ class Servers(ABC, Generic[MessageT]):
     def close(self) -> None:
         """Release the resources of the servers, such as an adapter's process."""
 
+    def prefetch(
+        self,
+        actions: Iterable[Action[EnvironmentEvent, MessageT]],
+        states: Sequence[NodeState],
+        expected: Iterable[Action[EnvironmentEvent, MessageT]],
+    ) -> None:
+        """Learn the ``expected`` next actions of the current run, whose ``actions`` have led to
+        ``states``. This only saves time: the run may take other actions."""
+
     @abstractmethod
     def restore(
         self, actions: Iterable[Action[EnvironmentEvent, MessageT]], states: Sequence[NodeState]

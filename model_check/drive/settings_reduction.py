@@ -122,6 +122,7 @@ class SettingsReduction(Generic[MessageT]):
         """Replay `run`, and yield the state of the acting server after each move."""
         moves = moves_before_healing(self.run)
         run = Run(self.run.servers).resume().unchecked()
+        run.prefetch(move.action for move in moves[:-1])
         sent: dict[int, Sequence[SentMessage[MessageT]]] = {}
         # The step on which a server fails has no state, and may take a whole timeout.
         for position, move in enumerate(moves[:-1] if self.run.failure else moves):

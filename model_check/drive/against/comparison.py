@@ -255,11 +255,12 @@ class BaseComparison:
         else:
             return None
         found = inputs.found
-        for move in moves[inputs.taken.get(node, 0) :]:
-            if move.node == node:
-                possible = move if move.sent_message else possible_event(run, move)
-                found = violations_by(run, [possible] if possible else [])
-                run.links.discard(run.sent)
+        own = [move for move in moves[inputs.taken.get(node, 0) :] if move.node == node]
+        run.prefetch(move.action for move in (own[:-1] if occurrence.checked == TOTALITY else own))
+        for move in own:
+            possible = move if move.sent_message else possible_event(run, move)
+            found = violations_by(run, [possible] if possible else [])
+            run.links.discard(run.sent)
         self._live = run
         return _Inputs(run, inputs.taken | {node: len(moves)}, found)
 
@@ -332,7 +333,7 @@ class BaseComparison:
         if (servers := self._changed.like(occurrence.servers)) is None:
             return None
         stall, name = occurrence.stall, occurrence.checked
-        run = Run.of(servers, (move.action for move in occurrence.moves), name)
+        run = Run.of(servers, [move.action for move in occurrence.moves], name)
         run = with_phase_of(stall, run, self.deadline.check)
         return None if run.violated is None or run.is_known() else run
 

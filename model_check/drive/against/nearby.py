@@ -75,6 +75,7 @@ class NearbySearch:
         self._earlier: list[int] = []
         """The positions of the earlier violations in the run that are like the occurrence."""
         run, last = listing_run(changed, occurrence.checked), len(occurrence.moves) - 1
+        run.prefetch(move.action for move in occurrence.moves[:last])
         for position, move in enumerate(occurrence.moves):
             is_like = any(map(occurrence.is_like, violations_by(run, [move])))
             if is_like and position < last and self.is_in_place(move.node):

@@ -126,6 +126,7 @@ class TolerantReplay:
     def shows_violation(self) -> bool:
         """Take all moves, and return whether the base ends with the same violation."""
         occurrence, found = self.occurrence, list[Signature]()
+        self.run.prefetch(move.action for move in occurrence.moves[:-1])
         for position, move in enumerate(occurrence.moves):
             if self.run.failure is not None:
                 self.is_literal = False

@@ -255,6 +255,14 @@ class Cluster(AdapterProcess):
         reset = (node,) if from_start else ()
         return self._perform(*self._requests_for(reset, [(node, each) for each in events]))
 
+    def perform_all(self, events: Sequence[tuple[NodeId, ForeignEvent]]) -> list[EventReply]:
+        """Cause ``events`` at their servers, in one exchange: one reply for each.
+
+        Raises:
+            AdapterFailed, StepFailed: as `perform` does.
+        """
+        return self._perform(*self._requests_for((), events))
+
     def repeat(
         self, servers: int, events: Sequence[tuple[NodeId, ForeignEvent]]
     ) -> dict[NodeId, EventReply]:

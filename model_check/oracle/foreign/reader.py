@@ -139,16 +139,22 @@ class StepReader:
             raise cluster.failed(str(error), reply) from None
 
     def taken(
-        self, cluster: Cluster, node: NodeId, before: ObservedState, event: ForeignEvent
+        self,
+        cluster: Cluster,
+        node: NodeId,
+        before: ObservedState,
+        event: ForeignEvent,
+        reply: EventReply | None = None,
     ) -> tuple[ForeignOutcome, MonitoredStep]:
-        """Cause ``event``: its outcome, and the step for the rules.
+        """Cause ``event``, unless its ``reply`` is given: its outcome, and the step for the rules.
 
         The server always takes the step. Only the translation of a known reply is recalled.
 
         Raises:
             AdapterFailed, StepFailed: as `Cluster.perform`, `read_from` and `outcome_of` do.
         """
-        (reply,) = cluster.perform(node, (event,), from_start=False)
+        if reply is None:
+            (reply,) = cluster.perform(node, (event,), from_start=False)
         # Replies share their parts only if their lines are equal but for the number.
         cause = id(event.message) if isinstance(event, Arrival) else event
         key = self, node, id(before), cause, id(reply.state)

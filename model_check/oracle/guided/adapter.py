@@ -50,6 +50,7 @@ from model_check.oracle.foreign.failures import failure_label, waste_of
 from model_check.oracle.foreign.memoized_monitor import MemoizedMonitor
 from model_check.oracle.foreign.reader import StepReader
 from model_check.oracle.foreign.step import ForeignStep, monitored_step
+from model_check.oracle.guided.prefetch import Prefetch
 from model_check.oracle.guided.process import SharedProcess
 from model_check.oracle.guided.settings import draw_settings
 from model_check.oracle.guided.shortcuts import Shortcuts
@@ -65,6 +66,7 @@ from spec.extensions.membership.unique_ids import UNIQUE_IDS
 from spec.milestones import reachable_milestones
 from spec.monitor.checker import RuleChecker
 from spec.monitor.profiles import ProfileError
+from spec.monitor.run import MonitoredStep
 from spec.observation.events import ObservedEvent
 
 MOST_DRAWS = 4
@@ -152,10 +154,12 @@ class AdapterServers(Servers[ForeignMessage]):
         return self.process.waste
 
     def close(self) -> None:
-        """End the processes."""
-        self._cluster.close()
-        for servers in self._memoized:
-            servers.close()
+        """End the processes. The main process is last, so that it stays longest for reuse."""
+        try:
+            for servers in self._memoized:
+                servers.close()
+        finally:
+            self._cluster.close()
 
     def drawn(self, chance: Random) -> Self:
         """Return servers with random settings and a random initial term and index, as far as the
@@ -254,6 +258,61 @@ class AdapterServers(Servers[ForeignMessage]):
             ]
         self._resetting(partial(self._repeat, events, states))
 
+    def prefetch(
+        self,
+        actions: Iterable[Action[EnvironmentEvent, ForeignMessage]],
+        states: Sequence[NodeState],
+        expected: Iterable[Action[EnvironmentEvent, ForeignMessage]],
+    ) -> None:
+        """Let the adapter take the ``expected`` actions in one exchange, unless it is ahead."""
+        # A subclass caches or measures single steps, and a shortcut is not the run's history.
+        is_plain = type(self) is AdapterServers and self._shortcuts is None
+        if is_plain and self.process.may_prefetch and self.process.prefetch is None:
+            past, future = (filter(None, map(local_event, part)) for part in (actions, expected))
+            self._send_ahead(Prefetch(past, states, future))
+
+    def _send_ahead(self, ahead: Prefetch) -> None:
+        """Send the next batch of ``ahead``. If that fails, its steps are taken one by one on a new
+        process: the run may never take the step that has failed."""
+        self.process.prefetch = None
+        if len(events := ahead.next_batch()) < 2:
+            return
+        try:
+            ahead.replies += self._cluster.perform_all(events)
+        except AdapterFailed as failed:
+            ahead.fault = failed
+        except StepFailed as failed:
+            reason = (
+                f"server {failed.node} failed on a step, but not when it was repeated: {failed}"
+            )
+            fault = AdapterFailed(reason, failed.request, stderr=failed.stderr)
+            ahead.fault = self._not_repeated(fault, (*ahead.history(), *events))
+        if ahead.fault:
+            self.process.may_prefetch = False
+            self.process.replace()
+            self._rewind(ahead)
+        self.process.prefetch = ahead
+
+    def _rewind(self, ahead: Prefetch) -> None:
+        """Return the servers to the states that the run has reached, and end the prefetch."""
+        self._resetting(partial(self._repeat, ahead.history(), ahead.states))
+
+    def _prefetched(
+        self, ahead: Prefetch, node: NodeId, state: ObservedState, event: ForeignEvent
+    ) -> tuple[ForeignOutcome, MonitoredStep]:
+        """Return the result of a step while the servers are ``ahead`` of the run."""
+        if ahead.events[0] != (node, event):
+            self._rewind(ahead)
+            return self.reader.taken(self._cluster, node, state, event)
+        reply = None if ahead.fault else ahead.replies.popleft()
+        outcome, step = self.reader.taken(self._cluster, node, state, event, reply)
+        ahead.advance(outcome.state)
+        if not ahead.events:
+            if ahead.fault:
+                raise ahead.fault
+            self._send_ahead(ahead)
+        return outcome, step
+
     def _repeat(
         self, events: Sequence[tuple[NodeId, ForeignEvent]], states: Sequence[NodeState]
     ) -> None:
@@ -301,7 +360,10 @@ class AdapterServers(Servers[ForeignMessage]):
         self, node: NodeId, state: ObservedState, event: ForeignEvent
     ) -> Stepped[ForeignMessage]:
         try:
-            outcome, step = self.reader.taken(self._cluster, node, state, event)
+            if ahead := self.process.prefetch:
+                outcome, step = self._prefetched(ahead, node, state, event)
+            else:
+                outcome, step = self.reader.taken(self._cluster, node, state, event)
         except StepFailed as failed:
             self.process.failed = failed
             self.outcome = Outcome(state, failure=failed.description)

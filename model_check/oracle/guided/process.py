@@ -12,6 +12,7 @@ from model_check.oracle.adapter.reuse import start_or_reuse
 from model_check.oracle.adapter.settings import ChosenSettings
 from model_check.oracle.adapter.step_failure import StepFailed
 from model_check.oracle.foreign.reader import StepReader
+from model_check.oracle.guided.prefetch import Prefetch
 from model_check.raft.age import ClusterAge
 
 
@@ -31,12 +32,17 @@ class SharedProcess:
         """The kinds of the messages that its servers have sent."""
         self.generation = 0
         """The number of times that all servers were replaced."""
+        self.prefetch: Prefetch | None = None
+        """The steps by which the servers are ahead of the current run."""
+        self.may_prefetch = True
+        """False once steps have failed in advance, since each such failure costs a new process."""
 
     def resetting(
         self, age: ClusterAge | None, settings: ChosenSettings, work: Callable[[], None]
     ) -> None:
         """Do ``work`` on a sound process, whose servers have these ``settings``, and are reset to
         this ``age``."""
+        self.prefetch = None
         if self.failed is None or self.failed.is_alive:
             try:
                 self._prepare(age, settings)

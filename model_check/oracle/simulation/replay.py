@@ -6,7 +6,9 @@ reported for it.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
+from contextlib import suppress
+from itertools import islice
 from typing import cast
 
 import msgspec
@@ -14,6 +16,7 @@ from msgspec import UNSET
 
 from model_check.drive.guided.continuing import ContinuingChecker
 from model_check.drive.run import Run, RunMove, SentMessage, delivery_of, loss_of
+from model_check.kernel.actions import Action, Deliver, Lose, Occur
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.requests import (
     REPEATED_EVENTS,
@@ -55,7 +58,7 @@ def replayed_moves(
     except AdapterProtocolError as error:
         raise AdapterFailed(f"the moves of a simulated run are malformed: {error}") from None
     sent: list[SentMessage[ForeignMessage]] = []
-    is_traced = returned.surprise == TRACED
+    is_traced, prefetched = returned.surprise == TRACED, 0
     for number, part in enumerate(parts, start=1):
         is_last, lacks_result = number == len(parts), part.after is None and part.lose is None
         try:
@@ -70,6 +73,10 @@ def replayed_moves(
             # In the simulation, an earlier step may have sent other messages.
             reason = f"{_describe(number, part)} is illegal: {error}"
             raise NotRepeated(reason, inputs=_inputs_of(run), is_certain=False) from None
+        if number > prefetched:
+            known = [*_known_actions(islice(parts, number - 1, len(parts) - 1), run, sent)]
+            run.prefetch(known)
+            prefetched = number - 1 + len(known)
         yield move
         sent += run.sent
         state = run.states[part.node - 1]
@@ -85,6 +92,25 @@ def replayed_moves(
             f"its replay {_RESULT.format(*after)}; {_REMEDY}",
             inputs=_inputs_of(run),
         )
+
+
+def _known_actions(
+    parts: Iterable[SimulatedMove],
+    run: Run[ForeignMessage],
+    sent: list[SentMessage[ForeignMessage]],
+) -> Iterator[Action[EnvironmentEvent, ForeignMessage]]:
+    """Yield the actions of ``parts``, up to the first whose message is not ``sent`` yet. A
+    malformed part ends them too, and is reported in its turn."""
+    with suppress(AdapterProtocolError):
+        for part in parts:
+            number = part.deliver if part.lose is None else part.lose
+            if part.event is not None and part.node in run.nodes:
+                yield Occur(part.node, _event(part.event, run))
+            elif number is not None and number < len(sent):
+                message = sent[number].message
+                yield Deliver(message) if part.lose is None else Lose(message)
+            else:
+                return
 
 
 def _inputs_of(run: Run[ForeignMessage]) -> RunInputs:
