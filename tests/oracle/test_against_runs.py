@@ -362,9 +362,16 @@ def test_the_fix_of_a_crash_is_not_blamed_for_an_old_bug_after_it(
     assert evidence_for_last(script, base, [changed]) == evidence
 
 
-def test_a_violation_is_not_shown_by_shortening_its_run_to_an_earlier_one(monkeypatch):
+def test_a_new_breach_after_an_old_breach_of_the_same_rule_is_new(monkeypatch):
     monkeypatch.setattr(nearby, "LITERAL_TRIES", 1)
     new = lying(lambda step: gets(ClientRequest)(step) and step.before.commit_index, to=3)
     builds = [lying(acknowledged_again)], [lying(commits), new]
     assert evidence_for_last(COMMITTED, *builds) == ["similar run"]
-    assert evidence_for_last(f"{COMMITTED} 1c", *builds) == ["presumed"]
+    assert evidence_for_last(f"{COMMITTED} 1c", *builds) == []
+
+
+def test_an_old_breach_that_a_change_brings_forward_twice_is_old(monkeypatch):
+    monkeypatch.setattr(nearby, "LITERAL_TRIES", 1)
+    base = lying(lambda step: acknowledged_again(step) and not commits(step))
+    changed = lying(lambda step: step.node == 1 and commits(step))
+    assert evidence_for_last(f"{COMMITTED} 1c 12 21", [base], [changed]) == ["similar run"]

@@ -116,6 +116,8 @@ class BaseComparison:
         messages."""
         self._is_suspended = False
         """Whether every violation counts as new, so that a run is shortened as without a base."""
+        self._varies_all = False
+        """Whether step 3 begins even for the violations that shortening meets."""
         self._live: Run[Any] | None = None
         """The `_Inputs.run` whose states the base's process still holds, so that it can go on
         without a replay."""
@@ -194,6 +196,9 @@ class BaseComparison:
                 return self._evidence(occurrence, run, follows_old=follows_old)
         if self._presumes and follows_old and not replay.is_literal:
             return "presumed"
+        # This leaves the changed build at the end of the same moves, so the run can go on.
+        if self._varies_all and self._is_found_near(replay, FIRST_STEPS):
+            return "similar run"
         kind = kind_of(occurrence.signature)
         # Step 3 is not worth its time for a violation that is already reported, or is ignored.
         is_reported = (
@@ -286,7 +291,10 @@ class BaseComparison:
         # The run may have ended at an earlier violation, which only a variation shows on the base.
         is_whole = len(run.moves) >= len(occurrence.moves)
         # Shortening accepts a shorter run only if a replay on the base still misses the violation.
-        run, is_minimal = shortened_within(run, self.deadline)
+        past_earlier = (
+            self._shortened_whole(occurrence) if replay.is_literal and not is_whole else None
+        )
+        run, is_minimal = past_earlier or shortened_within(run, self.deadline)
         short = _last_new_in(run)
         evidence = self._evidence_when_short(short) if short else None
         if short and evidence and (is_whole or self._presumes):
@@ -295,6 +303,18 @@ class BaseComparison:
             return evidence if is_whole else "presumed"
         self.new_runs.setdefault(run.label, (run, is_minimal))
         return None
+
+    def _shortened_whole(self, occurrence: Occurrence) -> tuple[Run[Any], bool] | None:
+        """Shorten the run to ``occurrence`` past the earlier violations that only variations show
+        on the base; None if it still ends at one. Each attempt then costs a search on the base."""
+        self._varies_all = True
+        try:
+            run = self._repeated(occurrence)
+            if run is None or len(run.moves) < len(occurrence.moves):
+                return None
+            return shortened_within(run, self.deadline, is_hasty=True)
+        finally:
+            self._varies_all = False
 
     def _evidence_when_short(self, short: Occurrence) -> OldEvidence | None:
         """Return why the violation of a shortened run is old; None if it is new."""
