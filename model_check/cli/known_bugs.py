@@ -26,12 +26,13 @@ from model_check.cli.against import answers_init
 from model_check.cli.ladder import LadderOptions
 from model_check.cli.options.building import building, tell
 from model_check.cli.options.library import library_command
-from model_check.findings.cost import CASCADING_VIOLATIONS, Cost
+from model_check.findings.cost import CASCADING_VIOLATIONS, DATA_DAMAGE, Cost
 from model_check.findings.known import KnownMatch, unknown_first
 from model_check.findings.races import accepts
 from model_check.findings.settings import SettingValue
 from model_check.findings.signature import Signature
 from model_check.kernel.deadline import Deadline
+from model_check.ladder.costs import CUT_SHORT
 from model_check.ladder.foreign import ForeignSubject
 from model_check.ladder.results import RungFinding
 from model_check.ladder.verdict import PlanResult
@@ -107,6 +108,11 @@ class BugNames:
         if any(accepts(entry, found, self._unusual) for bug in races for entry in bug.signatures):
             return (), tuple(sorted(bug.name for bug in races))
         return (), ()
+
+    def recorded_harm(self, matches: Sequence[KnownMatch]) -> tuple[str, ...]:
+        """Return the harm that is on record for the confirmed ``matches``, as plain text."""
+        names = {match.name for match in matches if match.is_confirmed}
+        return tuple(bug.harm.replace("`", "") for bug in self._bugs if bug.name in names)
 
     def to_explain(
         self, finding: RungFinding[Finding]
@@ -194,15 +200,22 @@ def with_names(
         harms = {*cost.violated}.intersection(CASCADING_VIOLATIONS).difference(dict(cost.lesser))
         if harms and all(match.kind == "harmless deviation" for match in known):
             known = ()  # a signature does not tell a leader that nobody saw from a real one
-        causes.append((replace(cost, known=known), findings))
+        recorded = names.recorded_harm(known) if cost.stopped_by == CUT_SHORT else ()
+        causes.append((replace(cost, known=known, recorded_harm=recorded), findings))
     causes = _one_for_each_bug(causes)
-    causes.sort(key=lambda cause: (not cause[0].fails, unknown_first(cause[0].known)))
+    causes.sort(key=lambda cause: _place_in_report(cause[0]))
     costed = (
         replace(finding, cost=replace(cost, cause=number))
         for number, (cost, findings) in enumerate(causes, start=1)
         for finding in findings
     )
     return replace(result, costed=tuple(costed))
+
+
+def _place_in_report(cost: Cost) -> tuple[object, ...]:
+    """Return a sort key. Damage to data that is only on record still comes before a crash."""
+    is_grave = cost.kind == "safety" or not {*DATA_DAMAGE.values()}.isdisjoint(cost.recorded_harm)
+    return not cost.fails, unknown_first(cost.known), not is_grave
 
 
 def _one_for_each_bug(causes: Sequence[_Cause]) -> list[_Cause]:

@@ -137,6 +137,9 @@ class Cost:
     words for what it does show."""
     known: tuple[KnownMatch, ...] = ()
     """The library's known bugs that the cause matches."""
+    recorded_harm: tuple[str, ...] = ()
+    """The harm that is on record for those bugs, if it was not searched for again. No run of this
+    check need show it."""
     promise: str = ""
     """The name of the library's promise, if the cause is that it is broken."""
 
@@ -170,6 +173,12 @@ class Cost:
         """The worst consequence in words."""
         return self._words(self.violated[0]) if self.violated else self._search()
 
+    @property
+    def recorded_harm_text(self) -> str:
+        """The `recorded_harm`, marked as such; empty without any."""
+        harm = "; ".join(self.recorded_harm)
+        return harm and f"on record, not searched again: {harm}"
+
     def including(self, milder: Cost) -> Cost:
         """Return this cost together with that of a ``milder`` cause, which is the same bug."""
         failing = self if TOTALITY in self.violated else milder
@@ -179,6 +188,7 @@ class Cost:
             violated=tuple(sorted({*self.violated, *milder.violated}, key=rank)),
             steps=self.steps + milder.steps,
             stopped_by=self.stopped_by or milder.stopped_by,
+            recorded_harm=self.recorded_harm or milder.recorded_harm,
             needs=tuple(need for need in self.needs if need in milder.needs),
             hangs=failing.hangs,
             survives=failing.survives,
@@ -210,6 +220,8 @@ class Cost:
         """Return how far the search for a worse consequence got, in words."""
         if self.promise:
             return f"breaks the promise {self.promise}"
+        if self.recorded_harm:
+            return self.recorded_harm_text
         what = "nothing worse" if self.violated else "no consequence"
         if self.stopped_by is None:
             return f"{what} found within {self.steps:,} steps"

@@ -20,7 +20,7 @@ A run is *unconvincing* if it violates a property with less than the usual harm,
 that misses only a no-op does. Harm is *old* if the *base*, the build before the user's change, does
 it too. Old bugs and those in the user's *baseline* are *accepted*: they are not reported. A *known*
 bug is another thing: raft-ref documents it for this release of the library. It is reported, but
-``--depth quick`` may give it a shorter search.
+``--depth quick`` may skip its search.
 """
 
 from __future__ import annotations
@@ -71,9 +71,7 @@ LOST_COMMIT, DIVERGENCE = "LeaderCompleteness", "StateMachineSafety"
 DIVERGENCE_DIVISOR = 5
 """The divisor of the steps for which a search goes on after two leaders of one term have committed
 different entries. That happens soon, and a lost commit would be the worse finding."""
-KNOWN_DIVISOR = 5
-"""The divisor of a search's steps if its cause is a documented bug of the library (*known*)."""
-CUT_SHORT = "--depth quick cuts it short for a known bug"
+CUT_SHORT = "--depth quick skips it for a known bug"
 
 
 def with_costs(
@@ -132,7 +130,7 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
         self._done: set[str] = set()
         """The names of the causes whose own search has ended."""
         self._cut_short: set[str] = set()
-        """The names of the causes whose search was shortened because they are known bugs."""
+        """The names of the causes whose search was skipped because they are known bugs."""
         self._failed: dict[str, str] = {}
         """By the name of a cause, the adapter failure that ended its search."""
         self.stopped_by: str | None = None
@@ -254,7 +252,7 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
             with closing(servers):
                 self._groups.routine = routine_rules(servers, self._deadline.check)
         full_searches = sum(
-            not are_liveness_rules(cause.violated)
+            not (are_liveness_rules(cause.violated) or self._is_known(cause))
             for cause in self._groups.open_causes(single_causes)
         )
         self._most_steps = self._most_steps * MOST_SEARCHES // max(MOST_SEARCHES, full_searches)
@@ -263,13 +261,18 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
             for cause in self._groups.open_causes(single_causes)
             if not self._is_searched(cause)
         ]:
+            if known := [
+                name for cause in filter(self._is_known, unsearched) for name in cause.names
+            ]:
+                self._cut_short.update(known)
+                self._done.update(known)
+                continue
             self._speculation.expect(
                 [*map(self._plan_search, [*unsearched[1:], *self._combined_cause()])]
             )
             on_search(", ".join(unsearched[0].violated))
             self._search(unsearched[0])
             self._cut_short.difference_update(unsearched[0].names)
-            self._cut_short.update(unsearched[0].names if self._is_known(unsearched[0]) else ())
             self._done.update(unsearched[0].names)
         self._speculation.expect([])
         for cause in self._combined_cause():
@@ -327,7 +330,7 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
                 if signature.violates not in self._groups.routine
                 and not any(map(signature.covers, unavoidable))
             ),
-            steps=steps // (KNOWN_DIVISOR if self._is_known(cause) else 1),
+            steps=steps,
             withheld=self._withheld,
             guides=tuple(finding.guide for finding in findings),
             shape=shortest.guide.shape,

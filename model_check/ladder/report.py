@@ -171,6 +171,8 @@ class ForeignCausePart(CausePart, frozen=True, kw_only=True):
     fresh process."""
     known: Sequence[KnownMatch] = ()
     """Its names among the library's known bugs. Such causes come after the others."""
+    recorded_harm: Sequence[str] = ()
+    """The harm that is on record for those bugs, if it was not searched for again."""
 
 
 class LadderReport(Report, frozen=True, kw_only=True):

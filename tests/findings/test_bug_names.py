@@ -137,3 +137,17 @@ def test_only_a_plain_quick_check_of_a_tested_release_hurries(checked, case):
     known_bugs.hurry_over_known_bugs(checked, checked)
     answers = checked.are_known and [checked.are_known([finding(it)]) for it in (KNOWN, OTHER)]
     assert answers == (None if case else [True, False])
+
+
+def test_only_a_confirmed_bug_whose_search_was_skipped_shows_its_recorded_harm(checked):
+    def costs(*findings):
+        result = PlanResult(subject=checked, planned=(), costed=findings)
+        return known_bugs.with_names(result, checked, checked.deadline).costs
+
+    checked.bug.harm, skipped = "loses a committed entry", finding(stopped_by=known_bugs.CUT_SHORT)
+    new, known = costs(skipped, finding(OTHER))
+    assert (new.recorded_harm, known.violated, known.kind) == ((), (), "unknown")
+    assert str(known) == "on record, not searched again: loses a committed entry"
+    assert not costs(finding())[0].recorded_harm
+    checked.shown_by = ""
+    assert not costs(skipped)[0].recorded_harm

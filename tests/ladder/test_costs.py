@@ -206,16 +206,28 @@ class AtOnce(Executor):
         return future
 
 
-def test_workers_take_over_the_fruitless_searches_and_change_no_cost(steps, monkeypatch, tmp_path):
+@pytest.fixture
+def two_broken_rules(steps, monkeypatch, tmp_path):
     steps(400)
     (tmp_path / "two_faults.py").write_text(TWO_FAULTS)
     monkeypatch.syspath_prepend(tmp_path)
     rung = replace(rung_named("core", "random-1"), steps=400)
-    found, pool = run_plan(CoreSubject(core="two_faults:step"), [rung], Deadline()), AtOnce()
+    found = run_plan(CoreSubject(core="two_faults:step"), [rung], Deadline())
     # The findings of rules need a search.
     of_rules = (each for each in found.rung_findings if each.names[0].isupper())
     last = sorted(of_rules, key=lambda each: "TERM-ADOPT" in each.names)
-    found = replace(found, results=(replace(found.results[0], findings=tuple(last)),))
+    return replace(found, results=(replace(found.results[0], findings=tuple(last)),))
+
+
+def test_a_known_bug_is_not_searched_but_the_new_bug_beside_it_is(two_broken_rules):
+    two_broken_rules.subject.are_known = lambda found: all("TERM-ADOPT" in it.names for it in found)
+    new, known = with_costs(two_broken_rules, Deadline()).costs
+    assert (new.rules, new.consequence) == (("VOTE-UP-TO-DATE",), "loses a committed entry")
+    assert (known.rules, known.steps, known.kind) == (("TERM-ADOPT",), 0, "unknown")
+
+
+def test_workers_take_over_the_fruitless_searches_and_change_no_cost(two_broken_rules):
+    found, pool = two_broken_rules, AtOnce()
     alone = with_costs(found, Deadline()).costs
     assert with_costs(found, Deadline(), workers=Workers(pool, 2)).costs == alone
     assert [each.kind for each in alone] == ["safety", "none"]
@@ -277,14 +289,14 @@ def test_a_search_that_is_cut_short_does_not_say_that_there_is_no_consequence():
     assert replace(result, planned=(), results=()).why_worse_may_be_missed is not None
 
 
-def test_the_brief_search_of_a_known_bug_does_not_say_that_there_is_no_consequence(steps):
+def test_the_skipped_search_of_a_known_bug_does_not_say_that_there_is_no_consequence(steps):
     steps(5)
     found = first_finding("commit-by-half", 500)
     (full,) = with_costs(found, Deadline()).costs
     found.subject.are_known = lambda _: True
     (brief,) = with_costs(found, Deadline()).costs
     assert (full.kind, brief.kind, brief.stopped_by) == ("none", "unknown", costs.CUT_SHORT)
-    assert brief.steps < full.steps
+    assert brief.steps == 0 < full.steps
 
 
 def test_only_a_quick_check_of_a_release_that_fails_anyway_hurries(monkeypatch):

@@ -184,6 +184,8 @@ class ExplainedRun:
             lead = f"breaks {', '.join(names)}" if is_minor else ", ".join(names)
             details = f"{title}; {search}" if search else title
             brief_risk = f"no data is at risk; {at_worst(names)}" if is_minor else title
+            if self.cost and self.cost.recorded_harm and not is_minor:
+                brief_risk = search
             briefer = [f"{lead}: {details}", f"{lead}: {brief_risk}"]
         # The wording is cautious, since the bug may also show under other conditions.
         seen_with = f" (seen with {conditions})" if conditions else ""
@@ -265,6 +267,8 @@ class ExplainedRun:
         cost = self.cost
         if cost is None or self._violation.property in DATA_DAMAGE:
             return ""
+        if cost.recorded_harm:
+            return cost.recorded_harm_text
         if cost.stopped_by is not None:
             return f"the search for harm did not finish: {cost.stopped_by}"
         found = "nothing worse" if self.harm else "no harm"
