@@ -66,8 +66,8 @@ class _ConformOptions(PlayOptions):
     coverage_path: Path | None = option_field(
         "--coverage",
         type=click.Path(dir_okay=False, path_type=Path),
-        help="With --library: write the lines of its protocol code that the check has run to this "
-        "file: a cover profile for Go, LCOV for Rust, or JaCoCo's XML for Java.",
+        help="Write the lines of the Raft that the check has run to this file: a cover profile for "
+        "Go, JaCoCo's XML for a --library in Java, and otherwise LCOV.",
     )
 
 
@@ -112,11 +112,14 @@ def conform_command(options: _ConformOptions, /) -> int:
     base = options.base.built(
         library or options.adapter.project, options.adapter.unbuilt(options.bounds.servers)
     )
-    coverage = options.coverage_path and CoverageRecorder(library, options.coverage_path)
+    path = options.coverage_path
+    coverage = CoverageRecorder(library, path) if path and library else None
     setup, sinks, write_junit = options.prepared_setup(), options.sinks, options.ladder.write_junit
     require_writable(options.ladder.junit_path)
-    adapter = replace(setup.adapter, command=coverage.command) if coverage else setup.adapter
     try:
+        # A user's adapter is started for this, and may fail.
+        coverage = coverage or (CoverageRecorder(None, path, setup.adapter) if path else None)
+        adapter = replace(setup.adapter, command=coverage.command) if coverage else setup.adapter
         setup = base.compared_in(setup) if base else setup
         result, subject = _ladder(options, replace(setup, adapter=adapter, baseline=known))
     except KeyboardInterrupt:  # also at the deadline
@@ -137,9 +140,12 @@ def conform_command(options: _ConformOptions, /) -> int:
     if coverage:
         unmeasured = replace(text.setup.adapter, command=setup.adapter.command)
         text = replace(
-            text, setup=replace(text.setup, adapter=unmeasured), code_coverage=coverage.write()
+            text,
+            setup=replace(text.setup, adapter=unmeasured),
+            code_coverage=coverage.write(),
+            remarks=(*text.remarks, *coverage.notes(base)),
         )
-    text = located(text, base.command if base else None)
+    text = located(text, base.command, base.tree) if base else located(text)
     sinks.show(partial(foreign_ladder_report, result, text), text)
     show_nondeterminism(failure)
     if options.github:

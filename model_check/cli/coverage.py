@@ -1,21 +1,30 @@
-"""``--coverage``: measuring which of a library's code ``raft-ref conform`` runs."""
+"""``--coverage``: measuring which of a Raft's code ``raft-ref conform`` runs."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from pathlib import Path
-from tempfile import TemporaryDirectory
 
 import click
 
+from model_check.cli.against import BuiltBase
 from model_check.cli.options.library import library_command
 from model_check.cli.output import require_writable, usable
+from model_check.cli.probes import scratch_directory, with_probes
 from model_check.libraries.cache import cache_directory
 from model_check.libraries.catalogue import LibraryChoice, LibraryError
 from model_check.libraries.coverage.go import GoMeter
 from model_check.libraries.coverage.jacoco import JacocoMeter
 from model_check.libraries.coverage.llvm import LlvmMeter
 from model_check.libraries.coverage.meter import CodeCoverage, CoverageMeter
+from model_check.libraries.coverage.project import ProjectMeter
+from model_check.libraries.locating.changes import unreached_changes
+from model_check.libraries.locating.locator import probe_table_of
+from model_check.libraries.projects.file import PROJECT_FILE
+from model_check.libraries.projects.probed import has_sources, sources_in
+from model_check.oracle.adapter.cluster import Adapter
+from model_check.present.text.notes import Note
+from raft_ref.files.text import listed
 
 _METERS: Mapping[str, type[CoverageMeter]] = {"go": GoMeter, "rust": LlvmMeter, "java": JacocoMeter}
 
@@ -27,24 +36,60 @@ class CoverageRecorder:
         click.ClickException: if the file cannot be written, or a tool is missing.
     """
 
-    def __init__(self, library: LibraryChoice | None, path: Path) -> None:
-        if library is None:
-            raise click.UsageError("--coverage needs --library NAME")
+    def __init__(
+        self, library: LibraryChoice | None, path: Path, adapter: Adapter | None = None
+    ) -> None:
         if str(path) == "-":
             raise click.UsageError("--coverage needs a file of its own, not -")
         require_writable(path)
-        meter, self._path = _METERS[library.library.language], path
+        self._path = path
+        self._meter: CoverageMeter | ProjectMeter
+        self.command: tuple[str, ...]
+        """The command of the adapter or harness whose processes count."""
+        if library is not None:
+            self._measure_library(library)
+        elif adapter is not None and has_sources(adapter):
+            self._measure_project(adapter)
+        else:
+            raise click.UsageError(
+                f"--coverage needs --library NAME, a Python script, or a {PROJECT_FILE} with the "
+                "build and the adapter of a Raft in Python, Go, Rust or Java"
+            )
+
+    def _measure_library(self, library: LibraryChoice) -> None:
+        meter = _METERS[library.library.language]
         try:
             meter.find_tools()
             command = library_command(library, meter.instrumentation)
             with usable(cache_directory()):  # unlike /tmp, it surely allows running a script
-                temporary = TemporaryDirectory(dir=cache_directory(), ignore_cleanup_errors=True)
-                directory = Path(click.get_current_context().with_resource(temporary))
-                self._meter = meter(library, command, directory)
+                self._meter = meter(library, command, scratch_directory(cache_directory()))
                 self.command = (str(self._meter.launcher()),)
-                """The command of the adapter or harness whose processes count."""
         except LibraryError as error:
             raise click.ClickException(str(error)) from None
+
+    def _measure_project(self, adapter: Adapter) -> None:
+        try:
+            self._meter = ProjectMeter(with_probes(adapter), scratch_directory())
+        except (click.ClickException, OSError) as error:
+            raise click.ClickException(f"--coverage cannot be measured: {error}") from None
+        self.command = self._meter.command
+
+    def notes(self, base: BuiltBase | None) -> Iterator[Note]:
+        """Yield notes on an adapter that counts, and on unreached changes since ``base``."""
+        meter = self._meter
+        if isinstance(meter, ProjectMeter) and (files := meter.protocol_code().counted_adapter):
+            yield Note(
+                f"the coverage includes {listed(files, 3)}: no Raft was found outside the adapter"
+            )
+        if base and base.tree and isinstance(meter, ProjectMeter):
+            old: Mapping[str, str] = sources_in(base.tree, meter.project.language)
+        elif base and isinstance(meter, GoMeter):
+            old = (probe_table_of(meter.choice.library, base.command) or meter.table).sources
+        else:
+            return
+        if lines := unreached_changes(meter.blocks(), meter.table.sources, old):
+            places = listed([f"{file}:{line}" for file, line in lines], 8)
+            yield Note(f"no run has reached these changed lines: {places}", "warning")
 
     def write(self) -> CodeCoverage | None:
         """Write the file, and return its totals. If a tool fails, warn: the verdict still

@@ -1,32 +1,47 @@
-"""Adds to the verdict on a library the places in its source at which to look for each cause."""
+"""Adds to the verdict on a Raft the places in its source at which to look for each cause."""
 
 from __future__ import annotations
 
 from dataclasses import replace
 from pathlib import Path
 
+import click
+
 from model_check.cli.output import live_status
+from model_check.cli.probes import with_probes
 from model_check.libraries.build import TOOLCHAINS
 from model_check.libraries.catalogue import LibraryChoice, LibraryError, choice_of
-from model_check.libraries.locating.locator import FindingLocator
+from model_check.libraries.locating.locator import FindingLocator, SourceLocator
+from model_check.libraries.locating.project import ProjectLocator
+from model_check.libraries.projects.probed import has_sources
+from model_check.libraries.projects.trees import Tree
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.present.text.conform_answer import explained_finding, worst_findings
 from model_check.present.text.notes import Note
 from model_check.present.text.verdict_text import VerdictText
 
 
-def located(text: VerdictText, base: tuple[str, ...] | None = None) -> VerdictText:
+def located(
+    text: VerdictText, base: tuple[str, ...] | None = None, base_tree: Tree | None = None
+) -> VerdictText:
     """Return ``text`` with the location of each cause, or with a note on why one is missing.
 
-    ``base`` is the command of the adapter that ``--against`` has built.
+    ``base`` is the command of the adapter that ``--against`` has built. ``base_tree`` has the
+    files of that base, if it is a user's project.
     """
-    choice = choice_of(text.setup.adapter)
-    if choice is None or not text.findings:
+    choice, setup = choice_of(text.setup.adapter), replace(text.setup, base=None, baseline=())
+    if not text.findings or not (choice or has_sources(setup.adapter)):
         return text
-    locator = FindingLocator(choice.library, replace(text.setup, base=None, baseline=()), base)
+    locator: SourceLocator
     try:
-        with live_status("locating the findings in the library's source"):
-            folder, worst = package_folder(choice), worst_findings(text)
+        if choice:
+            locator, folder = FindingLocator(choice.library, setup, base), package_folder(choice)
+        else:
+            project = with_probes(setup.adapter)
+            setup = replace(setup, adapter=replace(setup.adapter, command=project.command))
+            locator, folder = ProjectLocator(project, setup, base, base_tree), Path()
+        with live_status("locating the findings in the source"):
+            worst = worst_findings(text)
             costed = (text.costed[index] for index in worst)
             causes = {
                 cause: (finding.run, explained_finding(text, finding, cost).breach)
@@ -36,7 +51,7 @@ def located(text: VerdictText, base: tuple[str, ...] | None = None) -> VerdictTe
             for location in locator.locate(causes):
                 index = worst[location.cause - 1]
                 text = replace(text, located={**text.located, index: location.below(folder)})
-    except (LibraryError, AdapterFailed, OSError, KeyboardInterrupt) as error:
+    except (LibraryError, click.ClickException, AdapterFailed, OSError, KeyboardInterrupt) as error:
         note = Note(f"not all causes were located in the source: {str(error) or 'interrupted'}")
         return replace(text, remarks=(*text.remarks, note))
     return text

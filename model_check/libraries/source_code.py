@@ -1,12 +1,16 @@
-"""Finds the functions and branches in Go, Rust and Java sources, by their braces.
+"""Finds the functions and branches in Go, Rust and Java sources, by their braces, and the
+functions in Python sources.
 
-This is no parser. It blanks comments and literals, matches brackets, and tells the kind of a block
-by its *header*: the text between the previous statement and the opening brace.
+Only Python is parsed. For the others, this module blanks comments and literals, matches brackets,
+and tells the kind of a block by its *header*: the text between the previous statement and the
+opening brace.
 """
 
 from __future__ import annotations
 
+import ast
 import re
+import warnings
 from bisect import bisect_left
 from collections.abc import Iterator
 from dataclasses import dataclass, field
@@ -19,10 +23,11 @@ _LITERALS = {
     "go": rf"`[^`]*`|{_QUOTED}|\b(?:interface|struct)\{{\}}",
     "rs": rf'\bb?r(?P<hashes>#*)".*?"(?P=hashes)|{_QUOTED}',
     "java": rf'""".*?"""|{_QUOTED}',
+    "py": r"""(?P<quote>"{3}|'{3}|"|')(?:[^\\]|\\.)*?(?P=quote)""",
 }
 _RUST_PATTERN = re.compile(r"\blet\b[^=]*$|^\s*for\b(?!.*\bin\b)", re.DOTALL)
 """Matches a header whose brace belongs to a pattern, as in ``if let Vote {``."""
-_RUST_VERBATIM = re.compile(r"\w!\s*$|\bmacro_rules!|(?<![*<])\b(?:const|(?<!')static)\s")
+RUST_VERBATIM = re.compile(r"\w!\s*$|\bmacro_rules!|(?<![*<])\b(?:const|(?<!')static)\s")
 """Matches the header of a macro or a constant, into which no call may be inserted."""
 _BRANCHES = {
     "rs": r"(?:=>|\belse|\bloop|\b(?:if|while|for)\b(?:(?!=>|\bmatch\b).)*)\s*$",
@@ -52,7 +57,7 @@ class SourceBlock(NamedTuple):
 
 
 @dataclass
-class _Bracket:
+class BracketPair:
     """A pair of brackets, with the pairs inside it."""
 
     header: str
@@ -60,11 +65,13 @@ class _Bracket:
     header_start: int
     start: int
     end: int = 0
-    children: list[_Bracket] = field(default_factory=list)
+    children: list[BracketPair] = field(default_factory=list)
 
 
 def functions_in(file: str, text: str) -> list[SourceFunction]:
     """Return the functions in the ``text`` of a source file, each before those nested in it."""
+    if file.endswith(".py"):
+        return [function for function, _ in python_functions(file, text)]
     return [part for part in _outline(file, text) if isinstance(part, SourceFunction)]
 
 
@@ -78,14 +85,53 @@ def blocks_in(file: str, text: str) -> list[SourceBlock]:
     return [part for part in _outline(file, text) if isinstance(part, SourceBlock)]
 
 
+def python_functions(
+    file: str, text: str
+) -> Iterator[tuple[SourceFunction, ast.FunctionDef | ast.AsyncFunctionDef]]:
+    """Yield the functions and methods of a Python file with their syntax trees; nothing if this
+    version of Python cannot parse the file."""
+    try:
+        with warnings.catch_warnings(action="ignore"):
+            pending: list[tuple[ast.AST, str]] = [(ast.parse(text.removeprefix("\ufeff")), "")]
+    except (SyntaxError, ValueError, RecursionError):
+        return
+    while pending:
+        node, owner = pending.pop()
+        if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef):
+            yield SourceFunction(file, owner + node.name, node.lineno, node.end_lineno or 0), node
+        elif not isinstance(node, ast.expr):
+            owner = f"{node.name}." if isinstance(node, ast.ClassDef) else owner
+            pending += reversed([(child, owner) for child in ast.iter_child_nodes(node)])
+
+
+def brackets_in(file: str, text: str) -> tuple[str, BracketPair]:
+    """Return a Rust or Java file with blanks for comments and zeros for literals, and the tree of
+    its brackets."""
+    code = _tokens(file).sub(
+        lambda found: _blank(found).replace(" ", " " if found["comment"] else "0"), text
+    )
+    return code, _brackets(code, file.rpartition(".")[2])
+
+
 def code_lines(file: str, text: str) -> list[str]:
-    """Return each line of a source file without comments and white space."""
+    """Return each line of a source file without comments and white space. In Python, docstrings
+    count as comments, and a statement keeps its indentation, which has a meaning."""
     code = _tokens(file).sub(lambda found: _blank(found) if found["comment"] else found[0], text)
-    return ["".join(line.split()) for line in code.split("\n")]
+    lines = ["".join(line.split()) for line in code.split("\n")]
+    for _, function in python_functions(file, text) if file.endswith(".py") else ():
+        for node in ast.walk(function):
+            if isinstance(node, ast.stmt) and (line := node.lineno - 1) < len(lines):
+                lines[line] = " " * node.col_offset + lines[line]
+        if ast.get_docstring(function) is not None:
+            span = slice(function.body[0].lineno - 1, function.body[0].end_lineno)
+            lines[span] = [""] * len(lines[span])
+    return lines
 
 
 def _tokens(file: str) -> re.Pattern[str]:
-    return re.compile(f"(?P<comment>{_COMMENT})|{_LITERALS[file.rpartition('.')[2]]}", re.DOTALL)
+    suffix = file.rpartition(".")[2]
+    comment = r"#[^\n]*" if suffix == "py" else _COMMENT
+    return re.compile(f"(?P<comment>{comment})|{_LITERALS[suffix]}", re.DOTALL)
 
 
 def _blank(found: re.Match[str]) -> str:
@@ -110,13 +156,13 @@ def _outline(file: str, text: str) -> Iterator[SourceFunction | SourceBlock]:
         return bisect_left(newlines, offset) + 1
 
     def walk(
-        parent: _Bracket, owner: str, *, runs: bool, is_verbatim: bool
+        parent: BracketPair, owner: str, *, runs: bool, is_verbatim: bool
     ) -> Iterator[SourceFunction | SourceBlock]:
         """Yield the parts inside ``parent``, which belongs to the type ``owner``. ``runs`` is true
         within a function's body, and ``is_verbatim`` within a macro or a constant."""
         for pair in parent.children:
             header = pair.header
-            verbatim = is_verbatim or bool(suffix == "rs" and _RUST_VERBATIM.search(header))
+            verbatim = is_verbatim or bool(suffix == "rs" and RUST_VERBATIM.search(header))
             if code[pair.start] != "{" or (suffix == "rs" and _is_const_argument(header)):
                 yield from walk(pair, owner, runs=runs, is_verbatim=verbatim)
                 continue
@@ -143,13 +189,13 @@ def _outline(file: str, text: str) -> Iterator[SourceFunction | SourceBlock]:
     return walk(_brackets(code, suffix), "", runs=False, is_verbatim=False)
 
 
-def _brackets(code: str, suffix: str) -> _Bracket:
+def _brackets(code: str, suffix: str) -> BracketPair:
     """Return the tree of the brackets in ``code``, which has no comments or literals."""
-    stack, header, header_start, position = [_Bracket("", 0, 0)], "", 0, 0
+    stack, header, header_start, position = [BracketPair("", 0, 0)], "", 0, 0
     for found in re.finditer(r"[][(){};]", code):
         header, position = header + code[position : found.start()], found.end()
         if found[0] in "([{":
-            pair = _Bracket(header, header_start, found.start(), len(code))
+            pair = BracketPair(header, header_start, found.start(), len(code))
             stack[-1].children.append(pair)
             stack.append(pair)
         elif found[0] != ";" and len(stack) > 1:

@@ -9,8 +9,9 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from model_check.libraries.coverage.formats import cover_profile
 from model_check.libraries.coverage.meter import CoverageFile, CoverageMeter
-from model_check.libraries.probes.table import VARIABLE
+from model_check.libraries.probes.table import VARIABLE, SourceProbe
 
 
 class GoMeter(CoverageMeter):
@@ -24,14 +25,11 @@ class GoMeter(CoverageMeter):
         (self.directory / "hits").write_bytes(bytes(len(self.table.probes)))
         return "env", f"{VARIABLE}={self.directory / 'hits'}", *self.command
 
+    def blocks(self) -> list[tuple[SourceProbe, int]]:
+        """Return the blocks of the protocol code, each with 1 if it has run."""
+        hits = zip(self.table.probes, (self.directory / "hits").read_bytes(), strict=True)
+        return [(probe, hit) for probe, hit in hits if self.is_protocol_code(*probe[:2])]
+
     def read(self) -> CoverageFile:
         """Return the profile, which names files by their import paths."""
-        lines, covered, total = ["mode: set\n"], 0, 0
-        hits = (self.directory / "hits").read_bytes()
-        for probe, hit in sorted(zip(self.table.probes, hits, strict=True)):
-            if self.is_protocol_code(probe.file, probe.line):
-                span = f"{probe.line}.{probe.column},{probe.last_line}.{probe.last_column}"
-                lines.append(f"{self.table.origin}/{probe.file}:{span} {probe.statements} {hit}\n")
-                covered += probe.statements * hit
-                total += probe.statements
-        return CoverageFile("".join(lines), covered, total)
+        return cover_profile(self.blocks(), lambda file: f"{self.table.origin}/{file}")

@@ -15,10 +15,10 @@ from pathlib import Path
 
 from model_check.libraries.cargo import Cargo
 from model_check.libraries.catalogue import LibraryError
+from model_check.libraries.coverage.formats import lcov_file
 from model_check.libraries.coverage.meter import CoverageFile, CoverageMeter
 from model_check.libraries.locating.stacks import library_file
 from model_check.libraries.processes import run_tool
-from model_check.libraries.source_code import SourceFunction
 
 
 class LlvmMeter(CoverageMeter):
@@ -74,28 +74,7 @@ class LlvmMeter(CoverageMeter):
             for line, count in re.findall(r"(?m)^DA:(\d+),(\d+)", record):
                 if self.is_protocol_code(file, int(line)):
                     by_file[file][int(line)] += int(count)
-        lines, covered, total = [], 0, 0
-        for file, counts in sorted(by_file.items()):
-            lines += [f"SF:{root / file}", *self._record(file, counts), "end_of_record"]
-            covered += sum(map(bool, counts.values()))
-            total += len(counts)
-        return CoverageFile("".join(f"{line}\n" for line in lines), covered, total)
-
-    def _record(self, file: str, counts: dict[int, int]) -> list[str]:
-        """Return the LCOV lines for a file. Unlike LLVM, it lists a generic function only once."""
-        calls: dict[SourceFunction, int] = {}
-        for line, count in sorted(counts.items()):
-            if function := self.table.function_at(file, line):
-                calls.setdefault(function, count)
-        return [
-            *(f"FN:{function.line},{function.name}:{function.line}" for function in calls),
-            *(f"FNDA:{count},{function.name}:{function.line}" for function, count in calls.items()),
-            f"FNF:{len(calls)}",
-            f"FNH:{sum(map(bool, calls.values()))}",
-            *(f"DA:{line},{count}" for line, count in sorted(counts.items())),
-            f"LF:{len(counts)}",
-            f"LH:{sum(map(bool, counts.values()))}",
-        ]
+        return lcov_file(by_file, self.table, root)
 
 
 def _printed(*command: str) -> str:

@@ -7,16 +7,17 @@ texts by their file names. The report lists changed functions first among a bug'
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from difflib import SequenceMatcher
 
+from model_check.libraries.probes.table import SourceProbe
 from model_check.libraries.source_code import SourceFunction, code_lines, functions_in
 
 
 def changed_lines(
-    sources: Mapping[str, str], base: Mapping[str, str]
+    sources: Mapping[str, str], base: Mapping[str, str], *, every: bool = False
 ) -> dict[SourceFunction, list[int]]:
-    """Return each new or changed function, with the first line of each change in it.
+    """Return each new or changed function, with the first or ``every`` line of each change in it.
 
     Comments, layout and moves to another file are no changes. A deletion is reported at the line
     after it. Of several old functions with the same name, the most similar is compared.
@@ -34,9 +35,29 @@ def changed_lines(
             )
             edits = max(namesakes, key=SequenceMatcher.ratio).get_opcodes()
             changed[function] = [
-                numbers[start] for kind, _, _, start, _ in edits if kind != "equal"
+                number
+                for kind, _, _, start, end in edits
+                if kind != "equal"
+                for number in numbers[start : end if every else start + 1]
             ]
     return changed
+
+
+def unreached_changes(
+    blocks: Iterable[tuple[SourceProbe, int]], sources: Mapping[str, str], base: Mapping[str, str]
+) -> list[tuple[str, int]]:
+    """Return the file and number of each new or changed line that is only in ``blocks`` that have
+    not run. A condition that was evaluated counts as reached, even if its branch was not taken."""
+    missed, reached = set[tuple[str, int]](), set[tuple[str, int]]()
+    for probe, hit in blocks:
+        span = range(probe.line, probe.last_line + 1)
+        if hit:  # outside Go, the span includes the inner blocks
+            reached.update((probe.file, line) for line in probe.lines or span)
+        else:
+            missed.update((probe.file, line) for line in span)
+    changed = changed_lines(sources, base, every=True)
+    lines = {(function.file, line) for function in changed for line in changed[function]}
+    return sorted((lines & missed) - reached)
 
 
 def _functions(

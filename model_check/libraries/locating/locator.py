@@ -11,6 +11,7 @@ the property that a crash violates.
 
 from __future__ import annotations
 
+from abc import ABC, abstractmethod
 from collections.abc import Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, suppress
@@ -25,7 +26,12 @@ from model_check.libraries.catalogue import Library, LibraryError
 from model_check.libraries.locating.changes import changed_lines
 from model_check.libraries.locating.location import CauseLocation, CodePlace
 from model_check.libraries.locating.ranking import FunctionRanking, SuspectFunction, step_weights
-from model_check.libraries.locating.recording import RunSpectra, passing_spectra, run_spectra
+from model_check.libraries.locating.recording import (
+    RunSpectra,
+    StepSpectrum,
+    passing_spectra,
+    run_spectra,
+)
 from model_check.libraries.locating.stacks import library_stack, stack_without_sources
 from model_check.libraries.probes.table import ProbeTable, read_probe_table
 from model_check.libraries.source_code import SourceFunction
@@ -50,14 +56,11 @@ def probe_table_of(library: Library, command: Sequence[str]) -> ProbeTable | Non
     return read_probe_table(TOOLCHAINS[library.language].build_of(command))
 
 
-@dataclass(frozen=True)
-class FindingLocator:
-    """Locates the findings of one check. The resulting paths are relative to the library's
-    package."""
+class SourceLocator(ABC):
+    """Locates the findings of one check, in a shipped library or in a user's project."""
 
-    library: Library
     setup: ForeignSetup
-    base: tuple[str, ...] | None = None
+    base: tuple[str, ...] | None
     """The command of the adapter for the library as it was before the user's change."""
 
     def locate(
@@ -66,16 +69,8 @@ class FindingLocator:
         """Yield the location of each numbered cause, given its run and the breach to blame, if any.
 
         Raises:
-            LibraryError: if the build has no probes. The stacks of Java are yielded before that.
             AdapterFailed: if the adapter fails.
         """
-        if not self._table.probes:
-            for cause, (run, _) in causes.items() if self.library.language == "java" else ():
-                if run.violation and run.violation.property == TOTALITY:
-                    printed = run_spectra(self._setup_of(run), self._table, run).printed
-                    stack = stack_without_sources(printed, self.library)
-                    yield CauseLocation(cause=cause, stack=stack)
-            raise LibraryError("the library has no sources that compile with raft-ref's probes")
         # Each run needs a new process, whose start takes most of the time in a JVM.
         pool = ThreadPoolExecutor(min(cores(), MOST_PROCESSES))
         try:
@@ -97,7 +92,7 @@ class FindingLocator:
         assert run.violation is not None
         violated, explanation = run.violation.property, run.violation.explanation
         crash = f"{printed}\n{explanation}" if violated == TOTALITY else ""
-        stack = library_stack(crash, table, self.library)
+        stack = self._stack(crash, spectra) if crash else []
         weights = step_weights(run, breach.action if breach else len(run.moments))
         if breach is not None:
             explanation = f"{breach.rule.id} {breach.rule.statement} {breach.mismatch}"
@@ -112,11 +107,7 @@ class FindingLocator:
         suspects.sort(
             key=lambda suspect: (suspect.function not in first, suspect.function not in changed)
         )
-        places = [
-            place
-            for place in map(self._place_of, suspects)
-            if place.changed or self.library.protocol_code.has(place.file, place.name)
-        ]
+        places = self._shown([*map(self._place_of, suspects)], spectra)
         return CauseLocation(
             cause=cause, functions=places[:MOST_FUNCTIONS], stack=stack, diverges_at=diverges_at
         )
@@ -128,18 +119,35 @@ class FindingLocator:
         return CodePlace(name=function.name, file=function.file, line=line, changed=bool(changes))
 
     @cached_property
+    @abstractmethod
     def _table(self) -> ProbeTable:
-        return probe_table_of(self.library, self.setup.adapter.command) or ProbeTable({})
+        """The sources and the probes of the adapter's build."""
+
+    @abstractmethod
+    def _base_sources(self) -> Mapping[str, str] | None:
+        """Return the text of the base's files, if there is a base."""
+
+    @abstractmethod
+    def _stack(self, crash: str, spectra: RunSpectra) -> list[CodePlace]:
+        """Return the library's frames in the output of a ``crash``."""
+
+    @abstractmethod
+    def _shown(self, places: list[CodePlace], spectra: RunSpectra) -> list[CodePlace]:
+        """Return the ``places`` of a run that may be named."""
+
+    @cached_property
+    def _passing(self) -> list[StepSpectrum]:
+        return passing_spectra(self.setup, self._table)
 
     @cached_property
     def _ranking(self) -> FunctionRanking:
-        return FunctionRanking(self._table, passing_spectra(self.setup, self._table))
+        return FunctionRanking(self._table, self._passing)
 
     @cached_property
     def _changed(self) -> dict[SourceFunction, list[int]]:
         """The functions that differ from the base, with the first line of each change."""
-        base = probe_table_of(self.library, self.base) if self.base else None
-        return changed_lines(self._table.sources, base.sources) if base else {}
+        base = self._base_sources()
+        return changed_lines(self._table.sources, base) if base else {}
 
     def _setup_of(self, run: ForeignReplay) -> ForeignSetup:
         """Return the setup in which the servers start as in ``run``."""
@@ -162,3 +170,44 @@ class FindingLocator:
                     if outcome_change(moment.outcome, outcome, is_exact=False):
                         return number
         return None
+
+
+@dataclass(frozen=True)
+class FindingLocator(SourceLocator):
+    """Locates findings in a shipped library. The resulting paths are relative to its package."""
+
+    library: Library
+    setup: ForeignSetup
+    base: tuple[str, ...] | None = None
+
+    def locate(
+        self, causes: Mapping[int, tuple[ForeignReplay, RuleViolation | None]]
+    ) -> Iterator[CauseLocation]:
+        """Yield the location of each numbered cause.
+
+        Raises:
+            LibraryError: if the build has no probes. The stacks of Java are yielded before that.
+        """
+        if not self._table.probes:
+            for cause, (run, _) in causes.items() if self.library.language == "java" else ():
+                if run.violation and run.violation.property == TOTALITY:
+                    printed = run_spectra(self._setup_of(run), self._table, run).printed
+                    stack = stack_without_sources(printed, self.library)
+                    yield CauseLocation(cause=cause, stack=stack)
+            raise LibraryError("the library has no sources that compile with raft-ref's probes")
+        yield from super().locate(causes)
+
+    @cached_property
+    def _table(self) -> ProbeTable:
+        return probe_table_of(self.library, self.setup.adapter.command) or ProbeTable({})
+
+    def _base_sources(self) -> Mapping[str, str] | None:
+        base = probe_table_of(self.library, self.base) if self.base else None
+        return base.sources if base else None
+
+    def _stack(self, crash: str, spectra: RunSpectra) -> list[CodePlace]:
+        return library_stack(crash, self._table, self.library)
+
+    def _shown(self, places: list[CodePlace], spectra: RunSpectra) -> list[CodePlace]:
+        code = self.library.protocol_code
+        return [place for place in places if place.changed or code.has(place.file, place.name)]

@@ -36,7 +36,7 @@ LEAST_SHARE, RARITY_EXPONENT = 0.002, 0.6
 execute it."""
 ON_STACK = 3
 """The factor for a function on the stack of a crash."""
-_ASSIGNS_FIELD = re.compile(r"[\w.*\[\]]+\.[\w\[\]]+[-+]?=[^=]")
+_ASSIGNS_FIELD = re.compile(r" *[\w.*\[\]]+\.[\w\[\]]+[-+]?=[^=]")
 
 
 class SuspectFunction(NamedTuple):

@@ -1,4 +1,4 @@
-"""Finds a library's frames in the stack that a Go, Rust or Java program prints at a crash.
+"""Finds a library's frames in the stack that a program prints at a crash.
 
 A `ProbeTable` has the library's source files and their functions. Only frames in *protocol code*
 are kept: the library's ``library.toml`` leaves out generated code, transports and the like.
@@ -7,8 +7,10 @@ are kept: the library's ``library.toml`` leaves out generated code, transports a
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from itertools import groupby
+from operator import eq
+from pathlib import Path
 
 from model_check.libraries.catalogue import Library
 from model_check.libraries.locating.location import CodePlace
@@ -17,6 +19,19 @@ from model_check.libraries.probes.table import ProbeTable
 
 MOST_FRAMES = 20
 _OTHER_CRATES = re.compile(r"^/rustc/|/rustlib/|/registry/src/|/git/checkouts/|/vendor/")
+_FRAMES = {
+    "go": r"^(?P<symbol>.+)\(.*\)\n\t(?P<path>.+\.go):(?P<line>\d+)",
+    "rust": r"^(?P<symbol>.+)\n +at (?P<path>.+?):(?P<line>\d+)",
+    "java": r"at (?:\S*/)?(?P<symbol>(?P<package>(?:\w+\.)*)[\w$]+\.[^.(]+)"
+    r"\((?P<path>\w+\.java):(?P<line>\d+)",
+    "python": r'File "(?P<path>.+)", line (?P<line>\d+), in (?P<symbol>.+)',
+}
+_NEXT_STACK = {
+    "go": "^goroutine ",
+    "rust": "^ +0:(?= )",
+    "java": r"^(?!\s|Caused by)",
+    "python": "^Traceback ",
+}
 
 
 def library_file(table: ProbeTable, path: str) -> str:
@@ -27,15 +42,8 @@ def library_file(table: ProbeTable, path: str) -> str:
 def library_stack(printed: str, table: ProbeTable, library: Library) -> list[CodePlace]:
     """Return the frames in the library's Raft code, innermost first, from the first ``printed``
     stack that has such frames."""
-    stacks = (
-        [
-            CodePlace(name=function.name, file=file, line=int(line))
-            for file, line in stack
-            if (function := table.function_at(file, int(line)))
-        ]
-        for stack in _stacks(printed, table, library.language)
-    )
-    return _first_with_protocol_code(stacks, library)
+    stacks = (_places(stack, table) for stack in _stacks(printed, table, library.language))
+    return _first_with_protocol_code(stacks, library.protocol_code.has)
 
 
 def stack_without_sources(printed: str, library: Library) -> list[CodePlace]:
@@ -45,14 +53,62 @@ def stack_without_sources(printed: str, library: Library) -> list[CodePlace]:
         [frame for frame in stack if frame.file.startswith(folder)]
         for stack in _java_stacks(printed)
     )
-    return _first_with_protocol_code(stacks, library)
+    return _first_with_protocol_code(stacks, library.protocol_code.has)
+
+
+def project_stack(
+    printed: str, table: ProbeTable, language: str, has: Callable[[str, str], bool]
+) -> list[CodePlace]:
+    """Return the `library_stack` of a user's project, whose protocol code ``has`` some functions.
+
+    The user's build decides how paths are printed. So a frame is matched by its function, its line
+    and the end of its path.
+    """
+    stacks = []
+    for thrown in re.split(f"(?m){_NEXT_STACK[language]}", printed):
+        for stack in reversed(thrown.split("\nCaused by")):  # Java prints the root cause last
+            sites = [*_panic_site(printed, stack, table)] + [
+                (_file_of(frame, table), frame["line"])
+                for frame in re.finditer(f"(?m){_FRAMES[language]}", stack)
+            ]
+            stacks.append(_places(reversed(sites) if language == "python" else sites, table))
+    return _first_with_protocol_code(stacks, has)
+
+
+def _file_of(frame: re.Match[str], table: ProbeTable) -> str:
+    """Return the source file of a ``frame``, or ``""``."""
+    path = Path(frame.groupdict().get("package", "").replace(".", "/"), frame["path"])
+    names = re.findall(r"\w+", frame["symbol"])
+    files = []
+    for file in (file for file in table.sources if Path(file).name == path.name):
+        if function := table.function_at(file, int(frame["line"])):
+            body = "\n".join(table.sources[file].split("\n")[function.line : function.last_line])
+            # Python calls a nested function by its own name alone.
+            is_nested = f"def {frame['symbol']}(" in body
+            if is_nested or re.split(r"\W", function.name)[-1] in names:
+                files.append(file)
+
+    def similarity(file: str) -> tuple[int, int]:
+        parts = Path(file).parts
+        return sum(map(eq, reversed(parts), reversed(path.parts))), -len(parts)
+
+    return max(files, key=similarity, default="")
+
+
+def _places(sites: Iterable[tuple[str, str]], table: ProbeTable) -> list[CodePlace]:
+    """Return the ``sites``, each a file and a line, that are in the library's functions."""
+    return [
+        CodePlace(name=function.name, file=file, line=int(line))
+        for file, line in sites
+        if (function := table.function_at(file, int(line)))
+    ]
 
 
 def _first_with_protocol_code(
-    stacks: Iterable[list[CodePlace]], library: Library
+    stacks: Iterable[list[CodePlace]], has: Callable[[str, str], bool]
 ) -> list[CodePlace]:
     for stack in stacks:
-        frames = [frame for frame in stack if library.protocol_code.has(frame.file, frame.name)]
+        frames = [frame for frame in stack if has(frame.file, frame.name)]
         # Closures and recursion repeat a function.
         if frames := [next(same) for _, same in groupby(frames, lambda frame: frame.name)]:
             return frames[:MOST_FRAMES]
@@ -96,6 +152,6 @@ def _panic_site(printed: str, stack: str, table: ProbeTable) -> Iterator[tuple[s
     """
     for name, line in re.findall(r"panic at (\w+\.rs):(\d+)", printed)[:1]:
         for file in table.sources:
-            function = table.function_at(file, int(line)) if file.endswith(f"/{name}") else None
+            function = table.function_at(file, int(line)) if Path(file).name == name else None
             if function and re.search(rf":[ :]{function.name.rpartition(':')[2]}\b", stack):
                 yield file, line

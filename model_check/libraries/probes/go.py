@@ -1,7 +1,7 @@
 """Puts probes, which record the blocks that run, into a copy of a Go library.
 
 ``go tool cover`` chooses the blocks, so they are those of ``go test -cover``. Only its counters are
-replaced: Go writes them when a process exits, and the checker's processes are killed or crash.
+replaced: Go writes them only when a process exits, and not after each step or at a crash.
 """
 
 from __future__ import annotations
@@ -14,6 +14,7 @@ from model_check.libraries.probes.table import RUNTIMES, ProbeTable, SourceProbe
 from model_check.libraries.toolchain import CompileError, Toolchain
 
 _PACKAGE, _COUNTERS = "raftrefprobes", "raftRefCounters"
+COVER_OPTIONS = "-mode=atomic", f"-var={_COUNTERS}"
 _LINKED_FILES = (
     "{{if .Module}}{{range .GoFiles}}{{$.Module.Path}}\t{{$.Module.Dir}}\t{{$.Dir}}/{{.}}\n"
     "{{end}}{{end}}"
@@ -40,8 +41,8 @@ def add_go_probes(go: Toolchain, module: str) -> ProbeTable:
         )
         if not _GENERATED.search(text):
             sources[name], output = text, go.work / "covered.go"
-            go.run("go", "tool", "cover", "-mode=atomic", f"-var={_COUNTERS}", "-o", output, path)
-            code, found = _with_probes(output.read_text("utf-8"), name, module, len(probes))
+            go.run("go", "tool", "cover", *COVER_OPTIONS, "-o", output, path)
+            code, found = with_go_probes(output.read_text("utf-8"), name, len(probes), module)
             if found:
                 files[name] = code.encode()
                 probes += found
@@ -51,13 +52,25 @@ def add_go_probes(go: Toolchain, module: str) -> ProbeTable:
     return ProbeTable(sources, probes, module)
 
 
-def _with_probes(covered: str, file: str, module: str, first: int) -> tuple[str, list[SourceProbe]]:
-    """Return the output of ``go tool cover`` with probes for its counters, and those probes."""
+def with_go_probes(
+    covered: str, file: str, first: int, module: str | None = None
+) -> tuple[str, list[SourceProbe]]:
+    """Return the output of ``go tool cover`` with probes for its counters, and those probes.
+
+    They call a package in ``module``. Without one, the file gets its own copy of that package's
+    code, since a user's build may list its files, or have no module.
+    """
     code, _, tables = covered.partition("\n")[2].rpartition(f"\nvar {_COUNTERS} = ")
+    call, imported = "_cover_atomic_.Hit", f'_cover_atomic_ "{module}/{_PACKAGE}"'
+    if module is None:
+        prefix = f"raftRef{first}"
+        call, imported = f"{prefix}Hit", f'({prefix}os "os"; {prefix}syscall "syscall")'
+        runtime = (RUNTIMES / "probes.go").read_text("utf-8").partition("\n)")[2]
+        code += re.sub(r"\b(?=(?:Hit|hits|mapFile|check|os|syscall)\b)", prefix, runtime)
     code = re.sub(
-        rf"AddUint32\(&{_COUNTERS}\.Count\[(\d+)\], 1\)",
-        lambda counter: f"Hit({first + int(counter[1])})",
-        code.replace('_cover_atomic_ "sync/atomic"', f'_cover_atomic_ "{module}/{_PACKAGE}"'),
+        rf"_cover_atomic_\.AddUint32\(&{_COUNTERS}\.Count\[(\d+)\], 1\)",
+        lambda counter: f"{call}({first + int(counter[1])})",
+        code.replace('_cover_atomic_ "sync/atomic"', imported),
     )
     positions = re.findall(r"\t(\d+), (\d+), (0x\w+),", tables)
     sizes = re.findall(r"\t(\d+), //", tables)

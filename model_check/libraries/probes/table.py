@@ -24,9 +24,11 @@ class SourceProbe(NamedTuple):
     line: int
     last_line: int
     column: int = 0
-    """This and the following fields are known only in Go, whose cover profiles need them."""
+    """This and the next two fields are known only in Go, whose cover profiles need them."""
     last_column: int = 0
     statements: int = 0
+    lines: tuple[int, ...] = ()
+    """The first line of each statement in a basic block of Python, Rust or Java."""
 
 
 class ProbeTable(msgspec.Struct, frozen=True):

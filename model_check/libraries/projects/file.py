@@ -12,7 +12,7 @@ from typing import Annotated, Any, Literal
 
 import msgspec
 
-from model_check.libraries.catalogue import LibraryError
+from model_check.libraries.catalogue import LibraryError, ProtocolCode
 from model_check.oracle.adapter.cluster import Adapter
 from raft_ref.files.documents import read_text, read_toml
 from raft_ref.files.errors import InputError
@@ -26,6 +26,7 @@ _NEEDS = {
     "adapter_files": "adapter",
     "known_bugs": "adapter",
     "language": "adapter",
+    "protocol_code": "adapter",
     "source": "library",
 }
 _EXAMPLES = {
@@ -33,6 +34,7 @@ _EXAMPLES = {
     "adapter": '"./adapter --flag"',
     "adapter_files": '["raft-check"]',
     "language": '"python", "go", "rust" or "java"',
+    "protocol_code": '{without_files = ["net/*"], without_functions = ["*.Describe"]}',
     "depth": '"quick"',
     "loss": "false",
     "options": '{NAME = "VALUE"}',
@@ -50,6 +52,7 @@ class ConformTable(msgspec.Struct, frozen=True, kw_only=True):
     adapter_files: tuple[_Text, ...] | None = None
     known_bugs: _Text | None = None
     language: Literal["python", "go", "rust", "java"] | None = None
+    protocol_code: ProtocolCode | None = None
     library: _Text | None = None
     source: _Text | None = None
     against: _Text | None = None

@@ -265,8 +265,8 @@ def annotate(text: VerdictText, *, err: bool) -> None:
     for finding, cost in text.costed:
         title, details = verdict_on_finding(finding), _finding_details(finding, cost)
         click.echo(annotation(title, details, is_error=cost is None or cost.fails), err=err)
-    # Only a checkout has files in the user's repository that GitHub could annotate.
-    if (choice := choice_of(text.setup.adapter)) and choice.source:
+    # A release has no files in the user's repository that GitHub could annotate.
+    if (choice := choice_of(text.setup.adapter)) is None or choice.source:
         for index, location in text.located.items():
             for line in location_annotations(location, _finding_details(*text.costed[index])):
                 click.echo(line, err=err)

@@ -1,0 +1,62 @@
+"""Measures the code coverage of a user's own Raft by its probes, with no further tool."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from functools import cache
+from pathlib import Path
+from typing import Literal
+
+from model_check.libraries.coverage.formats import cover_profile, lcov_file
+from model_check.libraries.coverage.meter import CoverageFile
+from model_check.libraries.go import Go
+from model_check.libraries.probes.table import VARIABLE, SourceProbe
+from model_check.libraries.projects.probed import ProbedProject
+from model_check.libraries.projects.protocol_code import ProjectCode
+
+
+class ProjectMeter:
+    """One measurement over all processes of `command`, which share a file in ``directory``."""
+
+    def __init__(self, project: ProbedProject, directory: Path) -> None:
+        self.project, self._hits, self.table = project, directory / "hits", project.table
+        self._hits.write_bytes(bytes(len(self.table.probes) or 1))
+        self.command = "env", f"{VARIABLE}={self._hits}", f"{VARIABLE}_KEPT=1", *project.command
+
+    @property
+    def unit(self) -> Literal["statements", "lines"]:
+        """The things that are counted."""
+        return "statements" if self.project.language == "go" else "lines"
+
+    def protocol_code(self) -> ProjectCode:
+        """Return the code that counts, by the runs so far."""
+        hits = self._hits.read_bytes()
+        return self.project.protocol_code(number for number, hit in enumerate(hits) if hit)
+
+    def blocks(self) -> list[tuple[SourceProbe, int]]:
+        """Return the blocks of the protocol code, each with 1 if it has run."""
+        hits, code = self._hits.read_bytes(), self.protocol_code()
+        return [
+            (probe, hit)
+            for probe, hit in zip(self.table.probes, hits, strict=False)
+            for function in [self.table.function_at(probe.file, probe.line)]
+            if code.has(probe.file, function.name if function else "")
+        ]
+
+    def read(self) -> CoverageFile:
+        """Return a cover profile for Go, and otherwise LCOV with absolute paths."""
+        if self.project.language == "go":
+            return cover_profile(self.blocks(), cache(self._import_path))
+        by_file = defaultdict[str, Counter[int]](Counter)
+        for probe, hit in self.blocks():
+            for line in probe.lines:
+                by_file[probe.file][line] |= hit
+        return lcov_file(by_file, self.table, self.project.root)
+
+    def _import_path(self, file: str) -> str:
+        """Return the name by which ``go tool cover`` finds a file; outside modules, its path."""
+        path = self.project.root / file
+        for folder in path.parents:
+            if module := Go.package_in(folder):
+                return f"{module}/{path.relative_to(folder)}"
+        return str(path)

@@ -1,0 +1,83 @@
+"""Locations and coverage for a user's own Raft in Python, and the messages if there are none."""
+
+from __future__ import annotations
+
+import re
+import sys
+from pathlib import Path
+
+import pytest
+
+from model_check.libraries.locating import recording
+from tests.support import projects
+from tests.support.planted import compared_report, line_of, plant, replayed_report
+from tests.support.projects import COMMAND, RAFT, VOTES_TWICE, commit, project_file, write
+
+repository, raft_ref = projects.repository, projects.raft_ref
+pytestmark = pytest.mark.usefixtures("repository")
+
+
+@pytest.fixture(autouse=True)
+def _few_passing_steps(monkeypatch):
+    monkeypatch.setattr(recording, "PASSING_STEPS", 50)
+
+
+def test_a_changed_function_comes_first_and_coverage_is_written():
+    file = "src/myraft.py"
+    keys = project_file(adapter=f"PYTHONPATH=src:$PYTHONPATH {COMMAND}", adapter_files=["*ter.py"])
+    commit({file: RAFT, "src/unused.py": RAFT, "adapter.py": projects.ADAPTER, **keys})
+    bug = plant(file, "self.vote in (None, source) and ", "")
+    dead = (
+        plant(file, "if granted:", "if source > 9:\n            del self.log\n        if granted:")
+        + 1
+    )
+    report = compared_report()
+    first = report["locations"][0]["functions"][0]
+    assert (first["name"], first["file"], first["changed"]) == (
+        "ExampleServer._request_vote",
+        file,
+        True,
+    )
+    assert first["line"] == bug
+    lcov = Path("../cover").read_text()
+    assert re.findall("SF:(.*)", lcov) == [str(Path(file).resolve())]
+    assert {f"DA:{bug},1", f"DA:{dead},0"} <= {*lcov.split()}
+    assert report["code_coverage"]["total"] == lcov.count("\nDA:")
+    assert f"warning: no run has reached these changed lines: {file}:{dead}" in report["notes"]
+
+
+def test_a_script_needs_no_project_file_for_the_line_of_an_exception():
+    write({"adapter.py": RAFT})
+    line = plant("adapter.py", "self.vote = source", "self.vote = self.log[9]")
+    (location,) = replayed_report("--", sys.executable, "adapter.py")["locations"]
+    caller = line_of("adapter.py", "[self._request_vote")
+    assert [frame["line"] for frame in location["stack"]] == [line, caller]
+    assert location["functions"][0]["name"] == "ExampleServer._request_vote"
+
+
+@pytest.mark.parametrize(
+    ("keys", "reason"),
+    [
+        ({}, "need a Raft in Python, Go, Rust or Java"),
+        ({"language": "java", "build": "! grep Probes A.java"}, "with probes does not build"),
+        ({"language": "java"}, "was not rebuilt with probes"),
+    ],
+    ids=["another language", "no compilation", "no build"],
+)
+def test_without_probes_the_verdict_stands_and_coverage_is_refused(keys, reason, raft_ref):
+    write({"raft": VOTES_TWICE, "A.java": "class A { void a() { b(); } }"})
+    write(project_file(adapter=f"{sys.executable} raft", **keys))
+    write({"run.txt": projects.TWO_VOTES})
+    code, printed = raft_ref("conform", "replay", "run.txt")
+    assert code == 1
+    assert re.search(f"not all causes were located.*{reason}", printed)
+    code, printed = raft_ref("conform", "--coverage", "../cover")
+    assert (code, reason in printed) == (2, True)
+
+
+def test_a_pass_is_built_once(raft_ref, tmp_path):
+    build = f"echo >> {tmp_path}/builds"
+    write({"adapter.py": RAFT, "run.txt": projects.TWO_VOTES})
+    write(project_file(adapter=COMMAND, build=build, language="java"))
+    assert raft_ref("conform", "replay", "run.txt")[0] == 0
+    assert (tmp_path / "builds").read_text() == "\n"
