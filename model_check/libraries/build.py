@@ -34,6 +34,7 @@ from model_check.libraries.maven import Maven
 from model_check.libraries.probes.braces import library_sources, with_probes
 from model_check.libraries.probes.table import RUNTIMES, ProbeTable
 from model_check.libraries.toolchain import CompileError, Instrumentation, MissingSources, Toolchain
+from model_check.oracle.kits import MANIFESTS, kit_files
 from model_check.oracle.skeletons import skeleton_files
 
 TOOLCHAINS: Mapping[str, type[Toolchain]] = {"go": Go, "rust": Cargo, "java": Maven}
@@ -81,9 +82,10 @@ def adapter_variants(library: Library, version: str | None = None) -> list[Files
 
     A variant has the files at the top of the library's folder, and those in one ``api/VERSION/``.
     A folder such as ``0.10.0-alpha`` has only the files that differ from those in ``0.10``.
-    Shared code is added: the protocol file, or for a library with its own threads, the code that
-    injects faults; in Java, also the folder ``java/``. So is ``patches/``, with replacements for
-    dependencies. Other subfolders, such as ``findings/``, are no part of a build.
+    Shared code is added: the kit under ``kit/`` if a manifest names it, or else the protocol file,
+    or for a library with its own threads, the code that injects faults; in Java, also the folder
+    ``java/``. So is ``patches/``, with replacements for dependencies. Other subfolders, such as
+    ``findings/``, are no part of a build.
     """
     protocol_file = TOOLCHAINS[library.language].protocol_file
     common = {
@@ -94,6 +96,9 @@ def adapter_variants(library: Library, version: str | None = None) -> list[Files
     if library.has_threads:
         for name, text in read_files(go_runtime.STEERING).items():
             common[name] = re.sub(rb"(?m)^package \w+", b"package main", text)
+    elif any(re.search(rb"raft-ref-kit|raftref/kit", common.get(name, b"")) for name in MANIFESTS):
+        for name, code in kit_files(library.language).items():
+            common[f"kit/{name}"] = code.encode()
     else:
         for name, code in skeleton_files(library.language).items():
             if name == protocol_file or name.lower().startswith("simulation"):
