@@ -3,6 +3,7 @@
 import json
 import sys
 import textwrap
+import tomllib
 from importlib import metadata
 from pathlib import Path
 
@@ -130,11 +131,27 @@ def test_the_go_module_repeats_what_go_does_not_inherit(checkout):
     assert Path("raft_ref_test.go").read_text().startswith("package raft_test\n")
 
 
+def test_the_crate_takes_the_workspaces_library_and_patches():
+    patch = '[patch.crates-io]\nlog = {path = "log"}\nrand = {git = "https://example.com/r"}'
+    write({"Cargo.toml": f'workspace.members = ["crates/*"]\n{patch}'})
+    for name in ("cli", "raft", "raft-proto"):
+        write({f"crates/{name}/Cargo.toml": f'package.name = "{name}"\n[lib]'})
+    assert new("rust") == 0
+    manifest = tomllib.loads(Path("raft-check/Cargo.toml").read_text())
+    assert manifest["dependencies"]["raft"] == {"path": "../crates/raft"}
+    patches = {"log": {"path": "../log"}, "rand": {"git": "https://example.com/r"}}
+    assert manifest["patch"] == {"crates-io": patches}
+    assert Path("crates/raft/tests/raft_ref.rs").exists()
+
+
 @pytest.mark.parametrize(
     ("language", "files", "words"),
     [
         ("python", {}, "leave out --kit"),
         ("go", {"go.mod": "go 1.22"}, "go.mod names no module"),
+        ("rust", {"Cargo.toml": "[package"}, "Cargo.toml"),
+        ("rust", {"Cargo.toml": "package = 1"}, "Cargo.toml is no manifest"),
+        ("rust", {"Cargo.toml": 'workspace.members = ["*"]'}, 'add "raft-check" to `exclude`'),
     ],
 )
 def test_bad_input_is_named(language, files, words, checkout, capsys):

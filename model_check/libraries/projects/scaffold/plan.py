@@ -12,7 +12,7 @@ from model_check.libraries.projects.scaffold.files import Scaffold, quoted, rend
 from model_check.libraries.projects.scaffold.layout import Layout, relative
 from model_check.oracle.skeletons import SKELETONS, skeleton_files
 
-ON_KIT = {"go": go.on_kit}
+ON_KIT = {"go": go.on_kit, "rust": rust.on_kit}
 """The languages that have a kit."""
 
 

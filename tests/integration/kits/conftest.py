@@ -1,0 +1,75 @@
+"""A checkout in each language, set up by ``adapter new``; and the variants of its adapter."""
+
+import shutil
+from contextlib import chdir
+from pathlib import Path
+
+import pytest
+
+from model_check.cli.main import run
+from model_check.libraries.projects.build import build_project
+from model_check.libraries.projects.file import find_project
+from tests.support.libraries import require_tools
+from tests.support.projects import commit, git, write
+
+CHECKOUTS = {
+    "go": {
+        "go.mod": "module example.com/mine/v3\n\ngo 1.14\n",
+        "go.work": "go 1.18\n\nuse .\n",
+        "mine.go": "package mine\n",
+        "internal/core/core.go": "package core\n",
+    },
+    "rust": {
+        "Cargo.toml": '[workspace]\nmembers = ["crates/*"]\npackage.edition = "2021"\n',
+        "crates/mine/Cargo.toml": '[package]\nname = "mine"\nedition.workspace = true\n',
+        "crates/mine/src/lib.rs": "pub mod core {}\n",
+    },
+}
+EDITS = {
+    "go": {
+        "func main()": "func unusedMain()",
+        "\nimport ": '\nimport _ "example.com/mine/v3/internal/core"\nimport ',
+    },
+    "rust": {
+        "mod example;": "mod example; mod variants; pub use mine::core;",
+        'Library::new("example in Rust")': "variants::library()",
+        ".flush(Self::flush)": "",
+        "..Features::default()": "..variants::features(settings)",
+        "kit::Entry::command(": "variants::entry(",
+    },
+}
+"""The edits by which the template calls the variants, and imports the user's library."""
+
+
+@pytest.fixture(scope="session")
+def language():
+    """Go; ``tests/slow/kits`` runs the same tests in Rust."""
+    require_tools("etcd-raft")
+    return "go"
+
+
+def set_up(language, directory, *flags):
+    with chdir(directory):
+        git("init")
+        write(CHECKOUTS[language])
+        assert run(["adapter", "new", "--lang", language, *flags]) == 0
+        commit({})
+
+
+@pytest.fixture(scope="session")
+def variants(language, tmp_path_factory):
+    """The command of the built variants."""
+    set_up(language, root := tmp_path_factory.mktemp(language))
+    (adapter,) = root.glob("raft-check/adapter.*")
+    text = adapter.read_text("utf-8")
+    for old, new in EDITS[language].items():
+        assert text.count(old) == 1, old
+        text = text.replace(old, new)
+    adapter.write_text(text, "utf-8")
+    shutil.copy(Path(__file__).with_name(f"variants{adapter.suffix}"), adapter.parent)
+    project = find_project(root)
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("CARGO_PROFILE_RELEASE_OPT_LEVEL", "0")  # the runs are short
+        patch.setenv("GOFLAGS", "-trimpath")  # lets Go's cache serve any directory
+        build_project(project, print)
+    return project.command

@@ -1,0 +1,131 @@
+"""Each kit shows the faults of an order of calls, passes the legal orders, and names its misuse."""
+
+import pytest
+
+from model_check.cli.main import run
+
+CORRECT = "state entries sync send apply"
+LEGAL = (
+    CORRECT,
+    "state entries leader-sends sync send apply",
+    "state entries send-after-save apply-after-save",  # a sole voter commits in memory first
+    "term state entries sync send apply",
+    "atomic-vote-state entries sync send apply",
+)
+ASKED = "manual writes; timeout 1; write 1; settle"
+ELECTED = f"{ASKED}; write 2; deliver 2 -> 1; write 1; settle"
+RUNS = {
+    "crash-before-vote": f"{ASKED}; crash 2",
+    "crash-after-vote": "timeout 1; deliver RequestVote 1 -> 2; crash 2",
+    "crash-within-vote": "option split_writes=true; manual writes; timeout 1; write 1; crash 1",
+    "crash-before-entry": f"{ELECTED}; crash 2",
+    "crash-of-leader": f"{ELECTED}; write 2; settle; request 1; settle; crash 1",
+    "crash-of-sole-voter": "servers 1; manual writes; timeout 1; request 1; crash 1; timeout 1",
+    "split-writes": "option split_writes=true; timeout 1; settle; request 1; settle; request 1; "
+    "timeout 2; settle 2 3; heartbeat 2; settle; expect log 1 = 1 1 2",
+}
+FAULTS = [
+    ("state entries send sync apply", "crash-before-vote", "VOTE-REQUEST-DURABLE"),
+    ("state entries follower-sends sync send apply", "crash-before-vote", "VOTE-DURABLE"),
+    ("term entries sync send apply", "crash-after-vote", "VOTE-REQUEST-DURABLE"),
+    ("vote state entries sync send apply", "crash-within-vote", "VOTE-STORED-WITH-TERM"),
+    ("state sync entries send sync apply", "crash-before-entry", "ACK-DURABLE"),
+    ("state send-after-save entries apply-after-save", "crash-before-entry", "ACK-DURABLE"),
+    ("apply state entries sync send", "crash-of-sole-voter", "LeaderCompleteness"),
+    ("state entries send-after-save apply", "crash-of-sole-voter", "COMMIT-QUORUM"),
+]
+REMOVED = (
+    "servers 2; timeout 1; settle; change 1 voters 2; deliver 1 -> 2; deliver 2 -> 1; "
+    "heartbeat 1; deliver 1 -> 2; timeout 2; request 2; expect commit 2 = 4"
+)
+MISUSE = {
+    "atomic-sync": "nothing can wait for the disk inside",
+    "entry-0": "number the entries from 1",
+    "unequal-features": "declare its setting as",
+}
+OWN_MISUSE = {
+    "go": {
+        "wrong-signature": "is nearly a kit.Reader: give it exactly Read(uint64)",
+        "no-pointer": "let Start return a pointer",
+        "random-field": 'add "variant.deadline" to Library.Ignore',
+        "function-token": "a token is a function",
+        "no-kind": "use kit.Forwarded or kit.Other",
+        "no-field": "has no field elapsed",
+        "late-setting": "the setting late is declared too late",
+    },
+    "rust": {"no-flush": "but no `flush`"},
+}
+
+
+@pytest.fixture
+def play(variants, tmp_path, capsys):
+    """A function that plays a run on a variant, and returns the exit code and the output."""
+
+    def played(calls, steps, *flags):
+        (path := tmp_path / "run.txt").write_text(steps.replace("; ", "\n"))
+        code = run(["schedule", str(path), *flags, "--", *variants, *calls.split()])
+        return code, " ".join("".join(capsys.readouterr()).split())
+
+    return played
+
+
+@pytest.mark.parametrize(("calls", "name", "finding"), FAULTS)
+def test_a_wrong_order_is_reported(play, calls, name, finding):
+    code, text = play(calls, RUNS[name])
+    assert (code, text.startswith(f"violates: {finding} ")) == (1, True), text
+
+
+@pytest.mark.parametrize("name", RUNS)
+@pytest.mark.parametrize("calls", LEGAL)
+def test_a_legal_order_passes(play, calls, name):
+    code, text = play(calls, RUNS[name])
+    assert code == 0, text
+
+
+def test_a_removed_leader_serves_reads_until_its_late_shutdown(play):
+    code, text = play(f"{CORRECT} removals", f"{REMOVED}; read 1")
+    assert (code, "LinearizableReads" in text) == (1, True), text
+    code, text = play(f"{CORRECT} removals", f"{REMOVED}; custom 1 Shutdown; read 1")
+    assert code == 0, text
+
+
+def test_a_read_waits_for_the_apply_thread(play):
+    steps = "servers 1; manual applies; timeout 1; request 1; read 1; apply 1; expect reads 1 = 1"
+    code, text = play(f"{CORRECT} removals", f"{steps}; apply 1; expect reads 1 = 0")
+    assert code == 0, text
+
+
+def test_a_crash_can_keep_a_part_of_the_entries(play):
+    steps = (
+        f"option split_writes=true; option max_entries=2; {ELECTED}; crash 2; request 1; write 1; "
+        "settle; expect last 2 = 2; write 2; crash 2; expect last 2 = 1"
+    )
+    code, text = play(CORRECT, steps)
+    assert code == 0, text
+
+
+def test_a_crash_can_come_between_a_truncation_and_its_entries(play):
+    steps = f"option split_writes=true; {ELECTED}; write 2; settle; request 1; write 1"
+    calls = "state rewrite-log entries sync send apply"
+    assert [play(each, f"{steps}; crash 1")[0] for each in (CORRECT, calls)] == [0, 1]
+
+
+def test_misuse_is_the_adapters_failure_and_names_the_remedy(play, language):
+    for mistake, words in (MISUSE | OWN_MISUSE[language]).items():
+        code, text = play(f"{CORRECT} {mistake}", "timeout 1")
+        assert (code, words in text) == (3, True), text
+    assert play(f"{CORRECT} random-field ignored", "timeout 1")[0] == 0
+
+
+@pytest.mark.parametrize(
+    ("mistake", "words"), [("entry-9", "directly after entry 0"), ("restless", "comes to rest")]
+)
+def test_a_gap_or_a_livelock_is_the_librarys_failure(play, mistake, words):
+    code, text = play(f"{CORRECT} {mistake}", "timeout 1")
+    assert (code, words in text) == (1, True), text
+
+
+@pytest.mark.parametrize("option", ["max_entries=many", "unknown=1", "slow_disk=true,false,true"])
+def test_a_bad_option_is_named(play, option):
+    code, text = play(CORRECT, "timeout 1", "--option", option)
+    assert (code, f"option {option.split('=')[0]}" in text) == (2, True), text

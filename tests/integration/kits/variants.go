@@ -1,0 +1,145 @@
+// Variants of the template. The arguments name the calls of Flush, in order, and other mistakes.
+
+package main
+
+import (
+	"math/rand"
+	"os"
+	"slices"
+
+	"raftref/kit"
+)
+
+type host = kit.Host[Message, Entry]
+
+func has(word string) bool { return slices.Contains(os.Args, word) }
+
+func main() {
+	switch {
+	case has("removals"):
+		runWith(func(v variant) *removable { return &removable{v} })
+	case has("wrong-signature"):
+		runWith(func(v variant) *nearReader { return &nearReader{v} })
+	case has("no-pointer"):
+		runWith(func(v variant) variant { return v })
+	default:
+		runWith(func(v variant) *variant { return &v })
+	}
+}
+
+func runWith[N kit.Node[Message]](wrap func(variant) N) {
+	library := kit.Library[N, Message, Entry]{Name: "variant", DescribeMessage: describeMessage}
+	library.Start = func(h *host) N {
+		v := variant{node: start(h)}
+		if has("random-field") {
+			v.deadline = rand.Int()
+		}
+		return wrap(v)
+	}
+	library.Features = func(s kit.Settings) kit.Features {
+		f := features(s)
+		f.MembersOnApply, f.StopsWhenRemoved, f.Sticky = true, true, has("unequal-features") && s.ID == 2
+		return f
+	}
+	library.DescribeEntry = func(e Entry, before kit.Members) kit.Entry {
+		if string(e.Command) == removal {
+			return kit.Entry{Index: e.Index, Term: e.Term, Members: kit.Members{Voters: []uint64{2}}}
+		}
+		return describeEntry(e, before)
+	}
+	if has("ignored") {
+		library.Ignore = []string{"variant.deadline"}
+	}
+	kit.Run(library)
+}
+
+type variant struct {
+	*node
+	deadline int
+}
+
+func (v variant) Done(committed any) { v.host.Apply(committed.([]Entry)...) }
+
+func (v variant) Flush() bool {
+	ready, hasWork := v.raft.TakeReady()
+	if hasWork {
+		for _, call := range os.Args[1:] {
+			v.perform(call, &ready)
+		}
+	}
+	return hasWork || has("restless") && v.raft.Term > 0
+}
+
+func (v variant) perform(call string, ready *Ready) {
+	switch h := v.host; call {
+	case "state":
+		h.SaveState(ready.Term, ready.Vote, 0)
+	case "term":
+		if ready.Term != h.Disk().Term {
+			h.SaveState(ready.Term, 0, 0)
+		}
+	case "vote":
+		h.SaveState(h.Disk().Term, ready.Vote, 0)
+	case "atomic-vote-state":
+		h.Atomically(func() { v.perform("vote", ready); v.perform("state", ready) })
+	case "entries":
+		h.SaveEntries(ready.Entries...)
+	case "rewrite-log":
+		if len(ready.Entries) > 0 {
+			kept := h.Disk().Entries(1, ready.Entries[0].Index)
+			h.Truncate(0)
+			h.SaveEntries(kept...)
+		}
+	case "sync":
+		h.Sync()
+	case "send", "leader-sends", "follower-sends":
+		if call == "send" || call == map[Role]string{Leader: "leader-sends", Follower: "follower-sends"}[v.raft.Role] {
+			h.Send(ready.Messages...)
+			ready.Messages = nil
+		}
+	case "send-after-save":
+		h.SendAfterSave(ready.Messages...)
+	case "apply":
+		h.Apply(ready.Committed...)
+	case "apply-after-save":
+		h.AfterSave(ready.Committed)
+	case "atomic-sync":
+		h.Atomically(h.Sync)
+	case "entry-0":
+		h.SaveEntries(Entry{Term: 1})
+	case "entry-9":
+		h.SaveEntries(Entry{Index: 9, Term: 1})
+	case "function-token":
+		h.AfterSave(h.Sync)
+	case "no-kind":
+		h.Send(Message{Type: -1, To: 2})
+	case "no-field":
+		kit.Field[int]("elapsed")(v.raft)
+	case "late-setting":
+		kit.NewSetting("late", 1).At(h)
+	}
+}
+
+// removal is the command that leaves only server 2.
+const removal = "removal"
+
+// removable answers a read at once if there is one voter, although that may be another server.
+type removable struct{ variant }
+
+func (r *removable) Change(kit.Change) { r.raft.Propose([]byte(removal)) }
+
+func (r *removable) Applied(e Entry) {
+	if string(e.Command) == removal {
+		r.raft.Voters = []uint64{2}
+	}
+}
+
+func (r *removable) Read(id uint64) {
+	if len(r.raft.Voters) == 1 {
+		r.host.ReadReady(id, r.raft.Commit)
+	}
+}
+
+type nearReader struct{ variant }
+
+func (*nearReader) Read(int) {}

@@ -1,0 +1,94 @@
+//! Variants of the template. The arguments name the calls of `flush`, in order, and other mistakes.
+
+use super::{example::Ready, kit, Entry, Features, Library, Node, Role, Settings};
+use std::mem::take;
+
+/// The command that leaves only server 2.
+const REMOVAL: &[u8] = b"removal";
+
+fn has(word: &str) -> bool {
+    std::env::args().any(|each| each == word)
+}
+
+pub fn library() -> Library<Node> {
+    let library = Library::new("variant");
+    if has("no-flush") {
+        return library.unflushed(|_| (None, &[], &[]));
+    }
+    let library = library.flush(flush);
+    if !has("removals") {
+        return library;
+    }
+    library
+        .change(|node, _| assert!(node.raft.propose(REMOVAL.into())))
+        .applied(|node, entry| {
+            if entry.command == REMOVAL {
+                node.raft.voters = [2].into();
+            }
+        })
+        // The one voter may be another server.
+        .read(|node, id| {
+            if node.raft.voters.len() == 1 {
+                node.host.read_ready(id, node.raft.commit);
+            }
+        })
+}
+
+pub fn features(settings: &Settings) -> Features {
+    Features {
+        members_on_apply: true,
+        stops_when_removed: true,
+        sticky: has("unequal-features") && settings.id() == 2,
+        ..Features::default()
+    }
+}
+
+pub fn entry(index: u64, term: u64, command: Vec<u8>) -> kit::Entry {
+    if command != REMOVAL {
+        return kit::Entry::command(index, term, command);
+    }
+    let members = kit::Members { voters: [2].into(), ..Default::default() };
+    kit::Entry::change(index, term, members)
+}
+
+fn flush(node: &mut Node) -> bool {
+    let Some(mut ready) = node.raft.take_ready() else {
+        return has("restless") && node.raft.term > 0;
+    };
+    std::env::args().for_each(|call| perform(node, &call, &mut ready));
+    true
+}
+
+fn perform(node: &Node, call: &str, ready: &mut Ready) {
+    let host = &node.host;
+    let no_op = |index| Entry { index, term: 1, command: Vec::new() };
+    match call {
+        "state" => host.save_state(ready.term, ready.vote, 0),
+        "term" if ready.term != host.disk().term => host.save_state(ready.term, None, 0),
+        "vote" => host.save_state(host.disk().term, ready.vote, 0),
+        "atomic-vote-state" => host.atomically(|| {
+            perform(node, "vote", ready);
+            perform(node, "state", ready);
+        }),
+        "entries" => host.save_entries(take(&mut ready.entries)),
+        "rewrite-log" if !ready.entries.is_empty() => {
+            let kept = host.disk().entries(..ready.entries[0].index).to_vec();
+            host.truncate(0);
+            host.save_entries(kept);
+        }
+        "sync" => host.sync(),
+        "send" => host.send(take(&mut ready.messages)),
+        "leader-sends" if node.raft.role == Role::Leader => perform(node, "send", ready),
+        "follower-sends" if node.raft.role == Role::Follower => perform(node, "send", ready),
+        "send-after-save" => host.send_after_save(take(&mut ready.messages)),
+        "apply" => host.apply(take(&mut ready.committed)),
+        "apply-after-save" => {
+            let committed = take(&mut ready.committed);
+            host.after_save(|node| node.host.apply(committed));
+        }
+        "atomic-sync" => host.atomically(|| host.sync()),
+        "entry-0" => host.save_entries([no_op(0)]),
+        "entry-9" => host.save_entries([no_op(9)]),
+        _ => {}
+    }
+}
