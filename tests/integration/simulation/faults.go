@@ -1,5 +1,6 @@
 // The Raft of the Go skeleton with a planted fault, which the option "fault" chooses.
-// The tests rename the skeleton's own main.
+// The tests rename the skeleton's own main. faults.rs and Faults.java have the same faults of
+// the Raft. The faults of the adapter test only the checker, so they are only here.
 
 package main
 
@@ -119,6 +120,9 @@ func (s *faulty) Handle(event Event) Outputs {
 	}
 	if fault == "forgets its vote" && event.Type == "restart" {
 		s.vote = 0
+	}
+	if fault == "forgets its log" && event.Type == "restart" {
+		s.log = nil
 	}
 	for i := range out.Messages {
 		if fault == "unknown kinds" {

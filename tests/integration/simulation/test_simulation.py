@@ -11,7 +11,6 @@ from pathlib import Path
 import pytest
 
 from model_check.cli.main import run
-from model_check.drive.failures import has_hung
 from model_check.kernel.deadline import Deadline
 from model_check.ladder.foreign import foreign_subject
 from model_check.ladder.results import RungResult
@@ -33,6 +32,7 @@ from model_check.oracle.simulation.search import REQUEST_STEPS, SimulationSearch
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from tests.integration.packaging.shell import succeed
+from tests.integration.simulation.skeletons import write_skeleton
 from tests.ladder.test_surveys import guided
 from tests.support.libraries import report_on, require_tools
 from tests.support.paths import ROOT
@@ -107,8 +107,8 @@ def test_each_report_counts_checked_and_simulated_steps_apart(conform):
 
 def test_the_skeleton_works_without_the_simulation_files(capsys):
     require_tools("etcd-raft")
-    assert run(["adapter", "new", "--lang=go", "."]) == 0
-    succeed("go build -o adapter adapter.go protocol.go", Path.cwd())
+    write_skeleton("go", Path.cwd())
+    succeed("go build -trimpath -o adapter adapter.go protocol.go", Path.cwd())
     with foreign_subject(setup_of("./adapter"), Deadline()) as subject:
         assert (subject.tested.verdict, subject.simulates) == ("passed", False)
     assert run(["adapter", "test", "--", "./adapter"]) == 0
@@ -148,15 +148,12 @@ def test_the_time_left_is_estimated_from_searches_of_the_same_kind(faulty):
 @pytest.mark.parametrize(
     "options",
     [
-        {"network": "once"},
-        {"network": "fifo"},
-        {"fault": "unknown kinds"},
         {"declare": '{"unobservable": ["voted_for"], "reports": []}'},
         {"declare": '{"unsupported": ["restart", "heartbeat_timeout"]}'},
     ],
     ids=str,
 )
-def test_runs_are_legal_and_repeat(faulty, options):
+def test_runs_keep_to_what_is_declared(faulty, options):
     search = searched(setup_of(faulty, **options))
     assert (search.witnesses, search.coverage.steps > 100) == ({}, True)
 
@@ -232,11 +229,6 @@ def test_a_rare_fault_is_a_finding_with_a_saved_run(conform, faulty, fault, viol
     code, _, report = conform(option, "--stop-at-first", "--save-schedule=run.txt", plan=[rung])
     assert (code, violated in report["rungs"][0]["violated"]) == (1, True)
     assert run(["conform", "replay", "run.txt", option, "--", str(faulty)]) == 1
-
-
-def test_the_run_to_a_hang_is_recovered_even_without_steps_for_replays(faulty):
-    search = searched(setup_of(faulty, fault="hang", timeout=TIMEOUT), simulated=30_000, steps=0)
-    assert [*map(has_hung, search.witnesses)] == [True]
 
 
 def test_suspect_runs_that_were_not_replayed_prevent_a_pass(conform, monkeypatch):
@@ -340,8 +332,9 @@ def test_a_wrongly_suspected_stall_is_no_finding(faulty, down):
 )
 def test_what_does_not_repeat_fails_the_adapter(faulty, monkeypatch, fault, reason):
     monkeypatch.setattr(requests, "MOST_EXTRA_LINES", 5000)
+    timeout = TIMEOUT if fault == "endless trace" else 60
     with pytest.raises(AdapterFailed, match=reason):
-        searched(setup_of(faulty, fault=fault, timeout=TIMEOUT), simulated=30_000, steps=30_000)
+        searched(setup_of(faulty, fault=fault, timeout=timeout), simulated=30_000, steps=30_000)
 
 
 def test_both_commands_name_the_differing_step(conform, faulty, capsys):

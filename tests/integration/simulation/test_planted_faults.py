@@ -1,10 +1,15 @@
-"""A simulation must point out the faults that change no term, log length or commit index."""
+"""A simulator returns the runs to planted faults, and suspects no correct Raft.
+
+These tests run here on Go's simulator, and in ``tests/slow/adapters`` on Rust's and Java's.
+"""
 
 import pytest
 
+from model_check.drive.failures import has_hung
+from model_check.oracle.adapter.cluster import Cluster
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.simulation.search import SimulationSearch
-from tests.integration.simulation.test_simulation import searched, setup_of
+from tests.integration.simulation.test_simulation import TIMEOUT, searched, setup_of
 
 
 @pytest.fixture
@@ -37,6 +42,7 @@ def replaying(faulty, monkeypatch):
     ],
 )
 def test_the_run_to_a_quiet_fault_is_returned(replaying, fault, reason, violated):
+    """These faults change no term, log length or commit index."""
     assert violated in " ".join(replaying(reason, fault=fault).witnesses)
 
 
@@ -66,3 +72,54 @@ def test_a_delayed_message_does_not_block_its_retransmission(replaying):
         return replaying("stall", simulated=8000, network=network).coverage.runs
 
     assert stalls("once") <= stalls("replayable") + 1
+
+
+@pytest.mark.parametrize(
+    ("fault", "violated"),
+    [
+        ("breach", "VOTE-ONCE"),
+        ("crash", "cannot truncate"),
+        ("exit", "Totality"),
+        ("stall", "Progress"),
+        ("forgets its vote", "RESTART-VOTE"),
+        ("forgets its log", "RESTART-LOG"),
+    ],
+)
+def test_a_fault_is_a_finding(faulty, fault, violated):
+    search = searched(setup_of(faulty, fault=fault), simulated=40_000, steps=30_000)
+    assert violated in " ".join(search.witnesses)
+
+
+@pytest.fixture
+def hang_timeout():
+    return TIMEOUT
+
+
+def test_the_run_to_a_hang_is_recovered_even_without_steps_for_replays(faulty, hang_timeout):
+    setup = setup_of(faulty, fault="hang", timeout=hang_timeout)
+    assert [*map(has_hung, searched(setup, simulated=30_000, steps=0).witnesses)] == [True]
+
+
+@pytest.mark.parametrize(
+    "options", [{}, {"network": "once"}, {"network": "fifo"}, {"fault": "unknown kinds"}], ids=str
+)
+def test_runs_are_legal_and_repeat(faulty, options):
+    search = searched(setup_of(faulty, **options))
+    assert (search.witnesses, search.coverage.steps > 100) == ({}, True)
+
+
+def test_another_process_takes_the_same_runs_with_a_trace(faulty, monkeypatch):
+    def replies(on_trace):
+        def noting(cluster, request, _):
+            noted.append(simulate(cluster, request, on_trace))
+            return noted[-1]
+
+        noted = []
+        monkeypatch.setattr(Cluster, "simulate", noting)
+        searched(setup_of(faulty), simulated=4000)
+        return noted
+
+    lines, simulate = [], Cluster.simulate
+    plain = replies(None)
+    assert replies(lines.append) == plain
+    assert len(lines) == sum(reply.steps + reply.runs for reply in plain)
