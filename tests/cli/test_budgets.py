@@ -243,7 +243,7 @@ def test_functions_are_compiled_where_nothing_can_be_kept(monkeypatch: pytest.Mo
 
 def setup(bug: str, bounds: Bounds | None = None) -> ForeignSetup:
     options = (("bug", bug),) if bug else ()
-    adapter = Adapter(command=TOY, servers=3, options=options, step_timeout=10)
+    adapter = Adapter(command=TOY, servers=3, options=options, step_timeout=60)
     return ForeignSetup(adapter=adapter, space=Setup(bounds=bounds or Bounds(), rules=True))
 
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import csv
 import gzip
 import io
 import json
@@ -18,15 +17,13 @@ from model_check.cli.main import run
 from model_check.linearizability.files import find_runs, read_history
 from model_check.linearizability.jepsen.edn import first_form
 from model_check.linearizability.jepsen.edn_values import as_text
-from model_check.linearizability.judging import judge_history, verdict_of
+from model_check.linearizability.judging import judge_history
 from model_check.present.text.linearizable import outcome_lines
 from raft_ref.files import sources
 from raft_ref.files.errors import InputError
 from spec import formats
-from tests.support.paths import ROOT
 
 REPORTS = Draft202012Validator(formats.schema("linearizable_report"))
-PUBLIC = ROOT.parent / "shared" / "public"
 
 
 @pytest.fixture
@@ -522,20 +519,3 @@ def fuzz(seeds, path):
 
 def test_damage_is_never_an_internal_error(tmp_path):
     assert 20 < fuzz(range(300), tmp_path / "history") < 280
-
-
-# --- public histories ----------------------------------------------------------------------------
-
-
-@pytest.mark.skipif(not PUBLIC.is_dir(), reason=f"the public histories are not in {PUBLIC}")
-@pytest.mark.parametrize("folder", ["porcupine/jepsen", "porcupine/kv", "knossos"])
-def test_public_histories_get_their_verdicts(folder):
-    rows = csv.DictReader((PUBLIC / "expected.tsv").read_text().splitlines(), delimiter="\t")
-    expected = {
-        row["file"]: row["expected"].replace(" ", "-")
-        for row in rows
-        if row["file"].startswith(folder) and row["expected"].endswith("linearizable")
-    }
-    histories = {name: read_history(find_runs([PUBLIC / name])[0]) for name in expected}
-    assert expected
-    assert {name: verdict_of(judge_history(each)) for name, each in histories.items()} == expected

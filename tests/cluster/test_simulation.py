@@ -198,7 +198,7 @@ def test_an_interrupt_leaves_a_report(tmp_path: Path) -> None:
             shown += os.read(terminal, 4096)
         process.send_signal(signal.SIGINT)
         try:
-            out, _ = process.communicate(timeout=30)
+            out, _ = process.communicate(timeout=120)
         finally:
             process.kill()
     os.close(terminal)

@@ -1,7 +1,6 @@
 """Old attributes, arguments and overrides have their effect, and name the present form."""
 
 import pickle
-import time
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 
@@ -21,6 +20,7 @@ from model_check import (
     System,
     explore,
 )
+from model_check.kernel.deadline import Deadline
 from model_check.kernel.explore import Budget, Exploration
 from model_check.kernel.monitor import Violation
 from model_check.raft import strategies
@@ -120,11 +120,13 @@ class Counter(Node):
         return False
 
 
-def test_max_seconds_counts_from_the_start_of_each_exploration():
+def test_max_seconds_counts_from_the_start_of_each_exploration(monkeypatch):
+    now = 0.0
+    monkeypatch.setitem(Deadline.__init__.__kwdefaults__, "clock", lambda: now)
     system = System(Counter(), Once(), PropertyMonitor([]))
     with deprecated_for("deadline"):
         budget, none = replace(Budget(max_seconds=0.3), max_states=1000), Budget(max_seconds=0)
-    time.sleep(0.35)
+    now = 0.35
     assert explore(system, budget).verdict == "holds"
     assert explore(system, none).stopped_by == "the budget of 0 seconds"
     with deprecated_for("deadline"):

@@ -124,8 +124,9 @@ def read(path: Path = RECORD) -> list[ConsequenceLine]:
     return msgspec.json.Decoder(ConsequenceLine).decode_lines(path.read_bytes())
 
 
-def table(lines: Iterable[ConsequenceLine]) -> Iterator[str]:
+def table(lines: Iterable[ConsequenceLine]) -> Iterator[tuple[object, ...]]:
     """The rows of the table in the documentation."""
+    yield "bugs of the [catalogue](bugs.md)", "number", "reported with a consequence", "rate"
     every = [*lines]
     held_out = [each for each in every if is_held_out(each.bug)]
     for name, some, field in (
@@ -135,7 +136,7 @@ def table(lines: Iterable[ConsequenceLine]) -> Iterator[str]:
         ("held out, without their own runs", held_out, "violated_if_unknown"),
     ):
         count = sum(is_shown(each.bug, getattr(each, field)) for each in some)
-        yield f"| {name} | {len(some)} | {count} | {100 * count / max(len(some), 1):.0f} % |"
+        yield name, len(some), count, f"{100 * count / max(len(some), 1):.0f} %"
 
 
 @click.command()
@@ -148,7 +149,8 @@ def main(path: Path) -> None:
         click.echo(line, err=True)
         with path.open("ab") as file:
             file.write(line + b"\n")
-    click.echo("\n".join(table(read(path))))
+    for row in table(read(path)):
+        click.echo(" | ".join(map(str, row)))
 
 
 if __name__ == "__main__":

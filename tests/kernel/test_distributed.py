@@ -140,7 +140,7 @@ def test_closing_a_pool_ends_the_calls_that_wait(ray):
         futures = [pool.submit(int), pool.submit(int)]
     for each in futures:
         with pytest.raises(CancelledError):
-            each.result(10)
+            each.result(60)
 
 
 @pytest.mark.parametrize(("address", "attempts"), [(None, connection.STARTS), ("auto", 1)])

@@ -56,7 +56,7 @@ def test_a_busy_worker_takes_its_children_with_it():
         pool.submit(subprocess.call, ["sleep", "60"], process_group=0)
         while not (children := worker.children()):
             time.sleep(0.01)
-    _, left = psutil.wait_procs(children, timeout=5)
+    _, left = psutil.wait_procs(children, timeout=60)
     assert all(child.status() == psutil.STATUS_ZOMBIE for child in left)  # if nothing reaps orphans
 
 

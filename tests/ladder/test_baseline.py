@@ -128,8 +128,7 @@ def test_another_cause_of_the_same_rule_is_new(conform, known, other, options):
     assert "0 of 1 known finding seen again" in out
 
 
-def test_an_update_appends_what_is_new(conform, known, monkeypatch):
-    monkeypatch.setattr("model_check.cli.ladder.with_costs", lambda result, *_, **__: result)
+def test_an_update_appends_what_is_new(conform, known):
     code, out = conform("forgets-vote", "--update-baseline")
     assert code == 0
     assert "added        RESTART-VOTE" in out

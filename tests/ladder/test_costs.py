@@ -48,7 +48,6 @@ from tests.detection import consequences
 from tests.detection.consequences import setup_of
 from tests.ladder.test_ladder import FILES, PLAIN, TOY, Prepared, only, rung_named, written
 from tests.support import in_process
-from tests.support.paths import ROOT
 
 __all__ = ["only"]  # fixtures
 
@@ -388,4 +387,3 @@ def test_nine_of_ten_known_bugs_are_recorded_with_their_consequence():
     shown = [each for each in lines if consequences.is_shown(each.bug, each.violated)]
     assert {each.bug for each in lines} <= {*KNOWN_BUGS}
     assert len(shown) >= 0.9 * len(KNOWN_BUGS)
-    assert "\n".join(consequences.table(lines)) in (ROOT / "docs/reference/ladder.md").read_text()

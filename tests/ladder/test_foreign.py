@@ -34,7 +34,7 @@ def test_shortcuts_that_lead_elsewhere_change_no_result(options, monkeypatch):
 
     monkeypatch.setattr(Adapter, "start", in_process.start)
     command = sys.executable, str(PEERS / "toy/adapter.py")
-    adapter = Adapter(command=command, servers=3, options=options, step_timeout=10)
+    adapter = Adapter(command=command, servers=3, options=options, step_timeout=60)
     setup = ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
     rung = replace(rung_named("adapter", "random-1"), steps=300)
     with foreign_subject(setup, Deadline()) as subject:
@@ -58,7 +58,7 @@ def test_a_failure_that_shortcuts_do_not_explain_is_reported(failing, monkeypatc
     monkeypatch.setattr(Adapter, "start", in_process.start)
     monkeypatch.setattr(AdapterServers, "deliver", flaky)
     command = sys.executable, str(PEERS / "toy/adapter.py")
-    adapter = Adapter(command=command, servers=3, step_timeout=10)
+    adapter = Adapter(command=command, servers=3, step_timeout=60)
     setup = ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
     rung = replace(rung_named("adapter", "random-1"), steps=50)
     with foreign_subject(setup, Deadline()) as subject:
@@ -70,7 +70,7 @@ def test_beyond_quick_three_servers_take_no_shortcuts(monkeypatch):
     monkeypatch.setattr(Adapter, "start", in_process.start)
     monkeypatch.delattr(Shortcuts, "to")
     command = sys.executable, str(PEERS / "toy/adapter.py")
-    adapter = Adapter(command=command, servers=3, step_timeout=10)
+    adapter = Adapter(command=command, servers=3, step_timeout=60)
     setup = ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
     rung = replace(rung_named("adapter", "random-8"), steps=200)
     with foreign_subject(setup, Deadline()) as subject:
@@ -81,7 +81,7 @@ def test_beyond_quick_three_servers_take_no_shortcuts(monkeypatch):
 def toy(monkeypatch):
     monkeypatch.setattr(Adapter, "start", in_process.start)
     command = sys.executable, str(PEERS / "toy/adapter.py")
-    adapter = Adapter(command=command, servers=3, step_timeout=10)
+    adapter = Adapter(command=command, servers=3, step_timeout=60)
     setup = ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
     with foreign_subject(setup, Deadline()) as subject:
         yield subject

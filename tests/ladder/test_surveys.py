@@ -71,11 +71,10 @@ def assert_apart(costs, bugs):
     assert sorted(own) == [[each.cause] for each in costs]
 
 
-@pytest.mark.parametrize("other", ["vote-without-log-check", "vote-named-as-leader"])
-def test_bugs_that_are_planted_together_stay_apart(other, monkeypatch):
-    bugs = "vote-not-persisted", other
-    monkeypatch.setattr("model_check.ladder.costs.STEPS", dict.fromkeys(DEPTHS, 30))
-    assert_apart(causes_of(with_bugs(monkeypatch, *bugs), guided("core", 300)), bugs)
+def test_bugs_that_are_planted_together_stay_apart(monkeypatch):
+    bugs = "vote-not-persisted", "vote-without-log-check", "vote-named-as-leader"
+    monkeypatch.setattr("model_check.ladder.costs.STEPS", dict.fromkeys(DEPTHS, 60))
+    assert_apart(causes_of(with_bugs(monkeypatch, *bugs), guided("core", 500)), bugs)
 
 
 @pytest.mark.parametrize(("crashing", "count"), [(1, 2), (2, 1)])
@@ -145,7 +144,7 @@ def toy(monkeypatch, *options):
     runs = {each: recorded_runs()[each] for each in ("vote-not-persisted", "commit-on-append")}
     monkeypatch.setattr("model_check.oracle.play.plan.recorded_runs", lambda: runs)
     command = sys.executable, str(TOY)
-    adapter = Adapter(command=command, servers=3, options=options, step_timeout=10)
+    adapter = Adapter(command=command, servers=3, options=options, step_timeout=60)
     setup = ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
     with foreign_subject(setup, Deadline()) as subject:
         yield subject

@@ -179,7 +179,7 @@ def test_an_adapter_that_writes_garbage_never_conforms(
     greeting = [json.dumps(INIT_OK).encode()] if greets else []
     path.write_bytes(b"\n".join([*greeting, *lines]))
     try:
-        result = explore(("cat", str(path)), Bounds(servers=1, max_term=2), step_timeout=5.0)
+        result = explore(("cat", str(path)), Bounds(servers=1, max_term=2), step_timeout=60)
     except AdapterFailed:
         return
     # The adapter ends on the same event each time, which counts as a failure of the server.

@@ -60,7 +60,7 @@ RUNS = sum(MUTANTS[name].bounds.servers == 3 for name in recorded_runs().keys() 
 def setup(
     command: tuple[str, ...], network: NetworkName = "replayable", **options: str
 ) -> ForeignSetup:
-    adapter = Adapter(command=command, servers=3, options=tuple(options.items()), step_timeout=10.0)
+    adapter = Adapter(command=command, servers=3, options=tuple(options.items()), step_timeout=60)
     space = Setup(bounds=Bounds(), network=network, max_in_flight=9, rules=True)
     return ForeignSetup(adapter=adapter, space=space)
 

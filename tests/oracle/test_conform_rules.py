@@ -50,7 +50,7 @@ TWO_ENTRIES = following("timeout 1, request 1, request 1, heartbeat 1", servers=
 
 
 def adapter(command: tuple[str, ...], **options: str) -> Adapter:
-    return Adapter(command=command, servers=3, options=tuple(options.items()), step_timeout=10.0)
+    return Adapter(command=command, servers=3, options=tuple(options.items()), step_timeout=60)
 
 
 def explore(

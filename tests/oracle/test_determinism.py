@@ -62,7 +62,7 @@ def meet_nondeterminism(*_):
 
 def checked(words, rungs, workers=None):
     with foreign_subject(setup_of(words, Bounds()), Deadline()) as subject:
-        return run_plan(subject, rungs, Deadline(60), workers=workers)
+        return run_plan(subject, rungs, Deadline(600), workers=workers)
 
 
 def test_the_run_ends_with_the_first_step_that_differs():

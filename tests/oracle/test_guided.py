@@ -352,7 +352,7 @@ def toy(monkeypatch):
     def setup(bug=None):
         command = sys.executable, str(PEERS / "toy/adapter.py")
         options = (("bug", bug),) if bug else ()
-        adapter = Adapter(command=command, servers=3, options=options, step_timeout=10)
+        adapter = Adapter(command=command, servers=3, options=options, step_timeout=60)
         return ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
 
     return setup

@@ -274,7 +274,7 @@ def adapter(monkeypatch, tmp_path):
 
     def setup(**options):
         named = tuple((name, value) for name, value in options.items() if value)
-        started = Adapter(command=COMMAND, servers=3, options=named, step_timeout=10)
+        started = Adapter(command=COMMAND, servers=3, options=named, step_timeout=60)
         return ForeignSetup(adapter=started, space=Setup(bounds=Bounds(), rules=True))
 
     return setup

@@ -230,7 +230,7 @@ def test_no_further_step_is_asked_for_after_the_deadline(monkeypatch: pytest.Mon
         cluster: Cluster, node: int, events: Sequence[ForeignEvent], *, from_start: bool
     ) -> Sequence[EventReply]:
         asked.append(node)
-        has_passed.wait(10)
+        has_passed.wait(60)
         return perform(cluster, node, events, from_start=from_start)
 
     monkeypatch.setattr(Cluster, "perform", slowly)

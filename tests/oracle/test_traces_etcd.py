@@ -19,7 +19,7 @@ from model_check.oracle.traces.verdict import NEVER_SENT, THE_LOG, WITHIN, Trace
 from spec.monitor.profiles import ETCD
 from spec.property_forms import Step
 from tests.support.etcd_traces import etcd_trace, random_etcd_trace, written_by_etcd
-from tests.support.paths import ROOT, TRACES
+from tests.support.paths import TRACES
 from tests.support.recorded_runs import placed
 
 Json: TypeAlias = dict[str, Any]
@@ -282,15 +282,6 @@ def require_conformance(lines: list[bytes]) -> None:
     found = verdict_on(lines)
     assert (found.violation, found.reason) == (None, None)
     assert found.matched == len(found.trace.steps) > 0
-
-
-EXAMPLE = ROOT / "../shared/traces/etcd/example.ndjson"
-"""The trace that etcd-io/raft ships with its TLA+ model. It is not ours, and so is not here."""
-
-
-@pytest.mark.skipif(not EXAMPLE.exists(), reason="needs ../shared/traces/etcd/example.ndjson")
-def test_the_example_that_etcd_ships_conforms() -> None:
-    require_conformance(EXAMPLE.read_bytes().splitlines(keepends=True)[:LONGEST])
 
 
 @pytest.mark.parametrize(

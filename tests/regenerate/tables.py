@@ -34,6 +34,7 @@ from spec.milestones import DESCRIPTIONS
 from spec.properties import ALL_PROPERTIES
 from spec.rule_forms import Rule
 from spec.rules import FEATURE_RULES, SAFETY_RULES
+from tests.detection import consequences
 from tests.regenerate import Files
 from tests.support.markdown import DOCS
 from tests.support.paths import ROOT
@@ -251,6 +252,7 @@ TABLES: Mapping[str, Callable[[], Rows]] = {
     "bugs of liveness": liveness_bugs,
     "bugs of liveness in one step": step_bugs,
     "pairs": pairs,
+    "consequences found": lambda: consequences.table(consequences.read()),
     **{f"known bugs of {name}": partial(library_bugs, name) for name in libraries()},
     "known findings that are no bugs": other_library_findings,
     **{f"searches, {table}": partial(searches, table) for table in SEARCHES},

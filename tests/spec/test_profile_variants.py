@@ -107,7 +107,7 @@ def test_another_variant_is_refused(
 
 
 def test_another_variant_is_refused_as_soon_as_an_adapter_declares_it() -> None:
-    adapter = Adapter(command=COMMAND, servers=3, step_timeout=10.0)
+    adapter = Adapter(command=COMMAND, servers=3, step_timeout=60)
     space = Setup(bounds=Bounds(), rules=True)
     setup = ForeignSetup(adapter=adapter, space=space, profile=PROFILES["paper-single"])
     assert setup.declaring(["single_server_changes"]).features == {"single_server_changes"}

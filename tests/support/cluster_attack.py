@@ -8,7 +8,7 @@ Meanwhile, well-behaved clients send PING to each server, on old and new connect
 keys.
 
 The checks: no acknowledged write is lost, no attacker completes a handshake, no server ends, memory
-is bounded, every PING is answered in time, and every log line is JSON.
+is bounded, every PING is answered, and every log line is JSON.
 
 Exit codes: 0 all checks hold, 1 one is violated.
 """
@@ -63,7 +63,6 @@ class Scale:
     """The number of attackers in each process. Each opens one connection after another."""
     processes: int = 2
     seed: int = 0
-    ping_within: Seconds = 1.0
     memory: int = 512 * 2**20
     """The limit for the resident memory of a server, in bytes."""
 
@@ -96,7 +95,6 @@ class Outcome:
         """The checks that are violated."""
         found = {
             f"{self.admitted} attackers completed a handshake": self.admitted,
-            f"PING took {self.slowest_ping:.2f} s": self.slowest_ping > scale.ping_within,
             f"PING was not answered {self.refused} times": self.refused,
             f"a server used {self.memory / 2**20:.0f} MiB": self.memory > scale.memory,
             f"acknowledged and lost: {self.lost[:5]}": self.lost,

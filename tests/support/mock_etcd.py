@@ -50,7 +50,7 @@ class MockCluster:
     async def recording(self) -> AsyncIterator[None]:
         stop, listening, members = asyncio.Event(), asyncio.Event(), [*self.members.values()]
         try:
-            async with asyncio.timeout(20), asyncio.TaskGroup() as tasks:
+            async with asyncio.timeout(60), asyncio.TaskGroup() as tasks:
                 options = {"on_listening": listening.set, "warn": self.warnings.append}
                 proxy = tasks.create_task(record(members, self.path, stop, **options))
                 await listening.wait()

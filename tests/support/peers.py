@@ -73,7 +73,7 @@ def explore(
         command=command,
         servers=bounds.servers,
         options=options,
-        step_timeout=10.0,
+        step_timeout=60,
     )
     setup = ForeignSetup(adapter=adapter, space=space, profile=PROFILES[profile])
     return conform(setup, means=Means(eager=eager, reduce=reduce))
@@ -104,7 +104,7 @@ def play(
 ) -> Campaign:
     bounds = Bounds(servers=servers, voters=voters)
     space = Setup(bounds=bounds, network=network, max_in_flight=9, rules=True, ignored=ignored)
-    adapter = Adapter(command=command, servers=servers, options=options, step_timeout=10.0)
+    adapter = Adapter(command=command, servers=servers, options=options, step_timeout=60)
     setup = ForeignSetup(
         adapter=adapter, space=space, profile=PROFILES[profile], escalates=escalates
     )

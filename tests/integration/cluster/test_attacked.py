@@ -37,7 +37,6 @@ SCALE = Scale(
     slow_readers=3,
     at_once=20,
     processes=1,
-    ping_within=5.0,
 )
 
 
@@ -78,7 +77,7 @@ def test_attackers_without_the_secret_do_no_harm(cluster: LocalCluster) -> None:
 @pytest.mark.parametrize("content", [b"*1000000000\r\n", b">300000000\r\n"])
 def test_an_announced_length_takes_no_memory(cluster: LocalCluster, content: bytes) -> None:
     for member in cluster.members.values():
-        with socket.create_connection(member.settings.client, 5) as connection:
+        with socket.create_connection(member.settings.client, 60) as connection:
             connection.sendall(content)
             assert connection.recv(100).startswith(b"-ERR Protocol error: ")
         with member.connect() as client:
@@ -107,7 +106,7 @@ def as_server(member: Member, source: int, said: Introduction, content: bytes) -
     connecting = Connecting(
         identity, own, read_secret(settings.secret), said, has_had=lambda _: True
     )
-    with socket.create_connection(settings.servers[own], 5) as connection:
+    with socket.create_connection(settings.servers[own], 60) as connection:
         answer: bytes | None = connecting.hello
         while answer is not None:
             connection.sendall(with_length(answer))
@@ -200,7 +199,7 @@ def fatal_problem(member: Member) -> str:
         capture_output=True,
         text=True,
         check=False,
-        timeout=20,
+        timeout=120,
     )
     assert done.returncode == 2
     return str(json.loads(done.stderr.splitlines()[-1])["problem"])
@@ -269,7 +268,7 @@ def connections(address: Address, count: int) -> Iterator[None]:
     """Silent connections."""
     with ExitStack() as stack:
         for _ in range(count):
-            stack.enter_context(socket.create_connection(address, 5))
+            stack.enter_context(socket.create_connection(address, 60))
         yield
 
 

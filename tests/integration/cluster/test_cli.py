@@ -11,10 +11,11 @@ from pathlib import Path
 import pytest
 from rich.console import Console
 
+from model_check.cli.cluster import run as cluster_run
 from model_check.cli.main import run
 from model_check.cluster.status import table_of
 from model_check.present.text.tables import fitted
-from raft_ref.cluster.io.local_cluster import LocalCluster
+from raft_ref.cluster.io.local_cluster import LocalCluster, wait_for
 from raft_ref.cluster.io.server_process import ServiceError
 
 
@@ -49,10 +50,22 @@ def test_the_reason_why_a_cluster_cannot_run_is_shown(
     assert len(complaint.splitlines()) == 1
 
 
-def test_a_server_that_ends_is_reported(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def end_the_run_when(is_so, monkeypatch: pytest.MonkeyPatch) -> None:
+    """``cluster run`` shows its servers once, as soon as ``is_so`` holds of the cluster."""
+
+    def infos(cluster, _end):
+        wait_for(lambda: is_so(cluster), "the servers", 60)
+        yield next(all_infos(cluster, None))
+
+    all_infos = cluster_run._infos
+    monkeypatch.setattr(cluster_run, "_infos", infos)
+
+
+def test_a_server_that_ends_is_reported(tmp_path: Path, capsys, monkeypatch) -> None:
     member = LocalCluster(tmp_path, 3).members[2]
     member.settings.database_path.write_bytes(b"x" * 5000)
-    assert run(["cluster", "run", "--dir", str(tmp_path), "--budget", "6"]) == 0
+    end_the_run_when(lambda cluster: not cluster.members[2].is_running, monkeypatch)
+    assert run(["cluster", "run", "--dir", str(tmp_path)]) == 0
     assert f"S2 has ended: {member.settings.database_path} is damaged" in capsys.readouterr().out
 
 
@@ -110,10 +123,11 @@ def test_a_directory_with_a_cluster_of_another_size_is_refused(
 
 
 def test_a_cluster_continues_with_its_own_size(
-    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+    tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     second = LocalCluster(tmp_path, 2).members[2]
-    arguments = ["cluster", "run", "--dir", str(tmp_path), "--budget", "6"]
+    end_the_run_when(LocalCluster.leader, monkeypatch)
+    arguments = ["cluster", "run", "--dir", str(tmp_path)]
     assert run(arguments) == 0
     second.path.unlink()
     assert run(arguments) == 2

@@ -32,7 +32,7 @@ def redis(tmp_path):
     ):
         try:
             wait_for(lambda: connection.connect_ex(str(tmp_path / "socket")) == 0, "Redis")
-            connection.settimeout(10)
+            connection.settimeout(60)
             yield connection
         finally:
             process.kill()

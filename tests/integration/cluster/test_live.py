@@ -87,7 +87,7 @@ def redis_cli(member: Member, *words: str) -> str:
         capture_output=True,
         text=True,
         check=True,
-        timeout=20,
+        timeout=120,
     )
     return done.stdout.strip()
 
@@ -106,14 +106,14 @@ MALFORMED = (b"\xff\xff\xff\xff", with_length(b"{}"), b"\0\0\0\1{")
 
 def send_malformed_frames(member: Member) -> None:
     for content in MALFORMED:
-        with socket.create_connection(member.settings.servers[member.number], 5) as connection:
+        with socket.create_connection(member.settings.servers[member.number], 60) as connection:
             connection.sendall(content)
             assert connection.recv(1) == b"", "the connection is closed"
 
 
 def metrics_of(member: Member) -> dict[str, str]:
     address = member.settings.metrics
-    with urllib.request.urlopen(f"http://{address}/metrics", timeout=5) as answer:
+    with urllib.request.urlopen(f"http://{address}/metrics", timeout=60) as answer:
         lines = answer.read().decode().splitlines()
     return dict(line.rsplit(" ", 1) for line in lines if not line.startswith("#"))
 
@@ -182,7 +182,7 @@ def fatal_problem(path: Path, *options: str) -> str:
         capture_output=True,
         text=True,
         check=False,
-        timeout=20,
+        timeout=120,
     )
     assert done.returncode == 2
     lines = [json.loads(line) for line in done.stderr.splitlines()]

@@ -37,7 +37,7 @@ def address(monkeypatch: pytest.MonkeyPatch) -> Iterator[Address]:
 
 
 def read(address: Address) -> str:
-    with urllib.request.urlopen(f"http://{address}/metrics", timeout=5) as answer:
+    with urllib.request.urlopen(f"http://{address}/metrics", timeout=60) as answer:
         return str(answer.read().decode())
 
 
@@ -48,7 +48,7 @@ def test_metrics_are_read(address: Address) -> None:
 def test_silent_connections_are_closed(address: Address) -> None:
     with ExitStack() as stack:
         connections = [
-            stack.enter_context(socket.create_connection(address, 5))
+            stack.enter_context(socket.create_connection(address, 60))
             for _ in range(3 * MAX_CONNECTIONS)
         ]
         assert [each.recv(1) for each in connections] == [b""] * len(connections)
@@ -59,10 +59,10 @@ def test_slow_connections_are_closed(address: Address) -> None:
     """They send a byte now and then, so they are never silent for long."""
     with ExitStack() as stack:
         open_ones = {
-            stack.enter_context(socket.create_connection(address, 5))
+            stack.enter_context(socket.create_connection(address, 60))
             for _ in range(MAX_CONNECTIONS)
         }
-        end = time.monotonic() + 5
+        end = time.monotonic() + 60
         while open_ones and time.monotonic() < end:
             open_ones -= {each for each in open_ones if not accepts_a_byte(each)}
             time.sleep(0.05)

@@ -84,7 +84,7 @@ async def _through_a_link(
         link.targets[2] = Address(*server.sockets[0].getsockname())
         _, writer = await asyncio.open_connection(*await link.listen_for(2))
         writer.write(b"".join(map(_framed, HANDSHAKE)))
-        async with asyncio.timeout(10):
+        async with asyncio.timeout(60):
             while len(arrived) < len(HANDSHAKE):
                 await asyncio.sleep(0.01)
         during(faults, link)

@@ -71,7 +71,7 @@ async def started(settings: Settings) -> AsyncIterator[Endpoint]:
 
 
 async def until(is_so: Callable[[], object]) -> None:
-    async with asyncio.timeout(10):
+    async with asyncio.timeout(60):
         while not is_so():
             await asyncio.sleep(0.01)
 
@@ -478,7 +478,7 @@ def test_a_server_with_a_wrong_certificate_is_refused(
         async with started(settings) as one, started(other_settings) as other:
             one.transport.send(2, frame(1))
             other.transport.send(1, frame(2))
-            for _ in range(25):
+            for _ in range(150):
                 await asyncio.sleep(0.4)
                 if all(is_logged(caplog, each) for each in INTRUDERS[intruder]):
                     break

@@ -24,10 +24,10 @@ def test_a_planted_bug_is_found(tmp_path, capsys):
     [
         ("echo why >&2; exit 7", "ended with exit code 7"),
         (f"{INIT_OK} read line; echo why >&2; kill -9 $$", "was killed by signal 9"),
-        ("echo why; sleep 9", "print everything else to standard error"),
-        ("""echo '{"why":1}{"why":2}'; sleep 9""", "under a lock"),
-        ("""echo '{"why":1}'; sleep 9""", 'lacks "dest"'),
-        (INIT_OK.replace("init_ok", "why") + "sleep 9", "something other than init_ok"),
+        ("echo why; sleep 600", "print everything else to standard error"),
+        ("""echo '{"why":1}{"why":2}'; sleep 600""", "under a lock"),
+        ("""echo '{"why":1}'; sleep 600""", 'lacks "dest"'),
+        (INIT_OK.replace("init_ok", "why") + "sleep 600", "something other than init_ok"),
     ],
 )
 def test_a_node_that_fails_is_named(tmp_path, capsys, script, message):

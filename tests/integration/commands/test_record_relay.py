@@ -185,7 +185,7 @@ def test_a_connection_that_arrives_at_the_end_is_closed_quietly(cluster, caplog,
 
     with socket.socket() as late:
         play(cluster, scene)
-        late.settimeout(1)
+        late.settimeout(60)
         with suppress(ConnectionResetError):
             assert late.recv(1) == b""
     assert not caplog.records

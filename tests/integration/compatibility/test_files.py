@@ -94,7 +94,7 @@ def test_plain_check_reports_its_largest_complete_exploration():
 
 
 def reopened():
-    adapter = Adapter(command=("./adapter",), servers=2, step_timeout=10)
+    adapter = Adapter(command=("./adapter",), servers=2, step_timeout=60)
     with closing(adapter.start()) as cluster:
         table = Table.of(adapter, cluster, Path("learnt.db"))
     table.close()

@@ -118,7 +118,7 @@ def test_a_peer_that_closes_after_the_hello_as_d06e224_does_is_logged_with_the_r
     cluster = LocalCluster(tmp_path, 2)
     member = cluster.members[1]
     with socket.create_server(member.settings.servers[2]) as peer:
-        peer.settimeout(20)
+        peer.settimeout(60)
         member.start()
         try:
             with peer.accept()[0] as connection:

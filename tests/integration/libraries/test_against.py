@@ -274,7 +274,9 @@ def test_a_wrong_message_is_old_if_the_change_only_sends_it_sooner(
     def servers(name, edit):
         text = Path(toy.__file__).read_text("utf-8")
         (tmp_path / name).write_text(text.replace("        for index in range(self.commit", edit))
-        adapter = Adapter(command=(sys.executable, str(tmp_path / name)), servers=3, step_timeout=9)
+        adapter = Adapter(
+            command=(sys.executable, str(tmp_path / name)), servers=3, step_timeout=60
+        )
         space = Setup(bounds=Bounds(), rules=True)
         return closing(AdapterServers(ForeignSetup(adapter=adapter, space=space)))
 

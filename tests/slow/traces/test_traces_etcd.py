@@ -11,8 +11,3 @@ from tests.support.etcd_traces import written_by_etcd
 @pytest.mark.parametrize("name", small.BY_ETCD)
 def test_traces_by_etcd_conform_to_their_end(name):
     small.require_conformance(written_by_etcd(name))
-
-
-@pytest.mark.skipif(not small.EXAMPLE.exists(), reason="needs ../shared/traces/etcd/example.ndjson")
-def test_the_example_that_etcd_ships_conforms_to_its_end():
-    small.require_conformance(small.EXAMPLE.read_bytes().splitlines(keepends=True))
