@@ -277,6 +277,8 @@ pub struct Message {
     pub commit: u64,
     /// The round that it announces. A reply announces none.
     pub round: u64,
+    /// The round that a reply acknowledges.
+    pub acknowledged_round: u64,
     /// The entry that it names.
     pub entry: Position,
     pub entries: Vec<Entry>,
@@ -301,7 +303,8 @@ impl Message {
                 (it.entries, it.commit, it.round) = (entries, leader_commit, round);
                 ("AppendEntries", false, prev_log_index, prev_log_term)
             }
-            Body::AppendEntriesReply { success, match_index, .. } => {
+            Body::AppendEntriesReply { success, match_index, round } => {
+                it.acknowledged_round = round;
                 ("AppendEntriesReply", success, match_index, 0)
             }
             Body::PreVote { last_log_index, last_log_term, .. } => {
@@ -334,7 +337,8 @@ impl Message {
 
     /// Returns whether it names this sender, and has numbers within the protocol's limits.
     pub fn is_possible_from(&self, sender: Id) -> bool {
-        let numbers = self.term | self.commit | self.round | self.entry.index | self.entry.term;
+        let rounds = self.round | self.acknowledged_round;
+        let numbers = self.term | self.commit | rounds | self.entry.index | self.entry.term;
         self.from == sender && self.to > 0 && (self.to | numbers) >> 53 == 0
     }
 
@@ -348,6 +352,7 @@ impl Message {
             match name.as_str() {
                 "leader_commit" => self.commit = number,
                 "round" if !acknowledges => self.round = number,
+                "round" => self.acknowledged_round = number,
                 "prev_log_index"
                 | "last_log_index"
                 | "last_included_index"
