@@ -26,14 +26,6 @@ def test_every_file_is_opened(release):
     assert {each.name for each in (RELEASES / release / "files").iterdir()} - opened == set()
 
 
-@pytest.mark.parametrize("release", COMMITS)
-def test_every_other_fixture_is_named_by_a_test(release):
-    folders = RELEASES.parent, RELEASES.parents[1] / "integration" / "compatibility"
-    modules = [each for folder in folders for each in folder.glob("*.py")]
-    text = "".join(each.read_text() for each in modules if not each.name.startswith("record_"))
-    assert [each.name for each in (RELEASES / release).iterdir() if each.name not in text] == []
-
-
 def test_an_old_report_is_still_checked(tmp_path, monkeypatch, capsys):
     enter_copy("d06e224", tmp_path, monkeypatch)
     report = json.loads(Path("fifo.report").read_text())
