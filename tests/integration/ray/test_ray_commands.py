@@ -9,6 +9,8 @@ import sys
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
+from importlib import import_module
+from pkgutil import iter_modules
 from typing import Any
 from uuid import uuid4
 
@@ -16,6 +18,7 @@ import psutil
 import pytest
 
 from model_check.cli.main import run
+from model_check.kernel import distributed
 from tests.support.peers import build
 
 __all__ = ["build"]
@@ -63,6 +66,11 @@ def report_of(words: str, *more: str) -> Any:
         output = child.communicate(timeout=PATIENCE)[0]
     assert child.returncode in (0, 1, 4)
     return child.returncode, json.loads(output, object_hook=stable)
+
+
+def test_the_modules_that_need_ray_import() -> None:
+    names = [each.name for each in iter_modules(distributed.__path__, f"{distributed.__name__}.")]
+    assert [import_module(name).__name__ for name in names] == names != []
 
 
 def test_a_small_search() -> None:
