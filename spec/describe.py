@@ -18,7 +18,8 @@ def members_text(members: Members) -> str:
     """A configuration."""
     others = {"outgoing voters": members.outgoing, "learners": members.learners}
     named = (f"; {name} {servers_text(each)}" for name, each in others.items() if each)
-    return f"voters {servers_text(members.voters)}{''.join(named)}"
+    voters = f"voters {servers_text(members.voters)}" if members.voters else "no voters"
+    return voters + "".join(named)
 
 
 def entry_text(entry: Entry | None) -> str:

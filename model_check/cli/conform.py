@@ -14,9 +14,9 @@ from model_check.cli.command import LongCommand
 from model_check.cli.conform_play import PlayOptions, play_runs
 from model_check.cli.conform_shared import (
     adapter_failed,
+    show_late_failure,
 )
 from model_check.cli.coverage import CoverageRecorder
-from model_check.cli.determinism import show_nondeterminism
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.known_bugs import hurry_over_known_bugs, with_names
 from model_check.cli.ladder import (
@@ -74,8 +74,9 @@ class _ConformOptions(PlayOptions):
 @click.command(
     "conform",
     cls=LongCommand,
-    epilog="With --schedules, --walks, --servers, --voters, --property or --no-rules, and with "
-    "--seed but no --depth or --library, this is raft-ref conform play instead.",
+    epilog="With --schedules, --walks, --voters, --property or --no-rules, with --servers but no "
+    "--depth, and with --seed but no --depth or --library, this is raft-ref conform play instead. "
+    "With --depth, --servers N keeps every search at N servers.",
 )
 @verbose_option
 @pass_options(_ConformOptions)
@@ -99,10 +100,12 @@ def conform_command(options: _ConformOptions, /) -> int:
         from model_check.cli.conform_threads import conform_threads  # few checks need it
 
         return conform_threads(library, options, options.ladder)
-    of_play = ["schedules", "walks", "servers", "voters", "properties", "rules"]
+    of_play = ["schedules", "walks", "voters", "properties", "rules"]
     of_play += (
         [] if options.adapter.project or chosen("library_name", *LADDER_OPTIONS) else ["seed"]
     )
+    wants_plan = options.adapter.project or chosen(*LADDER_OPTIONS, "coverage_path", "against")
+    of_play += [] if wants_plan else ["servers"]
     of_play += [] if options.plan.engine == "ray" else ["engine"]
     if not is_ladder(of_play, [*LADDER_OPTIONS, "coverage_path", "against"]):
         for ignored in chosen("against", "fail_on"):
@@ -147,10 +150,10 @@ def conform_command(options: _ConformOptions, /) -> int:
         )
     text = located(text, base.command, base.tree) if base else located(text)
     sinks.show(partial(foreign_ladder_report, result, text), text)
-    show_nondeterminism(failure)
+    show_late_failure(failure, setup)
     if options.github:
         annotate(text, err=sinks.reserves_stdout)
-    save_findings(setup, text.findings, options.schedule_path)
+    save_findings(setup, text.findings, options.schedule_path, text.costs)
     is_broken = failure is not None and result.is_tolerated
     return EXIT_CODES["adapter-failed"] if is_broken else ladder_exit_code(result)
 
@@ -164,6 +167,7 @@ def _ladder(
         with ExitStack() as stack:
             with live_status("testing the adapter"):
                 subject = stack.enter_context(foreign_subject(setup, deadline, plan.seed))
+            subject.fixed_servers = setup.adapter.servers if chosen("servers") else None
             hurry_over_known_bugs(subject, options.ladder)
             result = run_ladder(
                 options.ladder, subject, deadline, where=plan, profile=options.limit

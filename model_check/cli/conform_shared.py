@@ -28,6 +28,7 @@ from model_check.cli.saving import prepare_saving, save_findings
 from model_check.cli.sinks import Sinks
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.foreign.determinism import (
+    NotDeterministic,
     diagnosed,
 )
 from model_check.oracle.foreign.fallbacks import with_fallbacks
@@ -134,6 +135,14 @@ def check_and_report(
     unconfirmed = () if result.unconfirmed is None else (result.unconfirmed,)
     save_findings(setup, result.findings or unconfirmed, options.schedule_path)
     return EXIT_CODES[result.verdict]
+
+
+def show_late_failure(failed: AdapterFailed | None, setup: ForeignSetup) -> None:
+    """Print the fault of an adapter in a check whose confirmed findings keep the verdict."""
+    if isinstance(failed, NotDeterministic) and failed.inputs:
+        show_nondeterminism(failed)
+    elif failed is not None:
+        show_failure(text_of_failure(setup, failed), err=True)
 
 
 def adapter_failed(

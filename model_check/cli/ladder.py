@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import gc
+import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from concurrent.futures import Future
 from contextlib import ExitStack, contextmanager
@@ -151,6 +152,16 @@ def run_ladder(
         )
 
 
+class _Status:
+    """The status line after a rung. Its estimate is renewed whenever it is displayed."""
+
+    def __init__(self, so_far: PlanResult[Any]) -> None:
+        self._so_far, self._since = so_far, time.monotonic()
+
+    def __str__(self) -> str:
+        return describe_progress(self._so_far, time.monotonic() - self._since)
+
+
 @contextmanager
 def _progress() -> Iterator[tuple[Callable[[PlanResult[Any]], None], Callable[[str], None]]]:
     """Functions that show a finished rung, and a later phase."""
@@ -160,9 +171,7 @@ def _progress() -> Iterator[tuple[Callable[[PlanResult[Any]], None], Callable[[s
         return
     with described_bar("searching") as show:
         yield (
-            lambda so_far: show(
-                describe_progress(so_far), len(so_far.results), len(so_far.planned) + 1
-            ),
+            lambda so_far: show(_Status(so_far), len(so_far.results), len(so_far.planned) + 1),
             lambda phase: show(phase, None, None),
         )
 

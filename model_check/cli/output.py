@@ -114,7 +114,7 @@ def prepare_explorer() -> None:
 
 
 @contextmanager
-def _status_lines(status: str) -> Iterator[Callable[[str], None]]:
+def _status_lines(status: object) -> Iterator[Callable[[object], None]]:
     """Print the latest status at intervals, while a default answer is being worked out."""
     if is_verbose():
         yield lambda _: None
@@ -154,8 +154,9 @@ def live_bar(description: str) -> Iterator[Callable[[int, int | None], None]]:
 
 
 @contextmanager
-def described_bar(starting: str) -> Iterator[Callable[[str, int | None, int | None], None]]:
-    """Show a status, on a terminal with a bar: so much is done of so much. None keeps a number."""
+def described_bar(starting: str) -> Iterator[Callable[[object, int | None, int | None], None]]:
+    """Show a status, on a terminal with a bar: so much is done of so much. None keeps a number.
+    The status is turned into text each time that it is displayed."""
     with _display(starting) as show:
         _displays.append(update := lambda status: show(status, None, None))
         try:
@@ -165,7 +166,7 @@ def described_bar(starting: str) -> Iterator[Callable[[str, int | None, int | No
 
 
 @contextmanager
-def _display(starting: str) -> Iterator[Callable[[str, int | None, int | None], None]]:
+def _display(starting: str) -> Iterator[Callable[[object, int | None, int | None], None]]:
     if not sys.stderr.isatty():
         with _status_lines(starting) as update:
             yield lambda status, _done, _total: update(status)
@@ -174,12 +175,12 @@ def _display(starting: str) -> Iterator[Callable[[str, int | None, int | None], 
     from rich.progress import BarColumn, Progress, TextColumn, TimeElapsedColumn
     from rich.table import Column
 
-    status = TextColumn("{task.description}", markup=False, table_column=Column(no_wrap=False))
+    status = TextColumn("{task.fields[status]}", markup=False, table_column=Column(no_wrap=False))
     columns = BarColumn(20), TimeElapsedColumn(), status
     console = Console(stderr=True)
     with Progress(*columns, console=console, transient=True, refresh_per_second=4) as bar:
-        task = bar.add_task(starting, total=None)
-        yield lambda text, done, of: bar.update(task, description=text, completed=done, total=of)
+        task = bar.add_task("", total=None, status=starting)
+        yield lambda text, done, of: bar.update(task, status=text, completed=done, total=of)
 
 
 @contextmanager

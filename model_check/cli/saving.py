@@ -11,11 +11,13 @@ import click
 
 from model_check.cli.adjustments import adjustments
 from model_check.cli.output import require_writable, usable
+from model_check.findings.cost import Cost
 from model_check.oracle.adapter.schedule import write_schedule
 from model_check.oracle.foreign.finding import Finding
 from model_check.oracle.schedules.writer import schedule_text
 from model_check.oracle.setup import ForeignSetup, schedule_of
 from model_check.present.text.commands import replay_command
+from model_check.present.text.conform_answer import findings_by_cause
 
 
 def prepare_saving(target: str | None) -> None:
@@ -28,17 +30,27 @@ def prepare_saving(target: str | None) -> None:
         require_writable(path / "01.txt" if path.is_dir() else path)
 
 
-def save_findings(setup: ForeignSetup, findings: Sequence[Finding], target: str | None) -> None:
-    """Write all runs into a directory, with their commands on stderr; or the first to a file."""
+def save_findings(
+    setup: ForeignSetup,
+    findings: Sequence[Finding],
+    target: str | None,
+    costs: Sequence[Cost | None] = (),
+) -> None:
+    """Write all runs into a directory, with their commands on stderr; or the first to a file.
+
+    A name begins with the number of its cause in the answer: ``02``, then ``02.2`` and so on.
+    """
     if target is None or not findings:
         return
     if not Path(target).is_dir():
         _write(setup, findings[0], Path(target))
         return
-    for number, finding in enumerate(findings, start=1):
-        path = Path(target, f"{number:02}-{finding.violation.property}.txt")
-        _write(setup, finding, path)
-        click.echo(f"saved: {shlex.join(replay_command(setup, str(path)))}", err=True)
+    for cause, indexes in enumerate(findings_by_cause(findings, costs), start=1):
+        for place, index in enumerate(indexes, start=1):
+            number = f"{cause:02}" if place == 1 else f"{cause:02}.{place}"
+            path = Path(target, f"{number}-{findings[index].violation.property}.txt")
+            _write(setup, findings[index], path)
+            click.echo(f"saved: {shlex.join(replay_command(setup, str(path)))}", err=True)
 
 
 def _write(setup: ForeignSetup, finding: Finding, path: Path) -> None:

@@ -98,7 +98,8 @@ class BaselineMonitor:
         """Return the signature of a run that has ended without making progress."""
         detail = without_numbers(stall.goal)
         key = "/".join(filter(None, (stall.key, stall.symptom)))
-        return Signature(PROGRESS, key, self._needs(PROGRESS), detail=detail)
+        needs = self._needs(PROGRESS)
+        return Signature(PROGRESS, key, needs, detail=detail, other_symptom=stall.other_symptom)
 
     def of_promise(self, promise: LibraryPromise) -> Signature:
         """Return the signature of the last step, which has broken a promise of the library."""

@@ -17,7 +17,7 @@ from __future__ import annotations
 import re
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass, field, replace
-from itertools import chain
+from itertools import chain, product
 from typing import NamedTuple, TypeAlias
 
 from model_check.findings.conditions import (
@@ -34,7 +34,7 @@ from model_check.findings.conditions import (
 )
 from model_check.findings.crashes import EXIT_KEY
 from model_check.findings.promises import is_promise
-from model_check.findings.stall import PROGRESS
+from model_check.findings.stall import NON_VOTER_SILENT, PROGRESS, QUORUM_GOALS, TERM_NOT_LEARNT
 from model_check.kernel.monitor import TOTALITY
 from spec.monitor.run import RuleViolation
 
@@ -45,6 +45,8 @@ MOST_VALUES = 2
 in three roles is taken to occur in any role."""
 _BACKGROUND = frozenset({"WriteCompleted", "ApplyTurn"})
 """The events of a server's disk and apply thread, which release outputs of earlier steps."""
+_COMPOUND_RULES = frozenset({"READ-REPLY"})
+"""The rules whose parts have separate causes. For a leader's own reads, each part is a rule."""
 _NON_LEADERS = frozenset(("role", role) for role in ("follower", "pre_candidate", "candidate"))
 
 
@@ -72,6 +74,8 @@ class Signature:
     ends_process: bool = field(default=False, compare=False)
     """Whether the violation is a panic that has ended the process. A baseline entry for an exit of
     the process then covers it, too."""
+    other_symptom: str = field(default="", compare=False)
+    """A less exact symptom of a stall. An entry with that symptom covers it, too."""
 
     def covers(self, other: Signature) -> bool:
         """Return whether ``other`` has this rule and key, and all of these conditions."""
@@ -85,7 +89,24 @@ class Signature:
     @property
     def _wider_keys(self) -> list[str]:
         """The other keys by which an entry covers this violation."""
-        return [EXIT_KEY] if self.ends_process else self._stall_keys
+        if self.ends_process:
+            return [EXIT_KEY]
+        if len(self._stall_keys) != 2:
+            return self._stall_keys
+        goal, symptom = self._stall_keys
+        goals = QUORUM_GOALS if symptom == TERM_NOT_LEARNT else (goal,)
+        symptoms = [*filter(None, (symptom, self.other_symptom))]
+        return [goal, *symptoms, *map("/".join, product(goals, symptoms))]
+
+    @property
+    def _key_of_entry(self) -> str:
+        """The key without the goal, if a follower is stuck: on another seed, a quorum may or may
+        not need that follower."""
+        match self._stall_keys:
+            case ["not-committed" | "not-caught-up", symptom]:
+                return symptom
+            case _:
+                return self.key
 
     @property
     def _stall_keys(self) -> list[str]:
@@ -109,7 +130,9 @@ class Signature:
     @property
     def of_cause(self) -> Signature:
         """A wider signature, which covers the violations that probably have the same cause."""
-        return Signature(self.violates, "".join(self._stall_keys[-1:]), essential(self.needs))
+        key = self.key if self.violates in _COMPOUND_RULES else "".join(self._stall_keys[-1:])
+        needs = self.needs & {CHANGE} if key == NON_VOTER_SILENT else self.needs
+        return Signature(self.violates, key, essential(needs))
 
     def generalized(
         self, *searches: Collection[Signature], others: Iterable[Signature] = ()
@@ -128,7 +151,7 @@ class Signature:
             shared = self.needs.intersection(*(other.needs for other in alike))
             return replace(self.at_any_step, needs=essential(shared - OF_ELECTIONS))
         needs = self._identifying_needs(observed) or self._confirmed_needs(searches)
-        wider = replace(self.at_any_step, needs=needs)
+        wider = replace(self.at_any_step, key=self._key_of_entry, needs=needs, other_symptom="")
         return replace(wider, step=self._common_step([self, *filter(wider.covers, observed)]))
 
     def _identifying_needs(self, observed: Collection[Signature]) -> frozenset[str] | None:
@@ -137,6 +160,9 @@ class Signature:
         For example, a stale read that needs a ``leader without a vote`` keeps that condition, and
         loses the ``transfer`` by which its run got a new leader.
         """
+        # These symptoms say that a server has missed a change. Which change it was is chance.
+        if CHANGE in self.needs and {NON_VOTER_SILENT, TERM_NOT_LEARNT} & {*self._stall_keys}:
+            return frozenset({CHANGE})
         if rare := unusual(self.needs):
             alike = filter(replace(self.at_any_step, needs=rare).covers, observed)
             return without_background(self.needs.intersection(*(other.needs for other in alike)))
@@ -209,9 +235,13 @@ def covering(baseline: Iterable[Signature], signature: Signature) -> frozenset[i
 
 
 def widest(signatures: Collection[Signature]) -> list[Signature]:
-    """Return the distinct signatures that no other signature covers."""
-    unique = dict.fromkeys(signatures)
-    return [signature for signature in unique if len(covering(unique, signature)) == 1]
+    """Return the distinct signatures that no other signature covers; the first of those that
+    cover each other."""
+    kept: list[Signature] = []
+    for signature in signatures:
+        if not covering(kept, signature):
+            kept = [*(other for other in kept if not signature.covers(other)), signature]
+    return kept
 
 
 def without_numbers(text: str) -> str:

@@ -50,6 +50,15 @@ GoalKey: TypeAlias = Literal[
 ]
 """The stable name of a missed goal. Baselines store these names, so they never change."""
 
+QUORUM_GOALS: tuple[GoalKey, ...] = "no-leader", "not-committed", "not-caught-up"
+"""One stuck server makes a cluster miss any of these, depending on whether a quorum needs it."""
+
+TERM_NOT_LEARNT = "term-not-learnt"
+"""The symptom of a member that ignores the leader from a later term. It has all `QUORUM_GOALS`."""
+NON_VOTER_SILENT = "non-voter-silent"
+"""The symptom of an election that needs a server which has not learnt of its vote, and ignores
+the candidate."""
+
 HealingWorkload: TypeAlias = Literal["none", "command", "change", "transfer", "wait", "all"]
 """The requests of a healing phase to a cluster that has caught up; see
 `model_check.drive.healing.goals`."""
@@ -97,6 +106,8 @@ class Stall(Violation):
     """The symptom in words: what is refused, repeated or left undone."""
     promise: LibraryPromise | None = None
     """The library's documented guarantee, if the missed goal is that a call ends."""
+    other_symptom: str = ""
+    """A less exact symptom that the run shows too, under which a baseline may have the stall."""
 
     @property
     def label(self) -> str:

@@ -243,10 +243,10 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
         needs_routine_rules = with_breaches and (
             len(self._groups.findings) > 1 or self._groups.open_causes(single_causes)
         )
-        three_voters = ClusterShape(3, 3)
+        size = self._subject.fixed_servers or 3
         if needs_routine_rules and (
             servers := self._subject.servers_like(
-                with_breaches[0].reported.counterexample, three_voters
+                with_breaches[0].reported.counterexample, ClusterShape(size, size)
             )
         ):
             with closing(servers):

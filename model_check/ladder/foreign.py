@@ -47,7 +47,7 @@ from model_check.oracle.foreign.signatures import signatures_of
 from model_check.oracle.guided.adapter import AdapterServers, provided_events
 from model_check.oracle.guided.against import ComparedFinding, compare_finding
 from model_check.oracle.guided.confirmation import confirmed
-from model_check.oracle.self_test.checks import SelfTest, self_test
+from model_check.oracle.self_test.checks import NO_MESSAGE, SelfTest, self_test
 from model_check.oracle.self_test.visibility import visibility
 from model_check.oracle.setup import ForeignSetup
 from model_check.oracle.simulation.search import can_simulate
@@ -83,6 +83,11 @@ class ForeignSubject(Subject[Finding]):
         self._has_disk = "disk" not in self.tested.hidden
         self.features = self.given.features.union([ASYNC_DISK] if self._has_disk else [])
         self.simulates = can_simulate(self.init, self.given.space)
+        if NO_MESSAGE in self.tested.shortfalls:
+            self.why_unsearchable = (
+                f"nothing was searched, since in the self-test {NO_MESSAGE}, and its reply must "
+                "list the vote requests in messages"
+            )
 
     @property
     def setup(self) -> ForeignSetup:
@@ -321,6 +326,8 @@ class ForeignSubject(Subject[Finding]):
     def servers_like(self, counterexample: Finding, shape: ClusterShape) -> AdapterServers | None:
         """Start a cluster of the size ``shape`` at the initial term and index of
         ``counterexample``. Return None if the adapter does not support that size."""
+        if self.fixed_servers not in (None, shape.servers):
+            return None
         try:
             return AdapterServers(self._setup_like(shape, counterexample.run.initial))
         except AdapterFailed:

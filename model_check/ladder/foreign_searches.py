@@ -188,6 +188,7 @@ class AdapterSearches:
         result = replace(
             result,
             rung=rung,
+            provided=frozenset(servers.process.provided),
             sent=frozenset(servers.process.sent),
             inconclusive_reason=result.inconclusive_reason or servers.process.failed_start,
         )

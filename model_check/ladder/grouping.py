@@ -31,6 +31,7 @@ from model_check.drive.consequences.causes import (
     SharedCause,
     all_causes,
     are_liveness_rules,
+    cannot_explain_stall,
     earlier_harm,
     earlier_liveness_rules,
     effective_breaches,
@@ -171,6 +172,7 @@ class FindingGroups(Generic[CounterexampleT]):
             breach
             for breach in breaches
             if breach in effective or breach.rule.id == reported.names[0]
+            if not cannot_explain_stall(breach, run)
         ]
         if violates_property and are_liveness_rules(breach.rule.id for breach in suspects):
             suspects = breaches  # liveness rules alone cannot explain a violation of safety

@@ -16,12 +16,12 @@ from model_check.ladder.foreign import ForeignSubject
 from model_check.ladder.results import CounterexampleT
 from model_check.ladder.subject import Subject
 from model_check.ladder.verdict import PlanResult
-from model_check.oracle.adapter.declarations import INITIAL_SNAPSHOT
 from model_check.oracle.foreign.finding import Finding
 from model_check.oracle.message_rules import rules_without_messages
 from model_check.oracle.setup import judged_vacuously
 from model_check.present.text.causes import harmful_rules
 from model_check.present.text.departures import notes_on_departures
+from model_check.present.text.left_out import notes_on_left_out
 from model_check.present.text.notes import HarmfulDeviationNote, Note, notes_on_unsent
 from model_check.present.text.summary import (
     describe_vacuous,
@@ -38,7 +38,7 @@ def plan_notes(result: PlanResult[CounterexampleT]) -> Iterator[Note]:
         text = f"no finding is bad enough for --fail-on {result.costs[0].fail_on}"
         if reason := result.why_worse_may_be_missed:
             text += f", but a worse one may have been missed: {reason}"
-        yield Note(text, caveat=("note", plain(text)))
+        yield Note(text, is_verbose_only=True)  # the first line says so
     yield from profile_notes(result)
     if result.outcome == "passed":
         yield from notes_on_limits(result.subject.features)
@@ -103,12 +103,13 @@ def implementation_notes(result: PlanResult[Finding], subject: ForeignSubject) -
     for warning in subject.tested.endless_fingerprints:
         brief = "a fingerprint keeps changing, so an exploration may never end"
         yield Note(str(warning), "warning", caveat=("warning", warning.problem, brief))
-    if not result.rung_findings and INITIAL_SNAPSHOT not in subject.init.provided:
-        lack = f"high terms or indexes: the adapter lacks {INITIAL_SNAPSHOT}"
-        yield Note(f"no run had {lack}", caveat=("limits", f"no {lack}", f"no {INITIAL_SNAPSHOT}"))
+    if result.results and (result.is_tolerated or not result.rung_findings):
+        provided = subject.init.provided.union(*(search.provided for search in result.results))
+        yield from notes_on_left_out(provided, subject.init.left_out)
     yield from plan_notes(result)
     if subject.failure is not None:
-        yield Note(f"the adapter has failed, too: {subject.failure.reason}", "warning")
+        failed = f"has failed, too: {subject.failure.reason}"
+        yield Note(f"the adapter {failed}", "warning", caveat=("adapter", failed))
     if result.outcome != "passed":
         return
     space = subject.setup.space

@@ -22,7 +22,7 @@ bugs in place of the explorations. The rungs come from these tables:
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from functools import cache
 from typing import get_args
@@ -38,6 +38,7 @@ from model_check.ladder.explorations import (
 from model_check.ladder.large import large
 from model_check.ladder.rungs import DEPTHS, Depth, Rung, Stage, SubjectKind
 from model_check.ladder.runs import AGED, PLAYS, guided, is_replaced_by_simulations, simulations
+from model_check.raft.bounds import Bounds
 
 
 def _with_depths(depths: Mapping[Depth, str], rungs: Iterable[Rung]) -> list[Rung]:
@@ -161,6 +162,35 @@ def ladder(
     included = DEPTHS[: DEPTHS.index(depth) + 1]
     rungs = WITH_SIMULATIONS if simulates else RUNGS[kind]
     return tuple(rung for rung in rungs if rung.depth in included and rung.is_for(features))
+
+
+def with_servers(rungs: Sequence[Rung], servers: int) -> tuple[Rung, ...]:
+    """Return the plan for a Raft that runs only with this many ``servers``.
+
+    Random runs are resized, and so are played runs unless the plan has them at that size.
+    Explorations and runs in old clusters are made for their size, so the others are dropped.
+    """
+    played = {rung.plan.kinds for rung in rungs if rung.plan and rung.bounds.servers == servers}
+    usual = Bounds().servers
+
+    def can_resize(rung: Rung) -> bool:
+        if rung.plan:
+            return rung.bounds.servers == usual and rung.plan.kinds not in played
+        # A large run lets a follower fall behind while a majority goes on.
+        return not (rung.is_exploration or rung.is_aged or (rung.strata and servers < usual))
+
+    def resized(rung: Rung) -> Rung:
+        # If members can change, spare servers stay, and a tiny cluster gives the initial voters.
+        has_spares = rung.bounds.voters or rung.bounds.servers < min(usual, servers)
+        voters = min(len(rung.bounds.initial_voters), servers - 1) if has_spares else 0
+        bounds = replace(rung.bounds, servers=servers, voters=voters or None)
+        return replace(rung, bounds=bounds, is_resized=True)
+
+    return tuple(
+        rung if rung.bounds.servers == servers else resized(rung)
+        for rung in rungs
+        if rung.bounds.servers == servers or can_resize(rung)
+    )
 
 
 def estimated_seconds(kind: SubjectKind, rungs: Iterable[Rung]) -> float:

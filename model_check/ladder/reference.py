@@ -34,10 +34,13 @@ def missed_situations(
         OutOfTime: at the deadline.
     """
     subject = result.subject
-    if subject.is_reference:
+    if subject.is_reference or subject.why_unsearchable:
         return ()
     setup = Setup(
-        bounds=Bounds(), properties=(), ignored=frozenset(RULES_BY_ID), network=subject.network
+        bounds=Bounds(servers=subject.fixed_servers or Bounds().servers),
+        properties=(),
+        ignored=frozenset(RULES_BY_ID),
+        network=subject.network,
     )
     # An external implementation is compared with runs that have all its features. For a Python step
     # function, each run draws some of them.

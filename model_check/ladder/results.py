@@ -89,6 +89,8 @@ class RungResult(Generic[CounterexampleT]):
     """The coverage of its guided runs."""
     unjudged: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     """The rules and properties that could not be checked, each with what was not observable."""
+    provided: frozenset[str] = frozenset()
+    """The fields and events that an adapter has provided with the drawn settings."""
     sent: frozenset[str] = frozenset()
     """The kinds of the messages that an adapter's servers have sent."""
     known: frozenset[int] = frozenset()

@@ -67,6 +67,8 @@ class Rung:
     max_adapter_steps: int | None = None
     """The number of an adapter's steps, including repeated ones, after which an exploration learns
     no more, and counts as done."""
+    is_resized: bool = False
+    """Whether it has another number of servers than when its detection of bugs was measured."""
 
     @property
     def is_exploration(self) -> bool:

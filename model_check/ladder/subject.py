@@ -37,7 +37,7 @@ from model_check.kernel.monitor import TOTALITY
 from model_check.kernel.node import ExternalFailure
 from model_check.ladder.claims import FindingClaims
 from model_check.ladder.garbage import COLLECTOR
-from model_check.ladder.plan import ladder
+from model_check.ladder.plan import ladder, with_servers
 from model_check.ladder.results import CounterexampleT, RungFinding, RungResult
 from model_check.ladder.rungs import Depth, Rung, SubjectKind
 from model_check.raft.mutants import MUTANTS
@@ -71,6 +71,10 @@ class Subject(ABC, Generic[CounterexampleT]):
     seed: int = 0
     simulates: bool = False
     """Whether its adapter takes random runs by itself; see `model_check.oracle.simulation`."""
+    fixed_servers: int | None = None
+    """The only number of servers with which it may be started; None for any."""
+    why_unsearchable: str | None = None
+    """The reason why no search could test it, if that is known beforehand."""
     network: NetworkName = "replayable"
     fallbacks: Fallbacks = FALLBACKS
     baseline: Baseline = ()
@@ -159,7 +163,10 @@ class Subject(ABC, Generic[CounterexampleT]):
 
     def plan(self, depth: Depth) -> tuple[Rung, ...]:
         """Return the rungs of its check at ``depth``."""
-        return ladder(self.kind, depth, self.features, simulates=self.simulates)
+        if self.why_unsearchable:
+            return ()
+        rungs = ladder(self.kind, depth, self.features, simulates=self.simulates)
+        return with_servers(rungs, self.fixed_servers) if self.fixed_servers else rungs
 
     # --- what a verdict needs ------------------------------------------------------------------
 

@@ -17,6 +17,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Iterator
+from dataclasses import replace
 from itertools import groupby
 from operator import attrgetter
 
@@ -67,6 +68,8 @@ CORE_VERDICTS: dict[str, Verdict] = {
 """The verdict that ``check`` prints for each outcome of the plan."""
 SHOWN_SITUATIONS = 3
 """Maximum number of missed kinds of steps that the text lists. The JSON report has all."""
+OVERDUE_SECONDS = 3
+"""The delay of a search after which the status line drops its estimate."""
 SLOW_SIMULATION = "slow simulation: see raft-ref adapter test"
 
 
@@ -128,7 +131,7 @@ def _verbose_rows(result: PlanResult[CounterexampleT]) -> Iterator[tuple[str, st
         replayed = sum(search.size for search in result.results if search.rung.simulation_seconds)
         inside = f"{result.simulated_steps:,} steps inside the adapter, without the rules"
         yield "simulated", f"{inside}; {replayed:,} of the guided steps replay and check such runs"
-    yield "sizes", _describe_sizes(result)[0] if runs else ""
+    yield "sizes", _describe_sizes(result) if runs else ""
     healed = result.healed  # the fault-free phases, in which the cluster must recover
     phases = (
         f"progress in {healed.phases:,} bounded healing phases of {healed.steps:,} steps in all"
@@ -156,17 +159,15 @@ def _verbose_rows(result: PlanResult[CounterexampleT]) -> Iterator[tuple[str, st
     yield "detection", "" if result.rung_findings else str(result.detection)
 
 
-def _describe_sizes(result: PlanResult[CounterexampleT]) -> tuple[str, str]:
-    """Return the largest log, batch, cluster, term and index of the random runs: in full, and in
-    brief."""
+def _describe_sizes(result: PlanResult[CounterexampleT]) -> str:
+    """Return the largest log, batch, cluster, term and index of the random runs."""
     most = result.extent
     voters, term, index = count(most.voters, "voter"), most.highest_term, most.highest_index
     reads = f"{count(most.waiting_reads, 'waiting read')}, " if most.waiting_reads else ""
     ages = f"term {_magnitude(term)}, index {_magnitude(index)}"
     return (
         f"up to {count(most.longest_log, 'entry', 'entries')} in a log, {most.largest_batch:,} in "
-        f"a batch, {reads}{voters}, {ages}",
-        f"up to log {most.longest_log:,}, batch {most.largest_batch:,}, {voters}, {ages}",
+        f"a batch, {reads}{voters}, {ages}"
     )
 
 
@@ -239,7 +240,8 @@ def summary_of_core_ladder(result: PlanResult[CheckResult]) -> str:
     elif result.outcome == "passed":
         headline += describe_departures(result.subject.profile)
     rows = ("features", ", ".join(sorted(result.subject.features))), *_verbose_rows(result)
-    return "\n".join([headline, *as_rows(rows), *notes_on_ladder(result)])
+    first = filter(None, (_describe_tolerance(result), headline))
+    return "\n".join([*first, *as_rows(rows), *notes_on_ladder(result)])
 
 
 def answer_of_core_ladder(result: PlanResult[CheckResult], name: str) -> ShortAnswer:
@@ -267,7 +269,20 @@ def answer_of_core_ladder(result: PlanResult[CheckResult], name: str) -> ShortAn
         ],
         advice=advice.get(result.outcome, ""),
     )
-    return with_core_causes(answer, [(finding, cost) for cost, finding in worst.items()])
+    answer = with_core_causes(answer, [(finding, cost) for cost, finding in worst.items()])
+    return replace(answer, headline=_describe_tolerance(result) or answer.headline)
+
+
+def _describe_tolerance(result: PlanResult[CounterexampleT]) -> str:
+    """Return the first line if ``--fail-on`` tolerates all findings; otherwise an empty text."""
+    if not result.is_tolerated:
+        return ""
+    words = f"no finding is bad enough for --fail-on {result.costs[0].fail_on}"
+    if isinstance(result.subject, ForeignSubject) and result.subject.failure:
+        return f"adapter-failed: {words}, but the adapter has failed"
+    if reason := result.why_worse_may_be_missed:
+        return f"inconclusive: {words}, but a worse one may have been missed: {plain(reason)}"
+    return f"passed: {words}"
 
 
 def _describe_effort(result: PlanResult[CounterexampleT]) -> str:
@@ -288,14 +303,19 @@ def _advice_after_pass(result: PlanResult[CounterexampleT]) -> str:
 def _limit_caveats(result: PlanResult[CounterexampleT]) -> Iterator[Caveat]:
     """Yield the rows that weaken the verdict: how many known bugs such searches find, how large the
     runs were, and each way in which the searches fell short of the plan."""
+    if result.subject.why_unsearchable:
+        return
     if not result.rung_findings:
         found, missed = len(result.detection.found), len(result.detection.missed)
         share = f"{found} of {found + missed}"
+        if any(rung.is_resized for rung in result.planned):
+            share = f"at least {share}"
         whole = f"not a proof: the same searches catch {share} bugs planted in the reference Raft"
         yield "limits", whole, f"not a proof: catches {share} bugs planted in the reference"
         if result.steps:
-            sizes, brief_sizes = _describe_sizes(result)
-            yield "limits", f"runs had {sizes}", sizes, brief_sizes
+            entries = count(result.extent.longest_log, "log entry", "log entries")
+            sizes = f"at most {count(result.extent.voters, 'voter')} and {entries}"
+            yield "limits", f"runs had {sizes}", sizes
     elif result.unfinished_rungs:
         has_failed = isinstance(result.subject, ForeignSubject) and result.subject.failure
         why = result.stopped_by or ("a failure of the adapter" if has_failed else "a finding")
@@ -316,10 +336,15 @@ def _limit_caveats(result: PlanResult[CounterexampleT]) -> Iterator[Caveat]:
             yield "not judged", f"{runs}: {plain(reason)}", f"{runs} that stalled"
 
 
-def describe_progress(so_far: PlanResult[CounterexampleT]) -> str:
-    """Return the status line: the searches that are done, their findings, and the time left."""
+def describe_progress(so_far: PlanResult[CounterexampleT], waited: float = 0) -> str:
+    """Return the status line: the searches that are done, their findings, and the time left.
+    ``waited`` is the number of seconds since the last search ended."""
     found = f", {count(len(so_far.rung_findings), 'finding')}" if so_far.rung_findings else ""
-    left = f", about {duration_text(seconds)} left" if (seconds := so_far.seconds_to_go) else ""
+    left, seconds = "", so_far.seconds_to_go
+    if seconds and waited > min(seconds, 2 * so_far.seconds_to_next) + OVERDUE_SECONDS:
+        left = f", the next is slower than estimated ({duration_text(waited)} so far)"
+    elif seconds:
+        left = f", about {duration_text(seconds - waited)} left"
     slow = f"; {SLOW_SIMULATION}" if _simulates_slowly(so_far) else ""
     return f"{len(so_far.results)} of {len(so_far.planned)} searches done{found}{left}{slow}"
 
@@ -359,6 +384,8 @@ def text_of_foreign_ladder(result: PlanResult[Finding], subject: ForeignSubject)
     advice = advice_after_stop(result.stopped_by, CHECK_ADAPTER)
     if result.stopped_by and _simulates_slowly(result):
         advice += "; or declare a lower simulation speed: see raft-ref adapter test"
+    size = f"only {count(subject.fixed_servers, 'server')}, " if subject.fixed_servers else ""
+    scope = f"--depth {result.depth}, {size}{NETWORK_FAULTS[setup.space.network]}"
     return VerdictText(
         setup=setup,
         name=subject.init.name,
@@ -370,11 +397,12 @@ def text_of_foreign_ladder(result: PlanResult[Finding], subject: ForeignSubject)
         findings=findings,
         costs=tuple(finding.cost for finding in result.costed),
         hidden=subject.tested.hidden,
-        scope=f"--depth {result.depth}, {NETWORK_FAULTS[setup.space.network]}",
+        scope="only the self-test" if subject.why_unsearchable else scope,
         effort=_describe_effort(result),
         limits=tuple(_limit_caveats(result)),
         advice=_advice_after_pass(result),
         advice_if_undecided=advice,
+        tolerance=_describe_tolerance(result),
     )
 
 

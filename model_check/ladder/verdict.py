@@ -17,7 +17,8 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property
-from typing import Generic, Literal
+from itertools import product
+from typing import Any, Generic, Literal
 
 from model_check.drive.guided.extent import RunExtent, greatest
 from model_check.drive.healing.exemptions import REMEDIES
@@ -114,7 +115,15 @@ class PlanResult(Generic[CounterexampleT]):
         """The milestones, each with the fewest actions that a rung took to it."""
         found = (item for result in self.results for item in result.reached.items())
         # The least number comes last, and so overwrites the others.
-        return dict(sorted(found, key=lambda item: -item[1]))
+        reached = dict(sorted(found, key=lambda item: -item[1]))
+        # Rungs count no milestones in fault-free phases, or in the search for consequences.
+        unreached = [each for each in self.subject.milestones if each.name not in reached]
+        for finding in self.costed if unreached else ():
+            steps: Sequence[Any] = self.subject.observed(finding.counterexample).steps
+            for (actions, step), milestone in product(enumerate(steps, start=1), unreached):
+                if step is not None and milestone.reached_by(step):
+                    reached.setdefault(milestone.name, actions)
+        return reached
 
     @cached_property
     def situations(self) -> Counter[Situation]:
@@ -157,10 +166,8 @@ class PlanResult(Generic[CounterexampleT]):
     @property
     def detection(self) -> Detection:
         """The catalogued bugs that a check with these completed rungs and this coverage finds."""
-        rungs, subject = (
-            {result.rung.name: result.unjudged for result in self.completed},
-            self.subject,
-        )
+        measured = (result for result in self.completed if not result.rung.is_resized)
+        rungs, subject = {result.rung.name: result.unjudged for result in measured}, self.subject
         return detection(
             subject.kind, rungs, subject.invisible(), subject.features, self.situations
         )
@@ -221,6 +228,11 @@ class PlanResult(Generic[CounterexampleT]):
         return self._seconds_for(self.planned[len(self.results) :])
 
     @property
+    def seconds_to_next(self) -> float:
+        """An estimate of the time that the next rung takes on its one worker."""
+        return self.workers * self._seconds_for(self.planned[len(self.results) :][:1])
+
+    @property
     def fitting_depth(self) -> Depth | None:
         """The greatest of the lesser depths that is estimated to fit into the budget."""
         for depth in reversed(DEPTHS[: DEPTHS.index(self.depth)]):
@@ -234,6 +246,8 @@ class PlanResult(Generic[CounterexampleT]):
     @property
     def inconclusive_reason(self) -> str | None:
         """The reason why a check without findings is inconclusive; None if it would pass."""
+        if self.subject.why_unsearchable:
+            return self.subject.why_unsearchable
         if self.unfinished_rungs or self.stopped_by:
             return self._describe_unfinished()
         for result in self.results:

@@ -194,9 +194,11 @@ def describe_message(message: AnyMessage) -> str:
 
 
 def with_own_name(text: str, message: AnyMessage) -> str:
-    """``text`` about a message, followed by the library's own name for it, if that is known."""
+    """``text`` about a message, followed by the library's own name for it, if that says more."""
     name = own_name(message)
-    return text if name is None else f"{text} [{_text(name)}]"
+    if name is None or name.lower() in text.partition("(")[0].lower().split():
+        return text
+    return f"{text} [{_text(name)}]"
 
 
 def _describe_declared(value: object) -> str:

@@ -125,9 +125,8 @@ def test_known_findings_are_a_pass(answer, tmp_path, monkeypatch):
     (tmp_path / "known.toml").write_text(KNOWN)
     words = "conform --schedules mutants --workers 1 --option bug=votes-twice --baseline"
     text = answer(0, words, tmp_path / "known.toml", *TOY)
-    assert text.startswith("violates: nothing new")
+    assert text.startswith("passed: nothing new")
     assert "the baseline accepts" in text
-    assert text.splitlines()[0].endswith(", so the check passes")
 
 
 def test_trace(answer):

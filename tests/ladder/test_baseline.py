@@ -67,7 +67,7 @@ def conform(monkeypatch, capsys, known):
 def test_a_known_finding_passes_in_every_report_but_does_not_conform(conform, tmp_path):
     report, junit = tmp_path / "report.json", tmp_path / "junit.xml"
     code, out = conform("votes-twice", "--github", f"--json={report}", f"--junit={junit}")
-    assert (code, out.split(";")[0]) == (0, "violates: nothing new")
+    assert (code, out.split(";")[0]) == (0, "passed: nothing new")
     assert "::warning" in out
     assert "::error" not in out
     assert 'failures="0" errors="0"' in junit.read_text()
@@ -83,7 +83,7 @@ def test_a_known_finding_passes_in_every_report_but_does_not_conform(conform, tm
 @pytest.mark.parametrize("options", [["--stop-at-first"], ["--schedules=mutants"]])
 def test_no_search_stops_at_a_known_finding(conform, options):
     code, out = conform("votes-twice", *options)
-    assert (code, out.split(";")[0]) == (0, "violates: nothing new")
+    assert (code, out.split(";")[0]) == (0, "passed: nothing new")
 
 
 TWO_LEADERS = "timeout 1\ntimeout 2\n" + "".join(
@@ -95,10 +95,10 @@ CRASH = "heartbeat 1\ndeliver AppendEntries 1 -> 2\n"
 @pytest.mark.parametrize(
     ("needs", "more", "code", "start"),
     [
-        ("[]", "", 0, "violates: nothing new"),
+        ("[]", "", 0, "passed: nothing new"),
         ('["restart"]', "", 1, "violates: VoteOncePerTerm"),
         ("[]", "expect leader 3\n", 1, "unexpected"),
-        ("[]", CRASH, 0, "violates: nothing new"),
+        ("[]", CRASH, 0, "passed: nothing new"),
         ("[]", CRASH + "timeout 3\n", 4, "inconclusive: a known finding ends the run at line 8"),
     ],
 )

@@ -32,7 +32,13 @@ def searched(rung=GUIDED, **fields):
 
 
 def plan(*results, left=(), events=(), features=(), shortfalls=(), **fields):
-    subject = Fake(kind="core", events={*events}, features_to_exercise=features)
+    subject = Fake(
+        kind="core",
+        events={*events},
+        features_to_exercise=features,
+        why_unsearchable=None,
+        milestones=(),
+    )
     subject.shortfalls, subject.plan = lambda: shortfalls, lambda _: [GUIDED]
     planned = *(result.rung for result in results), *left
     return PlanResult(subject=subject, planned=planned, results=results, **fields)

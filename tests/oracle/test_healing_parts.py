@@ -119,7 +119,7 @@ def test_the_symptom_depends_on_the_goal(unmet, key):
 
 def test_a_message_of_an_unknown_kind_leaves_the_symptom_open():
     repeated = [*deliveries(ENTRIES), delivery_of(sent(REFUSAL, is_known=False))]
-    assert symptom_of(RunningCluster(run_in(LED)), LAGS, repeated) == ("", "")
+    assert symptom_of(RunningCluster(run_in(LED)), LAGS, repeated) == ("", "", "")
 
 
 # --- exemptions ----------------------------------------------------------------------------------

@@ -19,7 +19,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Sequence
 from contextlib import suppress
 from dataclasses import replace
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from model_check.drive.consequences.monitor import ConsequenceChecker
 from model_check.drive.goals import GoalDriver, RunEnded
@@ -33,8 +33,10 @@ from model_check.findings.cost import (
     SAFETY_VIOLATIONS,
     rank,
 )
+from model_check.findings.stall import Stall
+from model_check.kernel.counterexample import Replay
 from model_check.kernel.monitor import TOTALITY
-from raft_ref import ClientRequest, NodeState, ReadRequest, Restart
+from raft_ref import ClientRequest, Leader, NodeState, ReadRequest, Restart
 from spec.monitor.checker import RuleChecker
 from spec.monitor.run import MonitoredStep, RuleViolation
 from spec.properties import PROPERTIES
@@ -104,6 +106,19 @@ def effective_breaches(
         if not breach.rule.id.endswith("-DURABLE")
         or breach.action <= last_restart.get(breach.node, 0)
     ]
+
+
+def cannot_explain_stall(breach: RuleViolation, run: Replay[Any, Any, Any, Any]) -> bool:
+    """Whether ``run`` ends with a stuck read, to which ``breach`` is unrelated.
+
+    A read counts as stuck only once all members follow a leader and have caught up. So a liveness
+    rule matters only at the reader or at a leader.
+    """
+    stall = run.violation
+    if not (isinstance(stall, Stall) and stall.read and breach.rule.serves_liveness):
+        return False
+    leads = isinstance(run.last[breach.node - 1].role, Leader)
+    return breach.node != stall.read.server and not leads
 
 
 def rules_to_blame(

@@ -266,11 +266,7 @@ class GuidedSearch(Generic[MessageT]):
         """Take the moves of one run, count their coverage, and keep a copy at each discovery. The
         arguments are the fields of `_NextRun`."""
         run, coverage = environment.run, self.coverage
-        milestones = [
-            milestone
-            for milestone in run.servers.checks.milestones
-            if milestone.name not in coverage.milestones
-        ]
+        milestones = self._unreached_milestones(run)
         last: dict[NodeId, Hashable] = {}
         idle, situations = 0, run.observer(SituationObserver)
         step: MonitoredStep | None = None
@@ -298,7 +294,7 @@ class GuidedSearch(Generic[MessageT]):
                 environment.notice(step, count)
                 if self._is_discovery(step, situation, count, last):
                     discovery = situation
-                self._note_milestones(milestones, cast(RaftStep, step), len(run.moves))
+                self._note_milestones(milestones, step, len(run.moves))
             idle = idle + 1 if len(run.moves) == taken else 0
             if idle == MOST_IDLE:
                 coverage.skipped += max(0, until - coverage.steps)
@@ -310,7 +306,14 @@ class GuidedSearch(Generic[MessageT]):
             ):
                 self._keep(discovery, environment.with_run(run.copy()))
 
-    def _note_milestones(self, unreached: list[RaftMilestone], step: RaftStep, moves: int) -> None:
+    def _unreached_milestones(self, run: Run[MessageT]) -> list[RaftMilestone]:
+        reached = self.coverage.milestones
+        return [each for each in run.servers.checks.milestones if each.name not in reached]
+
+    def _note_milestones(
+        self, unreached: list[RaftMilestone], taken: MonitoredStep, moves: int
+    ) -> None:
+        step = cast(RaftStep, taken)
         for milestone in [candidate for candidate in unreached if candidate.reached_by(step)]:
             self.coverage.milestones[milestone.name] = moves
             unreached.remove(milestone)

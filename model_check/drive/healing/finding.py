@@ -59,7 +59,8 @@ def with_stall(
     unmet = next(filter(None, (end.outlasting for end in cycle)), period_ends[last].unmet)
     repeated = stuck.moves[len(period_ends[first].run.moves) :]
     symptom = symptom_of(RunningCluster(stuck, stall.down), unmet, repeated)
-    stall = replace(stall, goal=unmet.words, key=unmet.key, read=unmet.read, promise=unmet.promise)
+    goal = _describe_goal(RunningCluster(run, stall.down), unmet)
+    stall = replace(stall, goal=goal, key=unmet.key, read=unmet.read, promise=unmet.promise)
     links = f"all links work but those of {servers_text(stall.down)}" if stall.down else ""
     words = [
         f"from action {stall.begins + 1} on, {links or 'all links work'}, and timers fire fairly"
@@ -81,9 +82,20 @@ def with_stall(
         cycle=cycle_start,
         is_exact=exact is not None,
         symptom=symptom.key,
+        other_symptom=symptom.other_key,
         obstacle=symptom.words,
     )
     return run
+
+
+def _describe_goal(cluster: RunningCluster, unmet: UnmetGoal) -> str:
+    """Return the missed goal in words that fit the end of the shown run, where a server may lead
+    although the cluster has no working leader."""
+    if unmet.key != "no-leader" or not (leaders := cluster.leaders()):
+        return unmet.words
+    if all(map(cluster.is_removed, leaders)):
+        return f"no leader is elected in place of {servers_text(leaders)}, which has lost its vote"
+    return "no leader keeps a quorum in its term"
 
 
 def _equal_pairs(keys: Sequence[Hashable]) -> Iterator[tuple[int, int]]:

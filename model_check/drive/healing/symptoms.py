@@ -8,13 +8,14 @@ further finding. So stalls are grouped by their *symptom*, which the repeated me
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
 from model_check.drive.healing.cluster import RunningCluster
 from model_check.drive.healing.exemptions import acknowledged, arrived
 from model_check.drive.healing.unmet import UnmetGoal
 from model_check.drive.run import RunMove
+from model_check.findings.stall import NON_VOTER_SILENT
 from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
@@ -36,6 +37,8 @@ class StallSymptom(NamedTuple):
     key: str = ""
     """The stable name, which baselines store."""
     words: str = ""
+    other_key: str = ""
+    """The name of a less exact symptom that the cluster shows too."""
 
 
 def symptom_of(
@@ -81,13 +84,47 @@ def _of_election(cluster: RunningCluster, messages: Sequence[Message]) -> StallS
         and (reply.destination, isinstance(reply, RequestVoteReply)) == (node, is_vote)
     }
     vote = "vote" if is_vote else "pre-vote"
+    first = _of_first_missing_vote(cluster, own, replies, vote)
+    silent = {request.destination for request in own} - replies.keys()
+    decisive = _of_silent_voters(cluster, node, silent, vote)
+    return decisive._replace(other_key=first.key) if decisive else first
+
+
+def _of_silent_voters(
+    cluster: RunningCluster, node: NodeId, silent: set[NodeId], vote: str
+) -> StallSymptom | None:
+    """Return the symptom if ``node`` cannot win without the ``silent`` servers. A refusal then
+    explains nothing: it may come from a rival candidate, who is just as stuck."""
+    members, last = cluster.members(node), cluster.last_entry(node)
+    willing = frozenset(voter for voter in cluster.up if cluster.last_entry(voter) <= last)
+    if not members.is_quorum(willing):
+        return None
+    silent = {*filter(members.is_voter, silent & willing)}
+    unaware = {voter for voter in silent if not cluster.members(voter).is_voter(voter)}
+    ignores = f"ignores the {vote} requests of S{node}"
+    if not members.is_quorum(willing - unaware):
+        words = f"S{min(unaware)} has not learnt that it is a voter, and {ignores}"
+        return StallSymptom(NON_VOTER_SILENT, words)
+    if not members.is_quorum(willing - silent):
+        return StallSymptom("vote-ignored", f"S{min(silent - unaware)} {ignores}")
+    return None
+
+
+def _of_first_missing_vote(
+    cluster: RunningCluster,
+    own: Sequence[RequestVote | PreVote],
+    replies: Mapping[NodeId, RequestVoteReply | PreVoteReply],
+    vote: str,
+) -> StallSymptom:
+    """Return why the first server that could grant a candidate's ``own`` requests does not."""
+    node = own[0].source
     for voter in sorted({request.destination for request in own}):
         reply = replies.get(voter)
         if (reply and reply.vote_granted) or cluster.last_entry(voter) > cluster.last_entry(node):
             continue
         if reply is None:
             return StallSymptom("vote-ignored", f"S{voter} ignores the {vote} requests of S{node}")
-        if not is_vote and reply.term > max(request.term for request in own):
+        if isinstance(reply, PreVoteReply) and reply.term > max(request.term for request in own):
             if cluster.term(node) >= reply.term:
                 words = f"S{node} adopts the later term for which S{voter} refuses its pre-vote"
                 return StallSymptom("pre-vote-overtaken", f"{words}, and falls behind again")

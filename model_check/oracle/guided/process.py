@@ -30,6 +30,8 @@ class SharedProcess:
         refused."""
         self.sent: set[str] = set()
         """The kinds of the messages that its servers have sent."""
+        self.provided: set[str] = set()
+        """The fields and events that it has provided with any of the drawn settings."""
         self.generation = 0
         """The number of times that all servers were replaced."""
         self.prefetch: Prefetch | None = None
@@ -66,6 +68,7 @@ class SharedProcess:
         self.generation += 1
         try:
             self.resetting(age, settings, lambda: self.cluster.begin_at(age))
+            self.provided |= self.cluster.init.provided
             return StepReader.of(self._adapter, self.cluster)
         except (AgeRefused, OptionsRefused):
             return None

@@ -54,6 +54,8 @@ CHECKS: dict[AdapterCheck, str] = {
 }
 """The claim of each check, in their order."""
 
+NO_MESSAGE = "no server sent a message: election_timeout must start an election"
+
 RANDOM_RUNS = 3
 REPETITIONS = 12
 """An event that leads to a new fingerprint so often in a row probably does so for ever."""
@@ -257,7 +259,7 @@ def _record_custom_events(
 def _shortfalls(result: SelfTest) -> Iterator[str]:
     states = [step.result.state for step in result.steps]
     if not result.kinds and result.adapter.servers > 1:
-        yield "no server sent a message: election_timeout must start an election"
+        yield NO_MESSAGE
     elif "role" not in result.hidden and not any(
         isinstance(state.role, Leader) for state in states
     ):

@@ -164,12 +164,15 @@ class SimulationSearch(ContinuingSearch[ForeignMessage]):
         """Return a simulated run, taken again with all checks. A suspected stall gets a fault-free
         phase."""
         run, coverage = self._begin(servers).resume(), self.coverage
+        milestones = self._unreached_milestones(run)
         for move in replayed_moves(returned, run):
             self._before_each()
-            run.take(move)
+            step = run.take(move)
             coverage.steps += 1
             if run.violated is not None and not self._goes_on_after(run):
                 break
+            if step is not None:
+                self._note_milestones(milestones, step, len(run.moves))
         coverage.runs += 1
         coverage.undecided |= run.checker.rules.undecided
         coverage.extent = greatest([coverage.extent, extent_of(run, 0)])

@@ -49,7 +49,7 @@ def against_caveats(against: AgainstPart | None) -> Iterator[Caveat]:
 
 def with_base(text: VerdictText, against: AgainstPart) -> VerdictText:
     """Return ``text`` with rows on its base. If all violations are old, the verdict becomes
-    "violates: nothing new": the check passes, but the implementation does not conform."""
+    "violates": the check passes, but the implementation does not conform."""
     new = f"{against.base} does not show these findings when it takes their runs"
     rows = [("new", new)] if text.findings else []
     text = replace(

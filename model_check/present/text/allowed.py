@@ -31,7 +31,7 @@ _OLD_VOTE = "keeping a vote into a new term"
 _LOSER = "a defeated candidate clearing its vote"
 _RESUMES = "standing again in the same term"
 _FORMER_LEADER = "voting at once for the former leader"
-_NON_MEMBERS = "refusing candidates that are no voters"
+_NON_MEMBERS = "withholding a vote when either server seems to be no voter"
 _AFTER_SNAPSHOT = "voting right after a snapshot"
 _BY_VOTE = "learning commits from vote messages"
 _SUCCESSOR = "a departing leader waking a successor that may lag"
@@ -72,7 +72,7 @@ ALLOWED: Mapping[str, str] = {
     "loser-forgets-its-vote": _LOSER,
     "moves-its-vote-to-the-leader": _LEADER_AS_VOTE,
     "names-an-earlier-leader": "redirecting clients to a former leader",
-    "non-voter-does-not-vote": "a non-voter ignoring candidates",
+    "non-voter-does-not-vote": _NON_MEMBERS,
     "non-voter-stands": "a non-voter starting an election",
     "nonvoter-keeps-its-vote": "a non-voting candidate voting for another",
     "passes-on-a-reported-commit": _REPORTED,

@@ -24,12 +24,15 @@ Caveat: TypeAlias = tuple[str, ...]
 For example: ``("limits", "3 kinds of step never occurred", "3 kinds not reached")``.
 """
 
-STILL_PASSES = ", so the check passes"
-"""Ends the headline of the verdict "violates" if no violation is new: each occurs before the user's
-change too, or is in the user's list of accepted findings."""
-
 FIRST_ONLY: AnswerRow = "limits", "this check ends at its first finding, so there may be worse ones"
 """The caveat of a check that stops as soon as it finds a violation."""
+
+
+def word_without_findings(verdict: str) -> str:
+    """Return the first word of an answer that has no finding to show. The verdict "violates" then
+    means that each violation is accepted or older than the user's change, and its exit code is 0.
+    """
+    return "passed" if verdict == "violates" else verdict
 
 
 class KeyStep(NamedTuple):

@@ -2,7 +2,7 @@
 
 A *baseline* is a file of known findings that the user accepts, so that CI fails only on new
 findings. The output counts the entries that were seen again, and names the entries that were not
-seen (perhaps the bug is fixed) or that this command has added.
+seen (their bugs are rare, or fixed) or that this command has added.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ def baseline_rows(
     yield from (("not seen", str(entry)) for entry in unseen if is_complete)
 
 
-def _entries_caveat(label: str, entries: Mapping[int, Signature]) -> Caveat:
+def _entries_caveat(label: str, entries: Mapping[int, Signature], remark: str = "") -> Caveat:
     """Return a row that names ``entries`` by their number in the file, since their text is long."""
     names = {
         index + 1: "crash" if entry.violates == TOTALITY else entry.violates
@@ -43,7 +43,7 @@ def _entries_caveat(label: str, entries: Mapping[int, Signature]) -> Caveat:
     }
     listing = ", ".join(f"{index} ({name})" for index, name in names.items())
     text = f"baseline {'entries' if len(names) > 1 else 'entry'} {listing}"
-    return label, listing and text, count(len(names), "known finding")
+    return label, listing and text + remark, count(len(names), "known finding") + remark
 
 
 def with_baseline(
@@ -51,7 +51,7 @@ def with_baseline(
 ) -> VerdictText:
     """Return ``text`` with rows on its baseline, whose entries were ``before`` at the start.
 
-    If only known findings were seen, the verdict becomes "violates: nothing new": the check passes,
+    If only known findings were seen, the verdict becomes "violates": the check passes,
     but the implementation does not conform.
     """
     baseline = text.setup.baseline
@@ -61,7 +61,9 @@ def with_baseline(
     unseen = {
         index: entry for index, entry in enumerate(baseline) if is_complete and index not in known
     }
-    limits = _entries_caveat("not seen", unseen), _entries_caveat("added", added), *text.limits
+    # Entries steer the search away from known bugs, so even their own seed may miss them.
+    missed = _entries_caveat("not seen", unseen, ": no sign of a fix, since runs vary")
+    limits = missed, _entries_caveat("added", added), *text.limits
     rows += (("added", str(entry)) for entry in added.values())
     text = replace(text, rows=(*rows, *text.rows), known=known)
     if known and text.verdict in ("conforms", "played", "not reproduced"):

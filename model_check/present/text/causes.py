@@ -17,6 +17,7 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import Any
 
+from model_check.drive.consequences.causes import cannot_explain_stall
 from model_check.findings.conditions import LEADER_WITHOUT_VOTE, OLD_CLUSTER, essential
 from model_check.findings.cost import (
     CONSEQUENCES,
@@ -46,6 +47,7 @@ from model_check.present.text.wording import plain, plain_mismatch
 from model_check.present.text.worst_cases import at_worst
 from model_check.raft.age import age_of
 from model_check.raft.monitored import core_steps
+from spec.extensions.reads.rules import REPLIED_REQUEST
 from spec.monitor.run import RuleViolation
 from spec.rules import RULES_BY_ID
 
@@ -88,6 +90,8 @@ def decisive_breach(
 
     def is_unrelated(breach: RuleViolation) -> bool:
         """Return whether ``breach`` cannot have contributed to the violation."""
+        if cannot_explain_stall(breach, run):
+            return True
         if needs_crash(breach):  # such as a vote that is not on disk, which only a restart loses
             return next_restart(moments, breach.action) is None
         # A READ- rule concerns only the answers to reads, so it explains no other safety property.
@@ -160,8 +164,12 @@ class ExplainedRun:
 
     def headline(self, verdict: str) -> str:
         """Return the first line of the output, for the case that this is the worst cause."""
-        name = "" if verdict == "failed-step" else f"{self._violation.property} "
-        start = f"{verdict}: {name}after {count(len(self.run.moments), 'action')}"
+        name, actions = self._violation.property, count(len(self.run.moments), "action")
+        if name == TOTALITY:
+            return f"{verdict.removesuffix('-step')}: a run of {actions} {self.harm}"
+        if isinstance(self._violation, PromiseViolation):
+            name = f"the promise {self._violation.promise.name}"
+        start = f"{verdict}: {name} after {actions}"
         who = f"S{self.breach.node}" if self.breach else "a server"
         return f"{start}: {self.harm or f'{who} breaks this rule'}"
 
@@ -181,6 +189,8 @@ class ExplainedRun:
             briefer = [details if self._violation.property == TOTALITY else f"{lead}: {details}"]
         else:
             title = risk_of(names, self.harmful)
+            if len(names) == 1 and self.breach and self.breach.mismatch.conjunct == REPLIED_REQUEST:
+                title = "a read may be lost: a reply has an id or a receiver that fits no request"
             lead = f"breaks {', '.join(names)}" if is_minor else ", ".join(names)
             details = f"{title}; {search}" if search else title
             brief_risk = f"no data is at risk; {at_worst(names)}" if is_minor else title
@@ -237,12 +247,15 @@ class ExplainedRun:
         violation, rules = self._violation, self._rules
         if promise := promise_of(violation):
             yield "promise", str(promise)
-        if rules:
+        is_stall = isinstance(violation, Stall)
+        if rules and not is_stall:
             yield rule_row(rules[0])
         elif isinstance(violation, Stall) and violation.key == "leader-ignored":
             yield "property", "A candidate follows the leader of its term (§5.2)."
         elif violation.property != TOTALITY and not promise:
             yield "property", " ".join(statement_of(violation.property).split("\n\n")[0].split())
+        if rules and is_stall:  # The run does not show that the stall needs this breach.
+            yield "suspect", rule_row(rules[0])[1]
         if age := age_of(self.run.initial):
             yield "start", f"all servers begin in {age}"
         yield from (("also breaks", name) for name in rules[1:])

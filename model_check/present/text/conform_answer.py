@@ -12,18 +12,19 @@ accepted findings (``text.known``), or also occurs before the user's change (``t
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from model_check.findings.cost import Cost, rank
 from model_check.findings.settings import settings_phrase
+from model_check.findings.stall import Stall
 from model_check.kernel.actions import Deliver
 from model_check.libraries.catalogue import choice_of
 from model_check.oracle.foreign.finding import Finding, monitored_steps
 from model_check.oracle.schedules.writer import schedule_text
 from model_check.oracle.wire.messages import ForeignMessage, understood
 from model_check.present.text.allowed import allowed_by_rule, allowed_caveat
-from model_check.present.text.answer import STILL_PASSES, AnswerCause, Caveat, ShortAnswer
+from model_check.present.text.answer import AnswerCause, Caveat, ShortAnswer, word_without_findings
 from model_check.present.text.causes import ExplainedRun, decisive_breach, harmful_rules
 from model_check.present.text.commands import chosen_properties, replay_command
 from model_check.present.text.known import known_caveat, marked
@@ -50,7 +51,7 @@ def conform_answer(text: VerdictText) -> ShortAnswer:
     """Return the short answer: the verdict, its causes and caveats, and a run to save per cause."""
     setup, worst = text.setup, worst_findings(text)
     explained = [explained_finding(text, *text.costed[index]) for index in worst]
-    headline = f"{text.verdict}: {plain(text.otherwise)}"
+    headline = f"{word_without_findings(text.verdict)}: {plain(text.otherwise)}"
     if worst:
         # The verdict is that of the first finding, as in the verbose text.
         headline = explained[0].headline(verdict_on_finding(text.findings[0]))
@@ -69,13 +70,13 @@ def conform_answer(text: VerdictText) -> ShortAnswer:
         words = f"{settings_phrase(text.simplest_settings)} (reduced from the schedule's)"
         causes[0] = replace(causes[0], settings=(), rows=[("occurs", words), *causes[0].rows])
     return ShortAnswer(
-        headline=headline + STILL_PASSES if is_pass and is_known else headline,
+        headline=text.tolerance or headline,
         is_pass=is_pass,
         causes=causes,
         checked=f"{name}{project_file_phrase(setup.adapter)}: {text.scope}",
         caveats=[known_caveat(known), *_caveats(text), *map(_commit_by_vote_hint, explained)],
         effort=text.effort,
-        advice="" if worst else advice,
+        advice=_advice_on_findings(text) if worst else advice,
         replay=[*replay_command(setup, "1.txt")] if worst else (),
         runs={
             f"{number}.txt": schedule_text(setup, text.findings[index].run)
@@ -84,18 +85,30 @@ def conform_answer(text: VerdictText) -> ShortAnswer:
     )
 
 
+def _advice_on_findings(text: VerdictText) -> str:
+    if text.tolerance.startswith("inconclusive"):
+        return text.advice_if_undecided
+    if text.setup.baseline and not (text.against or text.tolerance):
+        return "the baseline lacks this; conform --against REVISION tells whether it is an old bug"
+    return ""
+
+
 def marked_cause(run: ExplainedRun) -> AnswerCause:
     """Return the cause that ``run`` shows, with its names if it is a known bug."""
     return marked(run.cause(), run.cost.known if run.cost else ())
 
 
 def worst_findings(text: VerdictText) -> list[int]:
-    """Return the index in ``text.findings`` of each cause's worst finding, the worst cause first.
+    """Return the index in ``text.findings`` of each cause's worst finding, the worst first."""
+    return [indexes[0] for indexes in findings_by_cause(text.findings, text.costs)]
+
+
+def findings_by_cause(findings: Sequence[Finding], costs: Sequence[Cost | None]) -> list[list[int]]:
+    """Return the indexes of each cause's findings, the worst cause and its worst finding first.
 
     If consequences were searched for, the findings are already sorted, and share a `Cost` per
     cause. Otherwise, findings whose runs break the same rule first count as one cause.
     """
-    findings, costs = text.findings, text.costs
     indexes = range(len(findings))
 
     def worst_first(index: int) -> tuple[int, bool]:
@@ -104,10 +117,10 @@ def worst_findings(text: VerdictText) -> list[int]:
             breach and breach.rule.serves_liveness
         )
 
-    worst: dict[object, int] = {}
+    causes: dict[object, list[int]] = {}
     for index in indexes if costs else sorted(indexes, key=worst_first):
-        worst.setdefault(costs[index] if costs else findings[index].labels[-1], index)
-    return [*worst.values()]
+        causes.setdefault(costs[index] if costs else findings[index].labels[-1], []).append(index)
+    return [*causes.values()]
 
 
 def explained_finding(text: VerdictText, finding: Finding, cost: Cost | None) -> ExplainedRun:
@@ -142,7 +155,9 @@ def _caveats(text: VerdictText) -> Iterator[Caveat]:
         yield "not judged", "the rules (--no-rules)"
     else:
         label, whole, *briefer = allowed_caveat(text.setup.profile)
-        if whole and text.findings:
+        if whole and any(isinstance(finding.violation, Stall) for finding in text.findings):
+            whole += ". These risk no data, but a stall that follows from one is still a bug"
+        elif whole and text.findings:
             whole += ". The findings go beyond these"
         yield label, whole, *briefer
     reasons = {

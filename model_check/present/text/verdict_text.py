@@ -46,7 +46,7 @@ from model_check.oracle.schedules.writer import schedule_text
 from model_check.oracle.setup import ForeignSetup, reported_rules
 from model_check.present.json.against import AgainstPart
 from model_check.present.pytest_file import Redoing, as_foreign_pytest
-from model_check.present.text.answer import STILL_PASSES, Caveat
+from model_check.present.text.answer import Caveat, word_without_findings
 from model_check.present.text.crashes import harm_of_failure
 from model_check.present.text.departures import describe_departures, notes_on_departures
 from model_check.present.text.locations import location_annotations, location_rows
@@ -114,6 +114,8 @@ class VerdictText:
     """The next step after a pass."""
     advice_if_undecided: str = CHECK_ADAPTER
     """The next step if the check has neither passed nor found anything."""
+    tolerance: str = ""
+    """The first line if there are findings, but ``--fail-on`` tolerates them all."""
 
     @property
     def all_rows(self) -> list[tuple[str, str]]:
@@ -139,8 +141,8 @@ class VerdictText:
     def headline(self) -> str:
         """The verdict, with the first finding if there is one."""
         if self.findings:
-            return describe_finding(*self.costed[0])
-        return f"{self.verdict}: {self.reason}{STILL_PASSES if self.verdict == 'violates' else ''}"
+            return "\n".join(filter(None, (self.tolerance, describe_finding(*self.costed[0]))))
+        return f"{word_without_findings(self.verdict)}: {self.reason}"
 
     @property
     def reason(self) -> str:

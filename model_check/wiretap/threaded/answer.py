@@ -14,17 +14,19 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from model_check.findings.cost import CONSEQUENCES
+from model_check.findings.promises import is_promise
 from model_check.findings.settings import settings_phrase
 from model_check.findings.severity import severity_of
 from model_check.findings.stall import PROGRESS
+from model_check.kernel.monitor import TOTALITY
 from model_check.present.text.against import against_caveats, against_rows
 from model_check.present.text.answer import (
     FIRST_ONLY,
-    STILL_PASSES,
     AnswerCause,
     AnswerRow,
     Caveat,
     ShortAnswer,
+    word_without_findings,
 )
 from model_check.present.text.baseline import baseline_rows
 from model_check.present.text.known import known_caveat, marked
@@ -71,8 +73,13 @@ def threaded_answer(report: ThreadedReport, outcome: ThreadedOutcome) -> ShortAn
 
 
 def _headline(report: ThreadedReport) -> str:
-    is_accepted = report.verdict == "violates" and not report.causes
-    return f"{report.verdict}: {report.reason}{STILL_PASSES if is_accepted else ''}"
+    if not report.causes:
+        return f"{word_without_findings(report.verdict)}: {report.reason}"
+    name = report.causes[0].violates
+    if name == TOTALITY:
+        return f"failed: {report.reason.replace(name, 'a server fails', 1)}"
+    words = "a documented promise" if is_promise(name) else name
+    return f"{report.verdict}: {report.reason.replace(name, words, 1)}"
 
 
 def threaded_lines(report: ThreadedReport, outcome: ThreadedOutcome) -> Iterator[str]:

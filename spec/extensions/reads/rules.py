@@ -20,6 +20,8 @@ from spec.rule_forms import Mismatch, rule
 from spec.rule_text import current_term_text
 
 _ANY_READS = "read_index|lease_reads"
+REPLIED_REQUEST = "the request replied to"
+"""The part of READ-REPLY that a reply with a wrong id or receiver breaks."""
 
 
 @rule(
@@ -182,9 +184,7 @@ def read_reply(step: ObservedStep) -> Mismatch | None:
         read = read_evidence(step).requested(reply.destination, reply.id)
         request = f"request {reply.id} of S{reply.destination}"
         if read is None:
-            return Mismatch(
-                "the request replied to", "one that has arrived", request, key="replied-request"
-            )
+            return Mismatch(REPLIED_REQUEST, "one that has arrived", request, key="replied-request")
         if read.given_index is not None and reply.index >= read.given_index:
             continue
         if read.given_index is not None and read.inherited_index is None:
@@ -200,6 +200,10 @@ def read_reply(step: ObservedStep) -> Mismatch | None:
                 role,
                 key="replier-role",
             )
+        if not read.is_confirmed and read.id != reply.id:
+            expected = f"a confirmed request of S{reply.destination}"
+            found = f"the id {reply.id}, while its request {read.id} still waits"
+            return Mismatch(REPLIED_REQUEST, expected, found, key="request-round")
         if not read.is_confirmed:
             return _early_round(step, request, f"after round {read.round}", key="request-round")
         if reply.index < max(read.commit_index, read.inherited_index):

@@ -1,0 +1,26 @@
+"""The faults that an adapter does not cause, and about which a pass therefore says nothing."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator
+
+from model_check.oracle.adapter.declarations import INITIAL_SNAPSHOT
+from model_check.present.text.notes import Note
+
+FAULTS = {
+    "restart": "restarts",
+    "disk": "crashes before a write",
+    "apply_turn": "lagging apply",
+    INITIAL_SNAPSHOT: "high terms and indexes",
+}
+"""Each fault, by the name that an adapter must provide for it."""
+
+
+def notes_on_left_out(provided: Collection[str], left_out: Collection[str]) -> Iterator[Note]:
+    """Yield a note on the faults that the adapter lacks, and on its own list of omissions."""
+    lacking = {name: fault for name, fault in FAULTS.items() if name not in provided}
+    with_names = (f"{fault} (no {name})" for name, fault in lacking.items())
+    if whole := ", ".join([*with_names, *left_out]):
+        brief = ", ".join([*lacking.values(), *left_out])
+        caveat = "left out", f"by the adapter: {whole}", brief
+        yield Note(f"the adapter leaves out {whole}", caveat=caveat)

@@ -1,0 +1,52 @@
+"""Phrases of the answers that must not mislead."""
+
+from types import SimpleNamespace
+
+import pytest
+
+from model_check.kernel.monitor import TOTALITY, Violation
+from model_check.oracle.describe import describe_message
+from model_check.present.text.allowed import allowed_by_rule
+from model_check.present.text.causes import ExplainedRun
+from raft_ref import Members, Receive, Send
+from raft_ref.messages import ReadIndex, ReadIndexReply
+from spec.describe import members_text
+from spec.extensions.reads.evidence import ReadEvidence
+from spec.extensions.reads.rules import REPLIED_REQUEST, read_reply
+from spec.monitor.profiles import DEPARTURES, Profile
+from spec.observation.evidence import Evidence
+from spec.observation.monitor_state import MonitorState
+from spec.observation.observed_step import observe
+from tests.oracle.test_legal_habits import sent
+from tests.support.observed_steps import LED
+
+
+@pytest.mark.parametrize(("name", "is_shown"), [("TimeoutNow", False), ("Timeout", True)])
+def test_a_librarys_name_is_shown_only_if_it_differs(name, is_shown):
+    assert (f"[{name}]" in describe_message(sent("raft.TimeoutNow", term=1, name=name))) == is_shown
+
+
+def test_an_empty_configuration():
+    assert members_text(Members(frozenset())) == "no voters"
+
+
+def test_deviations_that_fit_the_same_step_have_one_description():
+    names = "refuses-strangers", "non-voter-does-not-vote"
+    first, second = (allowed_by_rule(Profile("", (DEPARTURES[name],))) for name in names)
+    assert first == second
+
+
+@pytest.mark.parametrize(("replied", "is_other_id"), [(7, False), (3, True)])
+def test_a_reply_with_another_id_is_not_described_by_rounds(replied, is_other_id):
+    leader = MonitorState(1, Members.all_voting((1, 2, 3)), LED, Evidence(reads=ReadEvidence()))
+    request = ReadIndex(source=2, destination=1, term=1, id=7)
+    reply = ReadIndexReply(source=1, destination=2, term=1, id=replied, index=1)
+    mismatch = read_reply.check(observe(leader, Receive(request), LED, (Send(reply),)))
+    assert (mismatch.key, mismatch.conjunct == REPLIED_REQUEST) == ("request-round", is_other_id)
+
+
+def test_the_first_line_of_a_crash(monkeypatch):
+    monkeypatch.setattr(ExplainedRun, "_lesser_harm", None)
+    run = SimpleNamespace(violation=Violation(TOTALITY, "panic"), moments=range(3))
+    headline = ExplainedRun(run, None).headline("failed-step")
+    assert headline == "failed: a run of 3 actions crashes a server"

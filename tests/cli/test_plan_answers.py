@@ -1,0 +1,131 @@
+"""The answers of the plan of ``conform``: first lines, omissions, sizes, files and progress."""
+
+import json
+import sys
+from dataclasses import replace
+from types import SimpleNamespace
+
+import pytest
+
+from model_check.cli import ladder as cli_ladder
+from model_check.cli.main import run
+from model_check.ladder import foreign
+from model_check.ladder.features import ALL_FEATURES
+from model_check.ladder.foreign_searches import AdapterSearches
+from model_check.ladder.plan import ladder, with_servers
+from model_check.ladder.verdict import PlanResult
+from model_check.oracle.adapter.cluster import Adapter
+from model_check.oracle.adapter.process import AdapterFailed
+from model_check.raft.bounds import Bounds
+from raft_ref.adapter import AdapterServer
+from tests.ladder.test_ladder import TOY as TOY_FILE
+from tests.ladder.test_surveys import guided
+from tests.support import in_process
+from tests.support.answers import details_in, flat
+from tests.support.paths import ROOT
+
+TOY = "--", sys.executable, TOY_FILE
+QUICK = "conform --depth quick --workers 1"
+TWO_VOTES = f"{QUICK} --option bug=votes-twice"
+
+
+@pytest.fixture(autouse=True)
+def started(monkeypatch):
+    """The sizes of the clusters that are started, in a plan of a few hundred steps."""
+    sizes = set()
+
+    def start(adapter):
+        sizes.add(adapter.servers)
+        return in_process.start(adapter)
+
+    rungs = guided("adapter", 400), replace(guided("adapter", 50), bounds=Bounds(servers=2))
+    monkeypatch.setattr(Adapter, "start", start)
+    monkeypatch.setattr("model_check.oracle.self_test.checks.RANDOM_RUNS", 1)
+    monkeypatch.setattr("model_check.ladder.subject.ladder", lambda *_, **__: rungs)
+    monkeypatch.setattr("model_check.ladder.costs.STEPS", {"quick": 300})
+    return sizes
+
+
+def test_a_pass_names_what_the_adapter_leaves_out(answer, monkeypatch):
+    monkeypatch.setattr(AdapterServer, "left_out", lambda _: ["witnesses"])
+    skeleton = ROOT / "model_check/oracle/skeletons/python/adapter.py"
+    text = flat(answer(0, QUICK, "--", sys.executable, skeleton))
+    omitted = text.partition("left out")[2]
+    assert all(
+        each in omitted for each in ("crashes before a write", "lagging apply", "witnesses")
+    ), text
+    assert "restarts" not in omitted
+    assert "batch" not in text
+
+
+def test_no_search_leaves_a_fixed_size(answer, started):
+    assert "only 3 servers" in answer(1, f"{TWO_VOTES} --servers 3", *TOY)
+    assert started == {3}
+
+
+def test_the_self_test_has_the_fixed_size_too(started):
+    assert run([*QUICK.split(), "--servers=2", *map(str, TOY)]) == 0
+    assert started == {2}
+
+
+@pytest.mark.parametrize("servers", [1, 2, 3, 5, 7])
+def test_a_plan_of_one_size_keeps_its_random_runs(servers):
+    whole = ladder("adapter", "deep", ALL_FEATURES, simulates=True)
+    fixed = with_servers(whole, servers)
+    assert {rung.bounds.servers for rung in fixed} == {servers}
+    random = {rung.name for rung in whole if rung.name.startswith(("random", "simulated"))}
+    assert random <= {rung.name for rung in fixed}
+    assert all(rung.is_resized != (rung in whole) for rung in fixed)
+
+
+def test_nothing_is_searched_if_no_server_sends_a_message(answer, monkeypatch, tmp_path):
+    monkeypatch.setattr("model_check.oracle.self_test.checks.SelfTest.kinds", {})
+    monkeypatch.delattr(AdapterSearches, "search")
+    files = [f"--{kind}={tmp_path / kind}" for kind in ("json", "junit", "html")]
+    text = flat(answer(4, QUICK, *files, *TOY))
+    assert text.startswith("inconclusive: nothing was searched, since in the self-test no server")
+    assert json.loads((tmp_path / "json").read_text())["verdict"] == "inconclusive"
+
+
+@pytest.mark.parametrize(("doubt", "code", "word"), [(None, 0, "passed"), ("x", 4, "inconclusive")])
+def test_tolerated_findings_begin_with_the_word_of_the_exit_code(
+    answer, monkeypatch, doubt, code, word
+):
+    monkeypatch.setattr("model_check.findings.cost.Cost.fails", False)
+    monkeypatch.setattr(PlanResult, "why_worse_may_be_missed", doubt)
+    text = answer(code, f"{TWO_VOTES} --fail-on safety", *TOY)
+    assert text.startswith(f"{word}: no finding is bad enough for --fail-on safety")
+    assert details_in(text).startswith(f"{word}: ")
+
+
+def test_a_failure_of_the_adapter_is_shown_beside_findings(answer, monkeypatch):
+    test, failure = foreign.self_test, AdapterFailed("a field is unknown")
+    monkeypatch.setattr(foreign, "self_test", lambda *given: replace(test(*given), failure=failure))
+    assert "adapter has failed, too: a field is unknown" in flat(answer(1, TWO_VOTES, *TOY))
+
+
+def test_saved_runs_have_the_numbers_of_their_causes(answer, tmp_path):
+    text = answer(1, f"{TWO_VOTES} --save-schedule", f"{tmp_path}/saved/", *TOY)
+    numbers = sorted(path.name.partition("-")[0] for path in (tmp_path / "saved").iterdir())
+    assert "[2]" not in text
+    assert numbers[:2] == ["01", "01.2"]
+    assert numbers[-1].startswith("01.")
+
+
+def test_the_milestones_in_a_findings_run_count_as_reached(answer, monkeypatch):
+    monkeypatch.setattr(
+        "model_check.drive.guided.search.GuidedSearch._note_milestones", lambda *_: None
+    )
+    assert (
+        " reached election" in flat(details_in(answer(1, TWO_VOTES, *TOY))).split("not reached")[0]
+    )
+
+
+def test_the_estimate_counts_down_and_is_dropped_once_it_is_wrong(monkeypatch):
+    clock = SimpleNamespace(monotonic=iter([0, 0, 5, 80]).__next__)
+    monkeypatch.setattr(cli_ladder, "time", clock)
+    rungs = [guided("adapter", 10_000)] * 10
+    status = cli_ladder._Status(PlanResult(subject=SimpleNamespace(kind="adapter"), planned=rungs))
+    assert str(status).endswith("about 40 s left")
+    assert str(status).endswith("about 35 s left")
+    assert str(status).endswith("slower than estimated (80 s so far)")
