@@ -21,6 +21,8 @@ RUNS = {
     "crash-before-entry": f"{ELECTED}; crash 2",
     "crash-of-leader": f"{ELECTED}; write 2; settle; request 1; settle; crash 1",
     "crash-of-sole-voter": "servers 1; manual writes; timeout 1; request 1; crash 1; timeout 1",
+    "split-writes-of-sole-voter": "servers 1; option split_writes=true; manual writes; timeout 1; "
+    "request 1; crash 1; timeout 1; expect commit 1 = 3",
     "split-writes": "option split_writes=true; timeout 1; settle; request 1; settle; request 1; "
     "timeout 2; settle 2 3; heartbeat 2; settle; expect log 1 = 1 1 2",
 }
@@ -106,8 +108,11 @@ def test_a_crash_can_keep_a_part_of_the_entries(play):
 
 def test_a_crash_can_come_between_a_truncation_and_its_entries(play):
     steps = f"option split_writes=true; {ELECTED}; write 2; settle; request 1; write 1"
-    calls = "state rewrite-log entries sync send apply"
-    assert [play(each, f"{steps}; crash 1")[0] for each in (CORRECT, calls)] == [0, 1]
+    steps += "; crash 1; crash 3; timeout 3; write 3; deliver newest 3 -> 1; write 1"
+    steps += "; deliver newest 1 -> 3"
+    assert play(CORRECT, steps)[0] == 0
+    code, text = play("state rewrite-log entries sync send apply", steps)
+    assert (code, text.startswith("violates: LeaderCompleteness")) == (1, True), text
 
 
 def test_misuse_is_the_adapters_failure_and_names_the_remedy(play, language):

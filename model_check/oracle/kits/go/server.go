@@ -203,6 +203,10 @@ func (h *Host[M, E]) dispatch(event protocol.Event) {
 func (h *Host[M, E]) persist() {
 	if len(h.writes) > 0 {
 		h.completeWrite()
+		if h.blocking > 0 && h.runsAhead() {
+			// The leader was not ahead before this write, so the write has undone an earlier one.
+			h.hasRevealed = true
+		}
 	} else {
 		h.WaitForApply()
 	}

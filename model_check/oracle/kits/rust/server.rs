@@ -232,6 +232,12 @@ impl<N: Node> Server<N> {
         if !self.world().complete_write() {
             let host = self.host.clone();
             self.act(|node| host.wait_for_apply(node));
+            return;
+        }
+        let is_blocked = self.world().blocking > 0;
+        if is_blocked && self.runs_ahead() {
+            // The leader was not ahead before this write, so the write has undone an earlier one.
+            self.world().has_revealed = true;
         }
     }
 
