@@ -17,9 +17,9 @@ def test_an_idle_adapter_runs_to_its_end(tmp_path, monkeypatch):
     assert (tmp_path / "counters").read_text() == "written\n"
 
 
-def test_an_adapter_that_does_not_exit_is_waited_for_once(monkeypatch):
+def test_an_adapter_that_does_not_exit_is_no_longer_waited_for(monkeypatch):
     monkeypatch.setattr(process, "EXIT_TIMEOUT", 0.01)
-    monkeypatch.setattr(process, "_never_exiting", set())
+    monkeypatch.setattr(process, "MOST_MISSED_EXITS", 1)
     for _ in range(2):
         adapter = AdapterProcess(["sleep", "600"])
         adapter.close()

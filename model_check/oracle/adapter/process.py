@@ -9,7 +9,7 @@ import subprocess
 import time
 import weakref
 from codecs import BOM_UTF8
-from collections import deque
+from collections import Counter, deque
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
@@ -51,9 +51,10 @@ _LONGEST_POLL = 3600
 """Seconds. The system call takes milliseconds in 32 bits."""
 EXIT_TIMEOUT = 1.0
 """Seconds within which an idle adapter may exit at the end of its input, before it is killed."""
-_never_exiting: set[tuple[str, ...]] = set()
-"""The commands that have ignored the end of their input. A check starts hundreds of processes, so
-it does not wait for these again."""
+MOST_MISSED_EXITS = 5
+"""The number of such kills in a row after which a command is no longer waited for. It may ignore
+the end of its input, and a check starts hundreds of processes."""
+_missed_exits = Counter[tuple[str, ...]]()
 
 
 @dataclass(eq=False)
@@ -181,7 +182,7 @@ class AdapterProcess:
         """End the process and free its resources. It is killed if it is busy, or does not exit."""
         is_idle = len(self._exchanged) == len(self._requests) and self._process.returncode is None
         try:
-            if is_idle and self._command not in _never_exiting:
+            if is_idle and _missed_exits[self._command] < MOST_MISSED_EXITS:
                 self._end_input()
         finally:
             _close(self._process)
@@ -199,8 +200,7 @@ class AdapterProcess:
                 if not os.read(pipe, _CHUNK):
                     outputs.unregister(pipe)
                     open_pipes.remove(pipe)
-        if open_pipes:
-            _never_exiting.add(self._command)
+        _missed_exits[self._command] = _missed_exits[self._command] + 1 if open_pipes else 0
         # Its children may remain. Until it is waited for, no other group can have its id.
         with suppress(ProcessLookupError, PermissionError):  # macOS, if only zombies are left
             os.killpg(self._process.pid, signal.SIGKILL)

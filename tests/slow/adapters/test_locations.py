@@ -91,7 +91,8 @@ def test_a_planted_bug_and_a_crash_are_located(language):
     write({f"check/{name}": text for name, text in skeleton_files(language).items()})
     for name, old, new in edits:
         plant(f"check/{name}", old, new)
-    commands = {"build": f"cd check; {skeleton.build}", "adapter": f"cd check; {skeleton.run}"}
+    build = skeleton.build.replace("lib/*", "lib/*:.")  # so that javac finds the other package
+    commands = {"build": f"cd check; {build}", "adapter": f"cd check; {skeleton.run}"}
     commit(files | project_file(**commands))
 
     line, dead = plant(rule, RULE, "vote < 99"), line_of(rule, "return false")
