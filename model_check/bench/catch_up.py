@@ -14,6 +14,7 @@ import time
 from dataclasses import dataclass
 from pathlib import Path
 
+from raft_ref.cluster.io.client import ClientError
 from raft_ref.cluster.io.local_cluster import LocalCluster, Member, wait_for
 from raft_ref.cluster.io.sqlite import SqliteStorage
 from raft_ref.cluster.server.commands import as_entry, as_text
@@ -115,18 +116,27 @@ def _set(term: Term, key: str, value: str) -> Entry:
 
 def _changed_leader(cluster: LocalCluster) -> Member:
     """Write something, then restart the leader; returns the leader after that."""
-    first = cluster.wait_for_leader()
-    _write(first)
+    first = _leader_after_a_write(cluster)
     first.kill()
     first.start()
-    leader = cluster.wait_for_leader()
-    _write(leader)
-    return leader
+    return _leader_after_a_write(cluster)
 
 
-def _write(member: Member) -> None:
-    with member.connect() as client:
-        client.call("SET", "written", "x")
+def _leader_after_a_write(cluster: LocalCluster) -> Member:
+    """Return the leader, once it has applied a write."""
+
+    def attempt() -> Member | None:
+        leader = cluster.wait_for_leader(TIMEOUT)
+        try:
+            with leader.connect() as client:
+                client.call("SET", "written", "x")
+        except ClientError as error:
+            if error.code not in ("UNKNOWN", "TRYAGAIN"):
+                raise
+            return None  # on a busy machine, applying the backlog outlasts a request
+        return leader
+
+    return wait_for(attempt, "a write", TIMEOUT)
 
 
 def _numbers(member: Member) -> dict[str, int]:

@@ -9,6 +9,7 @@ import urllib.request
 from collections.abc import Iterator
 from contextlib import ExitStack
 from threading import Thread
+from unittest.mock import patch
 
 import pytest
 from prometheus_client import CollectorRegistry, Counter
@@ -21,19 +22,18 @@ from raft_ref.cluster.io.settings import Address
 
 @pytest.fixture
 def address(monkeypatch: pytest.MonkeyPatch) -> Iterator[Address]:
-    monkeypatch.setattr(metrics_server, "MAX_DURATION", 0.2)
+    monkeypatch.setattr(metrics_server, "MAX_DURATION", 60)
     registry = CollectorRegistry()
     Counter("raft_things", "Things.", registry=registry).inc(3)
     found = Address(HOST, *free_ports(1))
-    loop = asyncio.new_event_loop()
-    server = loop.run_until_complete(serve_metrics(found, registry))
-    thread = Thread(target=loop.run_forever)
-    thread.start()
-    yield found
-    loop.call_soon_threadsafe(server.close)
-    loop.call_soon_threadsafe(loop.stop)
-    thread.join()
-    loop.close()
+    with asyncio.Runner() as runner:  # which ends the connections that are still being served
+        loop, server = runner.get_loop(), runner.run(serve_metrics(found, registry))
+        thread = Thread(target=loop.run_forever)
+        thread.start()
+        yield found
+        loop.call_soon_threadsafe(server.close)
+        loop.call_soon_threadsafe(loop.stop)
+        thread.join()
 
 
 def read(address: Address) -> str:
@@ -46,7 +46,7 @@ def test_metrics_are_read(address: Address) -> None:
 
 
 def test_silent_connections_are_closed(address: Address) -> None:
-    with ExitStack() as stack:
+    with patch.object(metrics_server, "MAX_DURATION", 0.2), ExitStack() as stack:
         connections = [
             stack.enter_context(socket.create_connection(address, 60))
             for _ in range(3 * MAX_CONNECTIONS)
@@ -57,7 +57,7 @@ def test_silent_connections_are_closed(address: Address) -> None:
 
 def test_slow_connections_are_closed(address: Address) -> None:
     """They send a byte now and then, so they are never silent for long."""
-    with ExitStack() as stack:
+    with patch.object(metrics_server, "MAX_DURATION", 0.2), ExitStack() as stack:
         open_ones = {
             stack.enter_context(socket.create_connection(address, 60))
             for _ in range(MAX_CONNECTIONS)
