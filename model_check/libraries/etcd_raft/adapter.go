@@ -3,7 +3,8 @@
 //
 // raft-ref sends one event at a time to one server, such as a timeout, a message or a restart. The
 // adapter answers with the server's outputs and its new state. There is no real clock, network or
-// disk. protocol.go, which the build adds, implements this protocol and declares its types.
+// disk. The kit, which the build adds, implements this protocol, and has the disk, the members and
+// the reads. This adapter drives those parts itself, so that it can check each call of the library.
 //
 // This file passes events to the node, and ready.go does the work that the node asks for in return.
 // README.md lists what is exercised.
@@ -17,12 +18,13 @@ import (
 
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
+	"raftref/kit/protocol"
 )
 
 func main() {
 	configureRuntime()
 	raft.SetLogger(quietLogger)
-	serveStreams(rawFile{os.Stdin}, rawFile{os.Stdout}, start)
+	protocol.ServeStreams(rawFile{os.Stdin}, rawFile{os.Stdout}, start)
 }
 
 var quietLogger = withoutInfo{&raft.DefaultLogger{Logger: log.New(io.Discard, "", 0)}}
@@ -72,7 +74,7 @@ type volatile struct {
 	// current is the state of the node after its last call.
 	current view
 	// stable is the log of storage, as it was read back after each write.
-	stable storedState
+	stable logView
 	// written is the content of the disk, including the writes that needed no sync.
 	written diskImage
 	// writes wait for the disk, the oldest first.
@@ -93,7 +95,7 @@ type volatile struct {
 	// annotations has an element for each message that the node has queued for its next Ready.
 	annotations []annotation
 	// beforeRace is stable before a compaction within a call, which may have sent discarded entries.
-	beforeRace storedState
+	beforeRace *logView
 	// out collects the outputs of the current event.
 	out Outputs
 }
@@ -103,7 +105,7 @@ func (s *server) Handle(event Event) (out Outputs) {
 	collectGarbage()
 	s.dispatch(event)
 	s.settle()
-	s.answerReads()
+	s.out.ReadReady = s.reads.Answer(s.machine.applied)
 	out, s.out = s.out, Outputs{}
 	return out
 }
@@ -123,7 +125,7 @@ func (s *server) dispatch(event Event) {
 			s.read(event.Read)
 		}
 	case "change":
-		s.change(event.Members)
+		s.change(Members(event.Members))
 	case "transfer":
 		s.transfer(event.Target)
 	case "compact":

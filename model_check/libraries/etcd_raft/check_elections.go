@@ -141,7 +141,7 @@ func (s *server) checkLeader(o *observation) {
 		}
 	} else if o.term <= o.before.term && o.after.isVoter(id) {
 		isActive := func(other uint64) bool { return other == id || o.before.member(other).RecentActive }
-		fails := o.kind == pb.MsgCheckQuorum && s.config.CheckQuorum && !s.members().hasQuorum(isActive)
+		fails := o.kind == pb.MsgCheckQuorum && s.config.CheckQuorum && !hasQuorum(s.members(), isActive)
 		s.require(leaderStays, fails, "the leader steps down in term %d without a cause", o.before.term)
 	}
 }
@@ -160,7 +160,7 @@ func (s *server) checkVoteRequests(o *observation) {
 	if !isPreVote && o.after.RaftState != raft.StateCandidate || o.keepsRole() && (o.kind != pb.MsgHup || len(o.sent) == 0) {
 		return
 	}
-	s.require(requestsVotes, isPreVote == (s.config.PreVote && o.kind == pb.MsgHup) || s.members().hasQuorum(s.isSelf),
+	s.require(requestsVotes, isPreVote == (s.config.PreVote && o.kind == pb.MsgHup) || hasQuorum(s.members(), s.isSelf),
 		"the election begins in %v", o.after.RaftState)
 	for _, id := range s.nodes {
 		if o.after.isVoter(id) && !s.isSelf(id) {
@@ -180,7 +180,7 @@ func (s *server) checkVote(o *observation) {
 		reply = pb.MsgPreVoteResp
 	}
 	if lastTerm == 0 {
-		lastTerm = s.inMemory().base.Term
+		lastTerm = s.inMemory().Base().Term
 	}
 	mayIgnore := s.config.CheckQuorum && (s.inContact() || o.after.leads()) && !o.isTransfer
 	isDue := choose(o.term < o.before.term, o.kind == pb.MsgPreVote, !mayIgnore)
@@ -204,8 +204,8 @@ func (s *server) checkCount(o *observation) {
 		o.votes[o.from] = !o.isRejection
 	}
 	members := s.members()
-	canWin := members.hasQuorum(func(id uint64) bool { isGranted, hasReplied := o.votes[id]; return isGranted || !hasReplied })
-	hasWon := members.hasQuorum(func(id uint64) bool { return o.votes[id] })
+	canWin := hasQuorum(members, func(id uint64) bool { isGranted, hasReplied := o.votes[id]; return isGranted || !hasReplied })
+	hasWon := hasQuorum(members, func(id uint64) bool { return o.votes[id] })
 	s.require(countsVotes, hasWon || !canWin || o.keepsRole(), "the candidacy ends with the votes %v", o.votes)
 	s.require(countsVotes, canWin == (o.after.RaftState != raft.StateFollower) && !(hasWon && o.votes[s.config.ID] && o.keepsRole()),
 		"the server is in %v with the votes %v", o.after.RaftState, o.votes)

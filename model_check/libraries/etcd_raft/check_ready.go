@@ -56,7 +56,7 @@ func (s *server) checkReady(ready raft.Ready, hadResponses bool) {
 		first, last := get(ready.Entries[0].Index), ready.Entries[len(ready.Entries)-1]
 		s.require(writesOnce, first > told.handedOut.Index || s.termAt(told.handedOut.Index) != told.handedOut.Term,
 			"entry %d is handed out again", first)
-		told.handedOut = Position{get(last.Index), get(last.Term)}
+		told.handedOut = Position{Index: get(last.Index), Term: get(last.Term)}
 	}
 	s.checkSharing(ready)
 	told.soft, told.hard = status.SoftState, hard

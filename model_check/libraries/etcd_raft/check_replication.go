@@ -291,7 +291,7 @@ func (s *server) checkCommit(o *observation) {
 	if o.kind != pb.MsgBeat || o.after.commit == o.after.last || !o.after.isVoter(s.config.ID) {
 		return
 	}
-	index := s.members().quorumIndex(func(id uint64) uint64 { return o.after.member(id).Match })
+	index := quorumIndex(s.members(), func(id uint64) uint64 { return o.after.member(id).Match })
 	s.require(commitsOnQuorum, index <= o.after.commit || s.termAt(index) != o.after.term,
 		"a quorum has entry %d, and the commit index is %d", index, o.after.commit)
 }

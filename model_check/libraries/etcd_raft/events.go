@@ -50,11 +50,13 @@ var eventTable = []customEvent{
 	{CustomEvent{Name: "Step.commands", Like: "propose", Description: "one MsgProp has the command and an empty entry"},
 		"", func(s *server, e Event) { s.proposeBatch(commandEntry(e.Like.Command), commandEntry("")) }},
 	{CustomEvent{Name: "Step.changes", Like: "change", Description: "one MsgProp has an empty entry, the change, and another change"},
-		"change", func(s *server, e Event) { s.changeInBatch(e.Like.Members) }},
+		"change", func(s *server, e Event) { s.changeInBatch(Members(e.Like.Members)) }},
 	{CustomEvent{Name: "ProposeConfChange", Like: "change", Description: "a change at any server, cancelled if the members change first"},
-		"change", func(s *server, e Event) { s.changeAnywhere(e.Like.Members) }},
+		"change", func(s *server, e Event) { s.changeAnywhere(Members(e.Like.Members)) }},
 	{CustomEvent{Name: "ProposeConfChange.redundant", Argument: "server", Roles: atLeader, Description: "makes a server what it already is"},
-		"change", func(s *server, e Event) { s.changeNothing(s.lastMembers().changeTypeFor(e.Argument), e.Argument, nil) }},
+		"change", func(s *server, e Event) {
+			s.changeNothing(changeTypes[s.lastMembers().Suffrage(e.Argument)], e.Argument, nil)
+		}},
 	{CustomEvent{Name: "ProposeConfChange.update", Argument: "server", Roles: atLeader, Description: "ConfChangeUpdateNode"},
 		"change", func(s *server, e Event) { s.changeNothing(pb.ConfChangeUpdateNode, e.Argument, nil) }},
 	{CustomEvent{Name: "ProposeConfChange.cancelled", Argument: "server", Roles: atLeader, Description: "an addition that is cancelled when it is applied"},
@@ -126,10 +128,10 @@ func (s *server) dispatchCustom(event Event) {
 func (s *server) offered() (events []ListedEvent) {
 	if s.hasSnapshots {
 		for _, id := range s.followers(func(p tracker.Progress) bool { return p.State == tracker.StateSnapshot }) {
-			events = append(events, ListedEvent{"ReportSnapshot.finish", id}, ListedEvent{"ReportSnapshot.failure", id})
+			events = append(events, ListedEvent{Name: "ReportSnapshot.finish", Argument: id}, ListedEvent{Name: "ReportSnapshot.failure", Argument: id})
 		}
 	}
-	if s.reads.canRetry() {
+	if _, canRetry := s.reads.Retryable(); canRetry {
 		events = append(events, ListedEvent{Name: "ReadIndex.retry"})
 	}
 	return events

@@ -53,8 +53,8 @@ func (f faultyStorage) race(method string, index uint64) {
 	if s.faults.racing != method || !raft.IsEmptySnap(s.unstable().snapshot) {
 		return
 	}
-	if applied := s.machine.applied; s.stable.base.Index < index && index <= applied && applied <= s.raw.BasicStatus().Applied {
-		s.faults.racing, s.beforeRace = "", s.stable
+	if applied := s.machine.applied; s.stable.Base().Index < index && index <= applied && applied <= s.raw.BasicStatus().Applied {
+		s.faults.racing, s.beforeRace = "", new(s.stable)
 		s.compact(applied)
 	}
 }

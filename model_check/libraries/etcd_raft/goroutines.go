@@ -10,6 +10,8 @@ import (
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
+
+	"raftref/kit/protocol"
 )
 
 var (
@@ -49,7 +51,7 @@ func spawn(work func()) (hasReturned *bool) {
 	go func() {
 		defer func() {
 			if cause := recover(); cause != nil {
-				uncaught = Recovered(cause)
+				uncaught = protocol.Recovered(cause)
 			}
 		}()
 		work()

@@ -5,10 +5,9 @@
 package main
 
 import (
-	"slices"
-
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
+	"raftref/kit"
 )
 
 // A stateMachine is the last applied index, and the configuration as of that index. It keeps no
@@ -29,15 +28,15 @@ func machineIn(snapshot pbSnapshot) stateMachine {
 
 // lastIncluded returns the index and term of the last entry that a snapshot covers.
 func lastIncluded(snapshot pbSnapshot) Position {
-	return Position{get(snapshot.Metadata.Index), get(snapshot.Metadata.Term)}
+	return Position{Index: get(snapshot.Metadata.Index), Term: get(snapshot.Metadata.Term)}
 }
 
 // apply applies committed entries, and reports them to raft-ref.
 func (s *server) apply(committed []pbEntry) {
-	described, _ := describeEntries(committed, s.machine.members)
+	described := describeEntries(committed, s.machine.members)
 	for i, entry := range committed {
 		s.machine.applied = get(entry.Index)
-		s.out.Applied = append(s.out.Applied, Applied{s.machine.applied, described[i]})
+		s.out.Applied = append(s.out.Applied, Applied{Index: s.machine.applied, Entry: described[i]})
 		if change := changeIn(entry); change != nil {
 			s.applyChange(change)
 		}
@@ -46,14 +45,14 @@ func (s *server) apply(committed []pbEntry) {
 
 // applyChange passes a committed membership change to the node.
 func (s *server) applyChange(change pb.ConfChangeI) {
-	if s.machine.members.cancels(change) { // the documentation has two ways to do so
+	if cancels(s.machine.members, change) { // the documentation has two ways to do so
 		old, isV1 := change.AsV1()
 		if !isV1 {
 			return
 		}
 		change = changeV1(get(old.Type), raft.None, nil)
 	}
-	s.machine.members = s.machine.members.after(change)
+	s.machine.members = membersAfter(s.machine.members, change)
 	if s.hasWorkarounds && !raft.IsEmptySnap(s.unstable().snapshot) {
 		return // the node has the members of a later snapshot already, and would change those
 	}
@@ -62,10 +61,11 @@ func (s *server) applyChange(change pb.ConfChangeI) {
 	if wasMember && s.tracker().Progress[s.config.ID] == nil {
 		s.wasRemoved, s.awaitsNewLeader = true, s.usesNode
 	}
-	if s.leads() && slices.Equal(sorted(s.machine.conf.Voters, s.machine.conf.VotersOutgoing), []uint64{s.config.ID}) {
-		s.giveUpUnconfirmed()
+	if s.leads() && membersOf(s.machine.conf).IsSoleVoter(s.config.ID) {
+		// They would wait for a heartbeat's reply. The documentation of ReadIndex allows such a loss.
+		s.reads.DropUnconfirmed()
 	}
-	s.require(changer, membersOf(s.machine.conf).equals(s.members()), "ApplyConfChange returns other members than the node uses")
+	s.require(changer, membersOf(s.machine.conf).Equal(s.members()), "ApplyConfChange returns other members than the node uses")
 	leaves := entersJoint(change) && get(change.AsV2().Transition) != pb.ConfChangeTransitionJointExplicit
 	s.require(autoLeave, get(s.machine.conf.AutoLeave) == leaves, "ConfState.AutoLeave is %t", !leaves)
 	if !s.snapshotsLate {
@@ -95,13 +95,12 @@ func (s *server) restore(snapshot pbSnapshot) {
 func (s *server) compact(index uint64) {
 	// The library leaves both checks to its caller. It does not start from a snapshot that is ahead
 	// of the stored commit index.
-	if index > s.machine.applied || s.machine.applied > s.written.commit {
+	if index > s.machine.applied || s.machine.applied > s.written.Commit {
 		return
 	}
 	s.storage.createSnapshot(s.machine)
 	check(s.storage.Compact(index))
-	s.written = s.written.compacted(index)
-	s.written.snapshot = s.machine
+	s.written = diskImage{s.written.Compacted(kit.Snapshot{}, index), s.machine}
 	s.durable = s.written
 	s.readBack(0)
 }

@@ -13,6 +13,7 @@ import (
 	"slices"
 
 	pb "go.etcd.io/raft/v3/raftpb"
+	"raftref/kit"
 )
 
 // change proposes a configuration at a leader, on whose log the differences depend.
@@ -26,8 +27,8 @@ func (s *server) change(wanted Members) {
 // its context names the members that it is meant for, and it never adds a server.
 func (s *server) changeAnywhere(wanted Members) {
 	old := s.lastMembers()
-	known := sorted(old.Voters, old.Learners)
-	if len(sorted(known, wanted.Voters, wanted.Learners)) == len(known) {
+	known := kit.Union(old.Voters, old.Learners)
+	if len(kit.Union(known, wanted.Voters, wanted.Learners)) == len(known) {
 		s.proposeChange(s.changeTo(wanted, fmt.Append(nil, old)))
 	}
 }
@@ -53,7 +54,7 @@ func (s *server) changeNothing(kind pb.ConfChangeType, id uint64, context []byte
 func (s *server) proposeChange(change pb.ConfChangeI) {
 	if change != nil && (!s.disablesValidation || s.isValid(change)) {
 		proposal := call{kind: pb.MsgProp, size: uint64(len(changeEntry(change).Data)), tellsDrops: !s.usesNode,
-			hasChange: true, isValidChange: s.isValid(change) && s.members().equals(s.lastMembers())}
+			hasChange: true, isValidChange: s.isValid(change) && s.members().Equal(s.lastMembers())}
 		s.observe(proposal, func() error { return s.node.ProposeConfChange(change) })
 	}
 }
@@ -65,21 +66,19 @@ func (s *server) isValid(change pb.ConfChangeI) bool {
 }
 
 // lastMembers returns the last configuration in the log.
-func (s *server) lastMembers() Members { return s.inMemory().membersAt(math.MaxUint64) }
+func (s *server) lastMembers() Members { return s.inMemory().MembersAt(math.MaxUint64) }
 
 // changeTo returns the change from the last configuration to another, or nil if one entry cannot
 // express it.
 func (s *server) changeTo(wanted Members, context []byte) pb.ConfChangeI {
 	old, change := s.lastMembers(), &pb.ConfChangeV2{Context: context}
 	var single pb.ConfChangeI
-	for _, id := range s.nodes {
-		if kind := wanted.changeTypeFor(id); kind != old.changeTypeFor(id) {
-			single = changeV1(kind, id, context)
-			change.Changes = append(change.Changes, single.AsV2().Changes...)
-		}
+	for _, each := range old.ChangesTo(wanted) {
+		single = changeV1(changeTypes[each.To], each.ID, context)
+		change.Changes = append(change.Changes, single.AsV2().Changes...)
 	}
 	switch count, isJoint := len(change.Changes), len(wanted.Outgoing) > 0; {
-	case isJoint && count > 0 && slices.Equal(sorted(wanted.Outgoing), old.Voters):
+	case isJoint && count > 0 && slices.Equal(kit.Union(wanted.Outgoing), old.Voters):
 		change.Transition = set(s.jointTransition(count))
 	case isJoint || count > 1:
 		return nil
@@ -117,50 +116,33 @@ func (s *server) leaveExplicitJoint() {
 	}
 }
 
-// changeTypeFor returns the type of change that makes a server what it is in m: a voter, a learner
-// or a non-member.
-func (m Members) changeTypeFor(id uint64) pb.ConfChangeType {
-	switch {
-	case slices.Contains(m.Voters, id):
-		return pb.ConfChangeAddNode
-	case slices.Contains(m.Learners, id):
-		return pb.ConfChangeAddLearnerNode
-	}
-	return pb.ConfChangeRemoveNode
+// changeTypes has the type of change that gives a server each suffrage.
+var changeTypes = []pb.ConfChangeType{
+	kit.Voter: pb.ConfChangeAddNode, kit.Learner: pb.ConfChangeAddLearnerNode, kit.NonMember: pb.ConfChangeRemoveNode,
 }
 
-// after returns the members after a change. An empty change ends a joint configuration.
-func (m Members) after(change pb.ConfChangeI) Members {
-	if m.cancels(change) {
+// membersAfter returns the members after a change. An empty change ends a joint configuration.
+func membersAfter(m Members, change pb.ConfChangeI) Members {
+	if cancels(m, change) {
 		return m
 	}
-	v2, next := change.AsV2(), Members{Voters: m.Voters, Learners: m.Learners}
-	if entersJoint(change) {
-		next.Outgoing = m.Voters
-	}
-	for _, single := range v2.Changes {
-		id, kind := changedServer(single), get(single.Type)
-		if id == 0 || kind == pb.ConfChangeUpdateNode {
-			continue
+	next := choose(entersJoint(change), m.EnterJoint(), m.LeaveJoint())
+	for _, single := range change.AsV2().Changes {
+		if id, suffrage := changedServer(single), slices.Index(changeTypes, get(single.Type)); id != 0 && suffrage >= 0 {
+			next = next.With(id, kit.Suffrage(suffrage))
 		}
-		next.Voters = withMembership(next.Voters, id, kind == pb.ConfChangeAddNode)
-		next.Learners = withMembership(next.Learners, id, kind == pb.ConfChangeAddLearnerNode)
 	}
 	return next
 }
 
 // cancels reports whether the application cancels a change, since its context names other members.
-func (m Members) cancels(change pb.ConfChangeI) bool {
+func cancels(m Members, change pb.ConfChangeI) bool {
 	context := change.AsV2().Context
 	return len(context) > 0 && string(context) != fmt.Sprint(m)
 }
 
-func (m Members) equals(other Members) bool {
-	return slices.Equal(m.Voters, other.Voters) && slices.Equal(m.Outgoing, other.Outgoing) && slices.Equal(m.Learners, other.Learners)
-}
-
 // hasQuorum reports whether a majority of each set of voters agrees.
-func (m Members) hasQuorum(agrees func(id uint64) bool) bool {
+func hasQuorum(m Members, agrees func(id uint64) bool) bool {
 	isMajority := func(ids []uint64) bool {
 		count := 0
 		for _, id := range ids {
@@ -174,9 +156,9 @@ func (m Members) hasQuorum(agrees func(id uint64) bool) bool {
 }
 
 // quorumIndex returns the highest index that a quorum has reached.
-func (m Members) quorumIndex(indexOf func(id uint64) uint64) (highest uint64) {
+func quorumIndex(m Members, indexOf func(id uint64) uint64) (highest uint64) {
 	for _, voter := range slices.Concat(m.Voters, m.Outgoing) {
-		if index := indexOf(voter); index > highest && m.hasQuorum(func(id uint64) bool { return indexOf(id) >= index }) {
+		if index := indexOf(voter); index > highest && hasQuorum(m, func(id uint64) bool { return indexOf(id) >= index }) {
 			highest = index
 		}
 	}
@@ -205,32 +187,5 @@ func changeIn(entry pbEntry) pb.ConfChangeI {
 }
 
 func membersOf(conf *pb.ConfState) Members {
-	return Members{sorted(conf.Voters), sorted(conf.VotersOutgoing), sorted(conf.Learners, conf.LearnersNext)}
-}
-
-// withMembership returns a sorted copy of ids that contains id if and only if isIncluded.
-func withMembership(ids []uint64, id uint64, isIncluded bool) []uint64 {
-	if isIncluded {
-		return sorted(ids, []uint64{id})
-	}
-	return slices.DeleteFunc(sorted(ids), func(other uint64) bool { return other == id })
-}
-
-// sorted returns the union of the lists as a new sorted list.
-func sorted(lists ...[]uint64) []uint64 {
-	ids := slices.Concat(lists...)
-	slices.Sort(ids)
-	return orEmpty(slices.Compact(ids))
-}
-
-// idsIn returns the union of the sets as a sorted list.
-func idsIn(sets ...map[uint64]struct{}) []uint64 {
-	ids := make([]uint64, 0, len(sets[0]))
-	for _, set := range sets {
-		for id := range set {
-			ids = append(ids, id)
-		}
-	}
-	slices.Sort(ids)
-	return slices.Compact(ids)
+	return Members{Voters: kit.Union(conf.Voters), Outgoing: kit.Union(conf.VotersOutgoing), Learners: kit.Union(conf.Learners, conf.LearnersNext)}
 }

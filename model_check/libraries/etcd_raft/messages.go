@@ -14,6 +14,7 @@ import (
 	"slices"
 
 	pb "go.etcd.io/raft/v3/raftpb"
+	"raftref/kit"
 )
 
 // An annotation holds the facts about a message that raft-ref needs and the library's message
@@ -36,7 +37,7 @@ func (s *server) annotate(messages []pbMessage, received uint64) {
 	for _, m := range from(messages, len(s.annotations)) {
 		s.annotations = append(s.annotations, s.annotationOf(m, received))
 	}
-	s.beforeRace = storedState{}
+	s.beforeRace = nil
 }
 
 func (s *server) annotationOf(m pbMessage, received uint64) (noted annotation) {
@@ -50,10 +51,10 @@ func (s *server) annotationOf(m pbMessage, received uint64) (noted annotation) {
 	case pb.MsgApp:
 		if slices.ContainsFunc(m.Entries, isChange) {
 			source := s.inMemory()
-			if get(m.Index) < source.base.Index {
-				source = s.beforeRace
+			if get(m.Index) < source.Base().Index && s.beforeRace != nil {
+				source = *s.beforeRace
 			}
-			noted.members = source.membersAt(get(m.Index))
+			noted.members = source.MembersAt(get(m.Index))
 		}
 	}
 	return noted
@@ -74,7 +75,7 @@ func (s *server) encodeAll(messages []pbMessage, annotations []annotation) []Mes
 		if payload := encodePayload(m, noted); !seen[payload] {
 			seen[payload] = true
 			kind, fields := s.describe(m, noted)
-			encoded = append(encoded, Message{s.config.ID, get(m.To), kind, fields, payload})
+			encoded = append(encoded, Message{From: s.config.ID, To: get(m.To), Kind: kind, Fields: fields, Payload: payload})
 		}
 	}
 	return encoded
@@ -114,7 +115,7 @@ func (s *server) describe(m pbMessage, noted annotation) (kind string, fields Fi
 	case pb.MsgVoteResp:
 		return "RequestVoteReply", Fields{"term": term, "vote_granted": ok}
 	case pb.MsgApp, pb.MsgHeartbeat: // a heartbeat compares no logs, and has index 0
-		entries, _ := describeEntries(m.Entries, noted.members)
+		entries := describeEntries(m.Entries, noted.members)
 		return "AppendEntries", Fields{"term": term, "prev_log_index": index, "prev_log_term": logTerm,
 			"entries": entries, "leader_commit": get(m.Commit), "round": noted.round}
 	case pb.MsgAppResp, pb.MsgHeartbeatResp:
@@ -139,22 +140,23 @@ func (s *server) describe(m pbMessage, noted annotation) (kind string, fields Fi
 	return get(m.Type).String(), Fields{"origin": get(m.From)}
 }
 
-// describeEntries returns entries in raft-ref's form, and the configuration after them. members is
-// the configuration before them.
-func describeEntries(entries []pbEntry, members Members) ([]Entry, Members) {
+// describeEntries returns entries in raft-ref's form. members is the configuration before them.
+func describeEntries(entries []pbEntry, members Members) []Entry {
 	described := make([]Entry, len(entries))
 	for i, entry := range entries {
-		described[i].Term = get(entry.Term)
-		if change := changeIn(entry); change != nil {
-			if next := members.after(change); !next.equals(members) { // otherwise it is a no-op
-				members, described[i].Members = next, &next
-			}
-		} else if len(entry.Data) > 0 {
-			command := string(entry.Data)
-			described[i].Command = &command
-		}
+		described[i] = describeEntry(entry, members).Report(&members)
 	}
-	return described, members
+	return described
+}
+
+func describeEntry(entry pbEntry, before Members) kit.Entry {
+	described := kit.Entry{Index: get(entry.Index), Term: get(entry.Term)}
+	if !isChange(entry) {
+		described.Command = entry.Data
+	} else if before.Voters != nil { // otherwise only the index is needed
+		described.Members = membersAfter(before, changeIn(entry))
+	}
+	return described
 }
 
 func isByTransfer(m pbMessage) bool { return string(m.Context) == "CampaignTransfer" }

@@ -86,7 +86,7 @@ func (s *server) adopt(inner raft.Node) {
 		stop()
 	}
 	n := threadedNode{inner, s}
-	s.node, s.raw = n, *rawNodeField.in(inner)
+	s.node, s.raw = n, *rawNodeField(inner)
 	running[s.config.ID] = n.moveLoop()
 }
 
@@ -106,7 +106,7 @@ func (n threadedNode) moveLoop() (stop func()) {
 // reopen undoes Stop, without starting the loop. It returns the channel that Stop closes.
 func (n threadedNode) reopen() chan struct{} {
 	done := make(chan struct{})
-	*doneField.in(n.inner) = done
+	*doneField(n.inner) = done
 	return done
 }
 

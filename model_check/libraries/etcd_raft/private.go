@@ -8,118 +8,74 @@ package main
 import (
 	"fmt"
 	"reflect"
-	"strings"
-	"unsafe"
 
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 	"go.etcd.io/raft/v3/tracker"
+	"raftref/kit"
 )
 
 var (
-	electionField   = field[int]{path: "raft.electionElapsed"}
-	heartbeatField  = field[int]{path: "raft.heartbeatElapsed"}
-	messagesField   = field[[]pbMessage]{path: "raft.msgs"}
-	responsesField  = field[[]pbMessage]{path: "raft.msgsAfterAppend"}
-	snapshotField   = field[*pb.Snapshot]{path: "raft.raftLog.unstable.snapshot"}
-	entriesField    = field[[]pbEntry]{path: "raft.raftLog.unstable.entries"}
-	oldTrackerField = field[tracker.ProgressTracker]{path: "raft.prs"}
-	trackerField    = field[tracker.ProgressTracker]{path: "raft.trk"}
-	readsField      = field[[]raft.ReadState]{path: "raft.readStates"}
+	electionField   = kit.Field[int]("raft.electionElapsed")
+	heartbeatField  = kit.Field[int]("raft.heartbeatElapsed")
+	messagesField   = kit.Field[[]pbMessage]("raft.msgs")
+	responsesField  = kit.Field[[]pbMessage]("raft.msgsAfterAppend")
+	snapshotField   = kit.Field[*pb.Snapshot]("raft.raftLog.unstable.snapshot")
+	entriesField    = kit.Field[[]pbEntry]("raft.raftLog.unstable.entries")
+	oldTrackerField = kit.Field[tracker.ProgressTracker]("raft.prs")
+	trackerField    = kit.Field[tracker.ProgressTracker]("raft.trk")
+	readsField      = kit.Field[[]raft.ReadState]("raft.readStates")
 
-	rawNodeField = field[*raft.RawNode]{path: "rn"}
-	doneField    = field[chan struct{}]{path: "done"}
+	rawNodeField = kit.Field[*raft.RawNode]("rn")
+	doneField    = kit.Field[chan struct{}]("done")
 )
 
-func (s *server) electionElapsed() *int { return electionField.in(s.raw) }
+func (s *server) electionElapsed() *int { return electionField(s.raw) }
 
-func (s *server) heartbeatElapsed() *int { return heartbeatField.in(s.raw) }
+func (s *server) heartbeatElapsed() *int { return heartbeatField(s.raw) }
 
 // unsent returns the messages that the node has queued for its next Ready, apart from
 // unsentResponses.
-func (s *server) unsent() []pbMessage { return *messagesField.in(s.raw) }
+func (s *server) unsent() []pbMessage { return *messagesField(s.raw) }
 
 // unsentResponses returns the queued votes and acknowledgements, which must wait for a write.
 func (s *server) unsentResponses() []pbMessage {
 	if isBefore36 {
 		return nil
 	}
-	return *responsesField.in(s.raw)
+	return *responsesField(s.raw)
 }
 
 // unstable returns the part of the log that the node does not know to be written.
 func (s *server) unstable() update {
 	return update{
-		snapshot: pass(*snapshotField.in(s.raw)),
-		entries:  *entriesField.in(s.raw),
+		snapshot: pass(*snapshotField(s.raw)),
+		entries:  *entriesField(s.raw),
 	}
 }
 
 // members returns the configuration that the node uses for its quorums.
 func (s *server) members() Members {
 	t := s.tracker()
-	return Members{idsIn(t.Voters[0]), idsIn(t.Voters[1]), idsIn(t.Learners, t.LearnersNext)}
+	return Members{Voters: kit.IDs(t.Voters[0]), Outgoing: kit.IDs(t.Voters[1]), Learners: kit.IDs(t.Learners, t.LearnersNext)}
 }
 
 func (s *server) tracker() *tracker.ProgressTracker {
 	if isBefore36 {
-		return oldTrackerField.in(s.raw)
+		return oldTrackerField(s.raw)
 	}
-	return trackerField.in(s.raw)
+	return trackerField(s.raw)
 }
 
 // unreturnedReads returns the read indexes that the node has queued for its next Ready.
 func (s *server) unreturnedReads() []raft.ReadState {
-	return *readsField.in(s.raw)
+	return *readsField(s.raw)
 }
 
-// A field is a field of a RawNode or a Node, at a path such as "raft.msgs".
-type field[T any] struct {
-	path string
-	// offsets lead to the field, with a pointer to follow between each two. The first use finds them.
-	offsets []uintptr
-}
-
-// in returns the address of the field in a node.
-func (f *field[T]) in(node any) *T {
-	if f.offsets == nil {
-		f.offsets = findField(reflect.TypeOf(node).Elem(), f.path, reflect.TypeFor[T]())
+func init() {
+	kit.MissingField = func(owner reflect.Type, path string, wanted reflect.Type) AdapterError {
+		return AdapterError(fmt.Sprintf(
+			"this version of the library has no field %s.%s of type %v: adapt private.go in your copy of "+
+				"the adapter, which `raft-ref adapter new --library etcd-raft DIR` writes", owner.Elem().Name(), path, wanted))
 	}
-	address := unsafe.Add(reflect.ValueOf(node).UnsafePointer(), f.offsets[0])
-	for _, offset := range f.offsets[1:] {
-		address = unsafe.Add(*(*unsafe.Pointer)(address), offset)
-	}
-	return (*T)(address)
-}
-
-// findField resolves a dotted path to offsets. It panics with an AdapterError if the field is missing
-// or has another type.
-func findField(within reflect.Type, path string, wanted reflect.Type) []uintptr {
-	missing := AdapterError(fmt.Sprintf(
-		"this version of the library has no field %s.%s of type %v: adapt private.go in your copy of "+
-			"the adapter, which `raft-ref adapter new --library etcd-raft DIR` writes", within.Name(), path, wanted))
-	offsets := []uintptr{0}
-	followPointer := func() {
-		if within.Kind() == reflect.Pointer {
-			offsets, within = append(offsets, 0), within.Elem()
-		}
-	}
-	for _, name := range strings.Split(path, ".") {
-		if followPointer(); within.Kind() != reflect.Struct {
-			panic(missing)
-		}
-		found, exists := within.FieldByName(name)
-		if !exists {
-			panic(missing)
-		}
-		for _, i := range found.Index { // several, if it belongs to an embedded struct
-			followPointer()
-			offsets[len(offsets)-1] += within.Field(i).Offset
-			within = within.Field(i).Type
-		}
-	}
-	if within != wanted {
-		panic(missing)
-	}
-	return offsets
 }

@@ -35,7 +35,7 @@ func promise(name, source, text string) string {
 // require reports a promise as broken unless it holds, at most once in an event.
 func (s *server) require(name string, holds bool, details string, arguments ...any) {
 	if !holds && !slices.ContainsFunc(s.out.Broken, func(b BrokenPromise) bool { return b.Promise == name }) {
-		s.out.Broken = append(s.out.Broken, BrokenPromise{name, fmt.Sprintf(details, arguments...)})
+		s.out.Broken = append(s.out.Broken, BrokenPromise{Promise: name, Details: fmt.Sprintf(details, arguments...)})
 	}
 }
 
@@ -70,7 +70,7 @@ func hardStateOf(hard pbHardState) hardState {
 }
 
 func newMonitor(disk diskImage) monitor {
-	return monitor{hard: hardState{disk.term, disk.vote, disk.commit}, applied: disk.snapshot.applied}
+	return monitor{hard: hardState{disk.Term, disk.Vote, disk.Commit}, applied: disk.snapshot.applied}
 }
 
 // These are the kinds of the calls that have no type of message in all versions.
@@ -247,8 +247,7 @@ func (s *server) entriesIn(after, upTo uint64) []pbEntry {
 	unstable := s.unstable()
 	var stored []pbEntry
 	if raft.IsEmptySnap(unstable.snapshot) {
-		stored, _ = split(s.written.entries, min(upTo, unstable.lastKept()))
-		_, stored = split(stored, after)
+		stored = s.written.Entries(after+1, min(upTo, unstable.lastKept(), s.written.LastIndex())+1)
 	}
 	recent, _ := split(unstable.entries, upTo)
 	_, recent = split(recent, after)

@@ -129,7 +129,7 @@ func (s *server) writeFor(m pbMessage) write {
 	hard := pass(&pb.HardState{Term: m.Term, Vote: set(voteIn(m)), Commit: m.Commit})
 	u := update{hard, snapshotIn(m), slices.Clip(m.Entries)}
 	responses := slices.Clip(responsesIn(m))
-	isCommitAlone := len(responses) == 0 && get(m.Term) == s.durable.term && voteIn(m) == s.durable.vote
+	isCommitAlone := len(responses) == 0 && get(m.Term) == s.durable.Term && voteIn(m) == s.durable.Vote
 	return write{update: u, mustSync: !u.isEmpty() && !(s.skipsSyncs && isCommitAlone), checksum: checksum(m.Entries),
 		messages: s.encodeAll(responses, nil), responses: responses}
 }

@@ -36,7 +36,7 @@ func (s *server) checkBusyNode() {
 	config.Storage = slow
 	n := threadedNode{raft.RestartNode(config), s}
 	defer n.moveLoop()()
-	raw := *rawNodeField.in(n.inner)
+	raw := *rawNodeField(n.inner)
 	drain := func() {
 		if ready, exists := n.nextReady(); exists {
 			disk.save(update{ready.HardState, ready.Snapshot, ready.Entries})
@@ -58,7 +58,7 @@ func (s *server) checkBusyNode() {
 
 	whileBusy(func() { spawn(n.inner.Tick) })
 	n.do("Status after a cancelled Propose", func() { n.inner.Status() })
-	s.require(busyNode, *electionField.in(raw) > 0, "a tick is lost")
+	s.require(busyNode, *electionField(raw) > 0, "a tick is lost")
 	whileBusy(func() {
 		s.require(busyNode, !*spawn(n.inner.Stop) || !slow.isBlocked, "Stop returns while the loop reads the Storage")
 	})

@@ -13,6 +13,7 @@ import (
 	"go.etcd.io/raft/v3/quorum"
 	pb "go.etcd.io/raft/v3/raftpb"
 	"go.etcd.io/raft/v3/tracker"
+	"raftref/kit"
 )
 
 var (
@@ -50,7 +51,7 @@ func emptyTracker() tracker.ProgressTracker {
 // checkChange makes a change, and returns the resulting configuration, or the old one if it is refused.
 func (s *server) checkChange(old tracker.ProgressTracker, change *pb.ConfChangeV2, entersJoint bool) tracker.ProgressTracker {
 	members, before := membersOf(pointer(old.ConfState())), encoding(old)
-	expected, isJoint := members.after(change), len(members.Outgoing) > 0
+	expected, isJoint := membersAfter(members, change), len(members.Outgoing) > 0
 	isValid := !isJoint && len(expected.Voters) > 0
 	for _, single := range change.Changes {
 		isValid = isValid && (get(single.Type) != unknownChange || changedServer(single) == 0)
@@ -65,7 +66,7 @@ func (s *server) checkChange(old tracker.ProgressTracker, change *pb.ConfChangeV
 		isValid = isJoint
 		next.Config, next.Progress, err = c.LeaveJoint()
 	default:
-		differing := 2*len(sorted(members.Voters, expected.Voters)) - len(members.Voters) - len(expected.Voters)
+		differing := 2*len(kit.Union(members.Voters, expected.Voters)) - len(members.Voters) - len(expected.Voters)
 		isValid = isValid && differing <= 1
 		next.Config, next.Progress, err = c.Simple(change.Changes...)
 	}
@@ -76,9 +77,9 @@ func (s *server) checkChange(old tracker.ProgressTracker, change *pb.ConfChangeV
 		return old
 	}
 	tracked := slices.Sorted(maps.Keys(next.Progress))
-	s.require(changer, membersOf(pointer(next.ConfState())).equals(expected) &&
-		slices.Equal(tracked, sorted(expected.Voters, expected.Outgoing, expected.Learners)) &&
-		slices.Equal(tracked, sorted(next.VoterNodes(), next.LearnerNodes())),
+	s.require(changer, membersOf(pointer(next.ConfState())).Equal(expected) &&
+		slices.Equal(tracked, kit.Union(expected.Voters, expected.Outgoing, expected.Learners)) &&
+		slices.Equal(tracked, kit.Union(next.VoterNodes(), next.LearnerNodes())),
 		"[%s] on %v gives %v, with a Progress for %v", text, old.Config, next.Config, tracked)
 	return next
 }
@@ -102,8 +103,8 @@ func (s *server) checkQuorums(t tracker.ProgressTracker, random *rand.Rand) {
 			progress.Match, progress.RecentActive = random.Uint64N(9), random.IntN(2) == 0
 			t.RecordVote(id, progress.RecentActive)
 		})
-		index := members.quorumIndex(func(id uint64) uint64 { return t.Progress[id].Match })
-		isQuorum := members.hasQuorum(func(id uint64) bool { return t.Progress[id].RecentActive })
+		index := quorumIndex(members, func(id uint64) uint64 { return t.Progress[id].Match })
+		isQuorum := hasQuorum(members, func(id uint64) bool { return t.Progress[id].RecentActive })
 		_, _, result := t.TallyVotes()
 		s.require(quorums, t.Committed() == index, "%v commits %d, not %d", t.Config, t.Committed(), index)
 		s.require(quorums, t.QuorumActive() == isQuorum && (result == quorum.VoteWon) == isQuorum && result != quorum.VotePending,

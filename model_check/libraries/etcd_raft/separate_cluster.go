@@ -8,6 +8,8 @@ package main
 import (
 	"math/rand/v2"
 	"slices"
+
+	"raftref/kit/protocol"
 )
 
 // separateSteps is the length of a run. Short runs repeat each of their messages often.
@@ -46,8 +48,8 @@ func (s *server) checkSeparateCluster(random *rand.Rand) {
 		case choice < 38:
 			c.handle(1, Event{Type: "heartbeat_timeout"})
 		case choice < 39:
-			c.handle(1, Event{Type: "change", Members: Members{Voters: ids[:len(ids)-1], Learners: ids[len(ids)-1:]}})
-		case leader.machine.applied > leader.stable.base.Index:
+			c.handle(1, Event{Type: "change", Members: protocol.Members{Voters: ids[:len(ids)-1], Learners: ids[len(ids)-1:]}})
+		case leader.machine.applied > leader.stable.Base().Index:
 			c.handle(1, Event{Type: "compact", Index: leader.machine.applied})
 		}
 	}

@@ -66,7 +66,7 @@ func (f *failingStorage) Snapshot() (pbSnapshot, error) {
 }
 
 func (s *server) checkStorageErrors() {
-	used := initialImage([]uint64{1, 2}, Position{1, 1}).with(update{
+	used := initialImage([]uint64{1, 2}, Position{Index: 1, Term: 1}).with(update{
 		hard:    pass(&pb.HardState{Term: set[uint64](1), Commit: set[uint64](2)}),
 		entries: []pbEntry{pass(&pb.Entry{Term: set[uint64](1), Index: set[uint64](2)})},
 	})

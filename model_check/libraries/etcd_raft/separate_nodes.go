@@ -33,7 +33,7 @@ const shortElection, shortHeartbeat = 5, 2
 // separateConfig returns valid settings for server 1, with a log that begins after base.
 func separateConfig(base uint64, voters ...uint64) *raft.Config {
 	return &raft.Config{ID: 1, ElectionTick: shortElection, HeartbeatTick: shortHeartbeat, CheckQuorum: true,
-		MaxSizePerMsg: 4096, MaxInflightMsgs: 256, Storage: initialImage(voters, Position{base, min(base, 1)}).load()}
+		MaxSizePerMsg: 4096, MaxInflightMsgs: 256, Storage: initialImage(voters, Position{Index: base, Term: min(base, 1)}).load()}
 }
 
 // A separateNode is a node outside the cluster.
@@ -120,12 +120,12 @@ func (s *server) checkValidation() {
 		refuses("ID", uint64(math.MaxUint64))
 	}
 	for _, commit := range []uint64{1, 3} {
-		disk := initialImage([]uint64{1}, Position{2, 1})
-		disk.commit = commit
+		disk := initialImage([]uint64{1}, Position{Index: 2, Term: 1})
+		disk.Commit = commit
 		refuses("Storage", disk.load())
 	}
 	for _, voters := range [][]uint64{nil, {1, 2}} { // no voter, and a voter that is a learner
-		disk := initialImage(voters, Position{2, 1})
+		disk := initialImage(voters, Position{Index: 2, Term: 1})
 		disk.snapshot.conf.Learners = []uint64{1}
 		refuses("Storage", disk.load())
 	}

@@ -152,7 +152,7 @@ func (m *storageModel) compare() {
 	}
 	if snapshot := must(m.actual.Snapshot()); m.snapshot > 0 {
 		actual := []any{lastIncluded(snapshot), machineIn(snapshot).members.Voters, snapshot.Data}
-		expected := []any{Position{m.snapshot, get(m.log[m.snapshot].Term)}, []uint64{m.snapshot}, []byte{byte(m.snapshot)}}
+		expected := []any{Position{Index: m.snapshot, Term: get(m.log[m.snapshot].Term)}, []uint64{m.snapshot}, []byte{byte(m.snapshot)}}
 		m.require(memoryStorage, isSame(actual, expected), "the snapshot is %v, not %v", actual, expected)
 	}
 }

@@ -28,8 +28,8 @@ func newServer(settings *settings, voters []uint64, snapshot Position) *server {
 			s.settle()
 		}
 	}
-	if s.raw == nil || snapshot.Term > s.durable.term {
-		s.durable.term = snapshot.Term
+	if s.raw == nil || snapshot.Term > s.durable.Term {
+		s.durable.Term = snapshot.Term
 		s.restart()
 		s.settle()
 	}
@@ -45,11 +45,11 @@ func (s *server) restart() { s.start(nil) }
 
 // start starts a node from the disk, and bootstraps it if there are peers.
 func (s *server) start(peers []raft.Peer) {
-	s.volatile = volatile{storage: s.durable.load(), written: s.durable, machine: s.durable.snapshot,
+	s.volatile = volatile{storage: s.durable.load(), written: s.durable, stable: s.durable.View(), machine: s.durable.snapshot,
 		monitor: newMonitor(s.durable), out: Outputs{Broken: s.out.Broken}}
 	config := s.config
 	config.Storage = faultyStorage{s.storage, s}
-	if !s.usesNode || s.machine.applied > s.durable.base.Index { // otherwise it is optional
+	if !s.usesNode || s.machine.applied > s.durable.Base().Index { // otherwise it is optional
 		config.Applied = s.machine.applied
 	}
 	switch {

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"go.etcd.io/raft/v3"
+	"raftref/kit/protocol"
 )
 
 var roles = map[raft.StateType]string{
@@ -23,7 +24,7 @@ var roles = map[raft.StateType]string{
 func (s *server) State() State {
 	status := &s.current
 	state := State{
-		Stored:       s.stored(s.inMemory()),
+		Stored:       s.inMemory().Report(status.term, status.vote, s.hasMembership),
 		Role:         roles[status.RaftState],
 		CommitIndex:  status.commit,
 		Backlog:      reportedIf(s.hasSlowDisk, len(s.applyQueue)),
@@ -31,10 +32,10 @@ func (s *server) State() State {
 		SkipsPreVote: !s.config.PreVote,
 		Transferee:   reportedIf(s.hasTransfer, OptionalID(status.transferee)),
 		Offered:      s.offered(),
-		Members:      reportedIf(s.hasMembership, s.members()),
+		Members:      reportedIf(s.hasMembership, protocol.Members(s.members())),
 	}
 	if s.hasReads {
-		state.Reads = s.reads.describe()
+		state.Reads = &protocol.Reads{Pending: s.reads.Numbers(), Round: s.reads.round, Expired: s.reads.expired}
 	}
 	if s.hasSlowDisk {
 		state.Disk = s.describeDisk(state.Stored)
@@ -42,30 +43,24 @@ func (s *server) State() State {
 	return state
 }
 
-// inMemory returns the term, the vote and the log as the node sees them.
-func (s *server) inMemory() storedState {
-	state := s.stable.with(s.unstable())
-	state.term, state.vote, state.commit = s.current.term, s.current.vote, s.current.commit
-	return state
-}
-
-// stored converts a term, a vote and a log to raft-ref's form.
-func (s *server) stored(state storedState) Stored {
-	return Stored{state.term, OptionalID(state.vote), orEmpty(state.log), state.base.Index, state.base.Term, reportedIf(s.hasMembership, state.baseMembers)}
-}
+// inMemory returns the log as the node sees it.
+func (s *server) inMemory() logView { return s.unstable().logAfter(s.stable) }
 
 // describeDisk returns the state that would survive a crash now. For each outstanding write, it
 // adds the state after that write, and the messages that wait for it.
 func (s *server) describeDisk(inMemory Stored) *Disk {
-	disk, future := &Disk{s.stored(s.durable.storedState), []Write{}}, s.written.storedState
+	disk := &Disk{Durable: s.durable.View().Report(s.durable.Term, s.durable.Vote, s.hasMembership), Writes: []Write{}}
+	log, term, vote := s.written.View(), s.written.Term, s.written.Vote
 	for _, w := range s.writes {
-		future = future.with(w.update)
-		disk.Writes = append(disk.Writes, Write{s.stored(future), w.messages})
+		if log = w.logAfter(log); !raft.IsEmptyHardState(w.hard) {
+			term, vote = get(w.hard.Term), get(w.hard.Vote)
+		}
+		disk.Writes = append(disk.Writes, Write{Durable: log.Report(term, vote, s.hasMembership), Messages: w.messages})
 	}
 	if s.isBusy() { // all that the node does until then becomes one more write
 		messages := s.nextMessages()
 		if len(messages) > 0 || !reflect.DeepEqual(inMemory, disk.Writes[len(disk.Writes)-1].Durable) {
-			disk.Writes = append(disk.Writes, Write{inMemory, messages})
+			disk.Writes = append(disk.Writes, Write{Durable: inMemory, Messages: messages})
 		}
 	}
 	return disk

@@ -2,19 +2,18 @@
 // drives etcd's Raft library one event at a time.
 //
 // The node reads from the library's MemoryStorage, which a crash loses. Each write also goes to a
-// diskImage, from which a restart fills a new MemoryStorage. A storedState is the same content in
-// the form that is reported to raft-ref.
+// diskImage, from which a restart fills a new MemoryStorage.
 
 package main
 
 import (
 	"errors"
 	"math"
-	"slices"
 	"sort"
 
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
+	"raftref/kit"
 )
 
 // update is the content of one write. Each part may be empty.
@@ -37,99 +36,44 @@ func (u update) lastKept() uint64 {
 	return get(u.entries[0].Index) - 1
 }
 
-// A storedState is a server's persistent state in raft-ref's form. That form is compressed, so it
-// stays small for a long log.
-type storedState struct {
-	term, vote, commit uint64
-	// base is the last discarded entry.
-	base        Position
-	baseMembers Members
-	log         Log
-}
-
-// with returns the state after a write.
-func (s storedState) with(u update) storedState {
-	if !raft.IsEmptyHardState(u.hard) {
-		s.term, s.vote, s.commit = get(u.hard.Term), get(u.hard.Vote), get(u.hard.Commit)
-	}
+// logAfter returns a log after the update.
+func (u update) logAfter(log logView) logView {
 	if !raft.IsEmptySnap(u.snapshot) {
-		s.base, s.baseMembers, s.log = lastIncluded(u.snapshot), machineIn(u.snapshot).members, nil
+		log = log.WithSnapshot(u.base())
 	}
-	if len(u.entries) > 0 {
-		_, added := split(u.entries, s.base.Index)
-		s.replaceAfter(u.lastKept(), added)
-	}
-	return s
+	return log.WithEntries(u.entries)
 }
 
-// replaceAfter replaces the part of the log after index with entries.
-func (s *storedState) replaceAfter(index uint64, entries []pbEntry) {
-	s.log = s.upTo(index)
-	for i, entry := range entries {
-		if !isChange(entry) && len(entry.Data) > 0 {
-			s.log.AddCommand(get(entry.Term), entry.Data)
-		} else {
-			described, _ := describeEntries(entries[i:i+1], s.membersAt(math.MaxUint64))
-			s.log.Add(described[0])
-		}
-	}
+// base returns the update's snapshot in the kit's form.
+func (u update) base() kit.Snapshot {
+	last := lastIncluded(u.snapshot)
+	return kit.Snapshot{Index: last.Index, Term: last.Term, Members: machineIn(u.snapshot).members}
 }
 
-func (s storedState) upTo(index uint64) Log { return s.log.Prefix(index - min(index, s.base.Index)) }
-
-// membersAt returns the last configuration up to index.
-func (s storedState) membersAt(index uint64) Members {
-	members, last := s.baseMembers, s.base.Index
-	for _, entries := range s.log {
-		if last += entries.Count; entries.Members != nil && last <= index {
-			members = *entries.Members
-		}
-	}
-	return members
-}
-
-// A diskImage is the content of a disk. Copies share their entries, which must not be changed in
-// place.
+// A diskImage is the content of a disk.
 type diskImage struct {
-	storedState
+	kit.Disk[pbEntry]
 	// snapshot is the stored state machine. It may be ahead of the base.
 	snapshot stateMachine
-	entries  []pbEntry
 }
 
 // initialImage returns the disk of a new server, whose log begins after base.
 func initialImage(voters []uint64, base Position) diskImage {
-	members, term := Members{Voters: voters}, base.Term
-	if base.Index == 0 {
-		base.Term = 0
-	}
-	return diskImage{
-		storedState: storedState{term: term, commit: base.Index, base: base, baseMembers: members},
-		snapshot:    stateMachine{base.Index, &pb.ConfState{Voters: voters}, members},
-	}
+	members := Members{Voters: voters}
+	disk := kit.NewDisk(kit.Snapshot{Index: base.Index, Term: choose(base.Index > 0, base.Term, 0), Members: members}, describeEntry)
+	disk.Term = base.Term
+	return diskImage{disk, stateMachine{base.Index, &pb.ConfState{Voters: voters}, members}}
 }
 
 // with returns the image after a write.
 func (i diskImage) with(u update) diskImage {
-	i.storedState = i.storedState.with(u)
+	if !raft.IsEmptyHardState(u.hard) {
+		i.Term, i.Vote, i.Commit = get(u.hard.Term), get(u.hard.Vote), get(u.hard.Commit)
+	}
 	if !raft.IsEmptySnap(u.snapshot) {
-		i.snapshot, i.entries = machineIn(u.snapshot), nil
+		i.Disk, i.snapshot = i.WithSnapshot(u.base()), machineIn(u.snapshot)
 	}
-	if len(u.entries) > 0 {
-		kept, _ := split(i.entries, u.lastKept())
-		_, added := split(u.entries, i.base.Index)
-		i.entries = slices.Concat(kept, added)
-	}
-	return i
-}
-
-// compacted returns the image without the entries up to index.
-func (i diskImage) compacted(index uint64) diskImage {
-	if discarded, kept := split(i.entries, index); len(discarded) > 0 {
-		i.baseMembers = i.membersAt(index)
-		i.base, i.entries = Position{index, get(discarded[len(discarded)-1].Term)}, kept
-		i.replaceAfter(index, kept)
-	}
+	i.Disk = i.WithEntries(u.entries)
 	return i
 }
 
@@ -142,9 +86,9 @@ func split(entries []pbEntry, index uint64) (upTo, after []pbEntry) {
 // load returns a new storage with the content of the image.
 func (i diskImage) load() storage {
 	s := storage{raft.NewMemoryStorage(), i.snapshot.conf}
-	base := &pb.SnapshotMetadata{Index: set(i.base.Index), Term: set(i.base.Term), ConfState: pass(i.snapshot.conf)}
-	hard := &pb.HardState{Term: set(i.term), Vote: set(i.vote), Commit: set(i.commit)}
-	s.save(update{pass(hard), pass(&pb.Snapshot{Metadata: pass(base)}), i.entries})
+	base := &pb.SnapshotMetadata{Index: set(i.Base().Index), Term: set(i.Base().Term), ConfState: pass(i.snapshot.conf)}
+	hard := &pb.HardState{Term: set(i.Term), Vote: set(i.Vote), Commit: set(i.Commit)}
+	s.save(update{pass(hard), pass(&pb.Snapshot{Metadata: pass(base)}), i.Log()})
 	s.createSnapshot(i.snapshot)
 	return s
 }
@@ -188,13 +132,14 @@ func (s storage) createSnapshot(machine stateMachine) {
 // the log that the library has really stored.
 func (s *server) readBack(index uint64) {
 	base, last := must(s.storage.FirstIndex())-1, must(s.storage.LastIndex())
-	if index < base || base != s.stable.base.Index {
-		index = base
+	first := Position{Index: base, Term: must(s.storage.Term(base))}
+	if index <= base || first != s.stable.Base() {
+		written := s.written.View()
+		index, s.stable = base, written.WithSnapshot(kit.Snapshot{Index: base, Term: first.Term, Members: written.MembersAt(0)})
 	}
 	var entries []pbEntry
 	if index < last {
 		entries = must(s.storage.Entries(index+1, last+1, math.MaxUint64))
 	}
-	s.stable.base, s.stable.baseMembers = Position{base, must(s.storage.Term(base))}, s.written.baseMembers
-	s.stable.replaceAfter(min(index, last), entries)
+	s.stable = s.stable.Truncated(min(index, last)).WithEntries(entries)
 }

@@ -124,4 +124,5 @@ def test_only_the_affected_release_has_the_bug(name, bug, tools_of):
         adapter = adapter_variants(library)[library.versions.index(version)]
         module = adapter["go.mod"].replace(library.versions[0].encode(), version.encode())
         files = tests | {"go.mod": module, "go.sum": adapter["go.sum"], "api.go": adapter["api.go"]}
+        files["kit/go.mod"] = adapter["kit/go.mod"]
         assert go_result(tools, files, bug.test) == (version == bug.affected)

@@ -63,7 +63,19 @@ func (d *Disk[E]) countBelow(index uint64) int {
 }
 
 // WithEntries returns the disk with these entries in place of all entries from the first of them.
+// It panics at a gap, as a real storage would.
 func (d Disk[E]) WithEntries(entries []E) Disk[E] {
+	previous := d.LastIndex()
+	for i, entry := range entries {
+		index := d.view.describe(entry, Members{}).Index
+		if index == 0 {
+			panic(protocol.AdapterError("DescribeEntry has returned the index 0: number the entries from 1"))
+		}
+		if index > previous+1 || i > 0 && index <= previous {
+			panic(fmt.Sprintf("entry %d is stored directly after entry %d", index, previous))
+		}
+		previous = index
+	}
 	first, added := d.view.undiscarded(entries)
 	if len(added) == 0 {
 		return d
@@ -113,6 +125,9 @@ type LogView[E any] struct {
 	describe    func(E, Members) Entry
 }
 
+// Base returns the last discarded entry, or zeros.
+func (v LogView[E]) Base() Position { return v.base }
+
 // WithSnapshot returns an empty log that begins after a snapshot.
 func (v LogView[E]) WithSnapshot(snapshot Snapshot) LogView[E] {
 	base := Position{Index: snapshot.Index, Term: snapshot.Term}
@@ -127,7 +142,6 @@ func (v LogView[E]) Truncated(index uint64) LogView[E] {
 }
 
 // WithEntries returns the log with these entries in place of all entries from the first of them.
-// It panics at a gap, as a real storage would.
 func (v LogView[E]) WithEntries(entries []E) LogView[E] {
 	first, added := v.undiscarded(entries)
 	if len(added) == 0 {
@@ -137,9 +151,7 @@ func (v LogView[E]) WithEntries(entries []E) LogView[E] {
 	members := v.MembersAt(v.last)
 	for _, each := range added {
 		entry := v.describe(each, members)
-		if v.last++; entry.Index != v.last {
-			panic(fmt.Sprintf("entry %d is stored directly after entry %d", entry.Index, v.last-1))
-		}
+		v.last++
 		if len(entry.Command) > 0 && entry.Members.isZero() {
 			v.runs.AddCommand(entry.Term, entry.Command)
 		} else {
@@ -154,8 +166,6 @@ func (v LogView[E]) undiscarded(entries []E) (uint64, []E) {
 	for i, entry := range entries {
 		if index := v.describe(entry, Members{}).Index; index > v.base.Index {
 			return index, entries[i:]
-		} else if index == 0 {
-			panic(protocol.AdapterError("DescribeEntry has returned the index 0: number the entries from 1"))
 		}
 	}
 	return 0, nil

@@ -21,7 +21,7 @@ type Library[N Node[M], M, E any] struct {
 	Features        func(Settings) Features
 	DescribeMessage func(M) Message[E]
 	// DescribeEntry also gets the members before the entry, for a change that names only a
-	// difference. They are empty when the kit needs only the index.
+	// difference. Its Voters are nil when the kit needs only the index.
 	DescribeEntry func(entry E, before Members) Entry
 
 	// Ignore has the fields that do not influence a node, as "field" or "type.field": random
