@@ -14,6 +14,7 @@ from model_check.bench.histories import HistorySpeed
 from model_check.bench.on_ray import TimedSearch
 from model_check.bench.profile import ProfiledSearch
 from model_check.bench.real_bugs.measure import BugResult
+from model_check.bench.real_bugs.project import SimulationSpeed
 from model_check.bench.searches.comparison import SearchComparison
 from model_check.bench.traces import TraceSpeed
 from model_check.bench.wires import WireSpeed
@@ -56,6 +57,8 @@ class BugsBenchReport(MeasuredReport, frozen=True, kw_only=True):
     depth: str
     seed: int
     results: Sequence[BugResult]
+    simulation: Sequence[SimulationSpeed] = ()
+    """With `--project`: the speeds of the shipped adapter and of the project's adapter."""
 
 
 class TraceBenchReport(MeasuredReport, frozen=True, kw_only=True):

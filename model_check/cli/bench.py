@@ -19,7 +19,8 @@ from model_check.bench.on_ray import compare_with_threads
 from model_check.bench.profile import profile_engine
 from model_check.bench.real_bugs.corpus import select_bugs
 from model_check.bench.real_bugs.measure import measure_bugs
-from model_check.bench.real_bugs.text import corpus_table, results_table, totals_table
+from model_check.bench.real_bugs.project import OwnAdapter, compare_speeds
+from model_check.bench.real_bugs.text import corpus_table, results_table, speeds_table, totals_table
 from model_check.bench.report import (
     BenchReport,
     BugsBenchReport,
@@ -264,6 +265,12 @@ def _subjects(texts: Sequence[str], count: int) -> list[list[str]]:
     help="Keep the edited sources, the reports and the runs in this new directory.",
 )
 @click.option("--workers", type=click.IntRange(1), help="The processes of each check.")
+@click.option(
+    "--project",
+    type=click.Path(exists=True, file_okay=False, path_type=Path),
+    help="Use the raft-ref.toml and the adapter in this directory, and compare the adapter's speed "
+    "with the shipped adapter's.",
+)
 @json_option
 def bugs_command(
     *,
@@ -273,6 +280,7 @@ def bugs_command(
     seed: int,
     keep: Path | None,
     workers: int | None,
+    project: Path | None = None,
     json_path: Path | None,
 ) -> int:
     """Measure how many of the libraries' real bugs conform finds.
@@ -284,25 +292,34 @@ def bugs_command(
     Exit codes: 0 measured; 2 usage; 4 a check was inconclusive, or a build failed.
     """
     try:
-        bugs = select_bugs(names)
+        bugs, own = select_bugs(names), OwnAdapter(project) if project else None
     except LibraryError as error:
         raise click.ClickException(str(error)) from None
     if only_lists:
-        refuse(given("depth", "seed", "keep", "workers", "json_path"), "does not apply to --list")
+        refuse(
+            given("depth", "seed", "keep", "workers", "project", "json_path"),
+            "does not apply to --list",
+        )
         show_table(corpus_table(bugs))
         return 0
     require("adapters")
     require_writable(json_path)
+    if own and len({library for library, _ in bugs}) > 1:
+        raise click.UsageError("an adapter fits one library: with --project, name that library")
     if keep is not None and keep.exists():  # its old reports would count
         raise click.BadParameter(f"{keep} exists: name a new directory", param_hint="--keep")
     with TemporaryDirectory() as temporary, _measuring() as on_progress:
         work, options = keep or Path(temporary), [f"--depth={depth}", f"--seed={seed}"]
         options += [f"--workers={workers}"] if workers else []
         with usable(work):
-            results = list(measure_bugs(bugs, options, work, on_progress))
-    if write_json(BugsBenchReport(depth=depth, seed=seed, results=results), json_path):
+            speeds = compare_speeds(own, bugs, work) if own else []
+            results = list(measure_bugs(bugs, options, work, on_progress, own))
+    report = BugsBenchReport(depth=depth, seed=seed, results=results, simulation=speeds)
+    if write_json(report, json_path):
         show_table(results_table(results))
         show_table(totals_table(results))
+        if speeds:
+            show_table(speeds_table(speeds))
     is_decided = all(result.outcome in ("found", "missed") for result in results)
     return 0 if is_decided else EXIT_INCONCLUSIVE
 

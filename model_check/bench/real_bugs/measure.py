@@ -8,12 +8,14 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import chdir
 from functools import partial
 from pathlib import Path
 from typing import Any, Literal, TypeAlias
 
 from model_check.bench.installations import THIS, BenchFailed, timed
 from model_check.bench.real_bugs.corpus import RealBug, files_with_bug
+from model_check.bench.real_bugs.project import OwnAdapter
 from model_check.libraries.build import built
 from model_check.libraries.catalogue import LibraryError, choose
 from model_check.libraries.checkout import mirror
@@ -38,7 +40,8 @@ class BugResult(ReportPart, frozen=True, kw_only=True):
     details: Sequence[str]
     """The findings if the bug was found; otherwise the reason, if there is one."""
     processor_seconds: Duration = 0
-    """The time of the check, without builds."""
+    """The time of the check, without builds. For a project, it includes the builds of its base and
+    of its probes."""
     is_located: bool | None = None
     """Whether an edited function is among the first five that the answer names. Null unless a bug
     with edits was found in a stepped library."""
@@ -49,34 +52,45 @@ def measure_bugs(
     options: Sequence[str],
     work: Path,
     on_progress: Callable[[str], None],
+    own: OwnAdapter | None = None,
 ) -> Iterator[BugResult]:
     """Check each bug with these ``options`` of ``conform``, and yield the results.
 
     Each bug gets a folder in ``work``, for its sources, its report and the runs of its findings.
+    ``own`` replaces the shipped adapter; the bugs then take turns in one copy of the sources.
     """
     for number, (library, bug) in enumerate(bugs, start=1):
         on_progress(f"{library} {bug.release} with {bug.commit}, bug {number} of {len(bugs)}")
         try:
-            yield _check_bug(library, bug, options, work / bug.commit)
+            yield _check_bug(library, bug, options, work.resolve() / bug.commit, own)
         except (LibraryError, BenchFailed) as error:
             outcome: BugOutcome = "not built" if isinstance(error, LibraryError) else "inconclusive"
             yield BugResult(library=library, bug=bug, outcome=outcome, details=[str(error)])
 
 
-def _check_bug(library: str, bug: RealBug, options: Sequence[str], folder: Path) -> BugResult:
+def _check_bug(
+    library: str, bug: RealBug, options: Sequence[str], folder: Path, own: OwnAdapter | None
+) -> BugResult:
     """Check the library with ``bug`` against its unchanged release.
 
     Raises:
         LibraryError: if either cannot be built.
         BenchFailed: if the check writes no report.
     """
-    mirror(files_with_bug(library, bug), folder / "source")
-    choice, saved = choose(library, folder / "source"), folder / "report.json"
-    for build in (choose(f"{library}@{bug.release}"), choice):  # builds are not timed
-        built(build)
-    arguments = *choice.arguments, "--against", bug.release, "--stop-at-first", *options
+    folder.mkdir(parents=True, exist_ok=True)
+    files, saved = files_with_bug(library, bug), folder / "report.json"
+    choice = choose(library, folder / "source")
     outputs = "--json", str(saved), "--save-schedule", f"{folder / 'runs'}/"
-    done = timed([*THIS, "conform", *arguments, *outputs])
+    command = *THIS, "conform", "--stop-at-first", *options, *outputs
+    if own is None:
+        mirror(files, folder / "source")
+        for build in (choose(f"{library}@{bug.release}"), choice):  # builds are not timed
+            built(build)
+        done = timed([*command, *choice.arguments, "--against", bug.release])
+    else:
+        base = own.checkout(release_files(library, bug.release), folder.with_name("release"))
+        with chdir(own.built(files, folder.with_name(library)).directory):
+            done = timed([*command, "--against", str(base.directory)])
     (folder / "answer.txt").write_bytes(done.output)
     try:
         report = json.loads(saved.read_bytes())
@@ -88,7 +102,7 @@ def _check_bug(library: str, bug: RealBug, options: Sequence[str], folder: Path)
         return result(outcome="missed", details=[])
     if done.exit_code != 1:
         return result(outcome="inconclusive", details=[f"{report['verdict']}: {report['reason']}"])
-    if choice.library.has_threads:
+    if own is None and choice.library.has_threads:
         causes = [f"{cause['name']}: {cause['summary']}" for cause in report["causes"]]
         return result(outcome="found", details=causes)
     findings = [f"{found['property']}: {found['explanation']}" for found in report["findings"]]

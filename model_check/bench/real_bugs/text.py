@@ -10,6 +10,7 @@ from rich.table import Table
 
 from model_check.bench.real_bugs.corpus import RealBug
 from model_check.bench.real_bugs.measure import BugOutcome, BugResult
+from model_check.bench.real_bugs.project import SimulationSpeed
 
 
 def corpus_table(bugs: Sequence[tuple[str, RealBug]]) -> Table:
@@ -47,4 +48,14 @@ def totals_table(results: Sequence[BugResult]) -> Table:
         located = [result.is_located for result in group if result.is_located is not None]
         cells = (str(counts[outcome]) for outcome in outcomes)
         table.add_row(name, str(len(group)), *cells, f"{sum(located)} of {len(located)}")
+    return table
+
+
+def speeds_table(speeds: Sequence[SimulationSpeed]) -> Table:
+    """Return a table of the adapters' simulations, with the ratio to the first adapter."""
+    table, first = Table("adapter", "simulated steps a second", "ratio", "memory"), speeds[0]
+    for each in speeds:
+        rate = each.steps_per_second
+        ratio = f"{rate / first.steps_per_second:.2f}" if first.steps_per_second else ""
+        table.add_row(each.adapter, f"{rate:,}", ratio, f"{each.memory_bytes >> 20} MiB")
     return table

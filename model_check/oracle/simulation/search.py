@@ -11,6 +11,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from math import ceil, inf
+from random import Random
 from typing import NamedTuple
 
 from model_check.drive.guided.continuing import ContinuingSearch
@@ -59,6 +60,25 @@ def can_simulate(init: InitOk, space: Setup) -> bool:
     They need the main fields of a state, elections, and a network that can lose messages."""
     has_all = init.provided >= {"current_term", "role", "log", "commit_index", "election_timeout"}
     return bool(init.simulation_speed) and has_all and (space.loss or space.network != "fifo")
+
+
+def drawn_request(
+    chance: Random, servers: AdapterServers, steps: int, min_surprise: float
+) -> SimulateRequest:
+    """Return a request to simulate, with a random seed and random rates."""
+    size, events = len(servers.initial), servers.custom_events.values()
+    return SimulateRequest(
+        msg_id=0,
+        seed=chance.getrandbits(48),
+        steps=steps,
+        min_surprise=min_surprise,
+        weights=WEIGHTS,
+        snapshot=age_part(servers.setup.age),
+        network=servers.setup.network,
+        max_in_flight=servers.setup.max_in_flight,
+        scripts=(*SCRIPTS,),
+        mixes=[draw_mix(chance, size, events) for _ in range(MIXES)],
+    )
 
 
 def _share(surprise: float, progress: float) -> float:
@@ -140,20 +160,7 @@ class SimulationSearch(ContinuingSearch[ForeignMessage]):
     def _request(self, servers: AdapterServers, steps: int, min_surprise: float) -> None:
         """Send one request, and add the returned runs to the waiting runs."""
         self._before_each()
-        chance, waiting = self._chance, self._waiting
-        size, events = len(servers.initial), servers.custom_events.values()
-        request = SimulateRequest(
-            msg_id=0,
-            seed=chance.getrandbits(48),
-            steps=steps,
-            min_surprise=min_surprise,
-            weights=WEIGHTS,
-            snapshot=age_part(servers.setup.age),
-            network=servers.setup.network,
-            max_in_flight=servers.setup.max_in_flight,
-            scripts=(*SCRIPTS,),
-            mixes=[draw_mix(chance, size, events) for _ in range(MIXES)],
-        )
+        request, waiting = drawn_request(self._chance, servers, steps, min_surprise), self._waiting
         reply = self._requests.reply_to(request, servers)
         self.coverage.simulated_steps += reply.steps
         waiting += (_WaitingRun(returned, servers) for returned in reply.returned)

@@ -1,0 +1,140 @@
+"""Puts a user's adapter into copies of a library, and times it beside the shipped adapter."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from contextlib import ExitStack, closing
+from pathlib import Path
+from random import Random
+from statistics import mode
+
+import psutil
+
+from model_check.bench.installations import BenchFailed
+from model_check.bench.real_bugs.corpus import RealBug
+from model_check.libraries.build import built
+from model_check.libraries.catalogue import LibraryError, choose
+from model_check.libraries.checkout import Files, read_files
+from model_check.libraries.projects.build import build_project
+from model_check.libraries.projects.file import PROJECT_FILE, Project, read_project
+from model_check.libraries.release import release_files
+from model_check.oracle.adapter.cluster import Adapter
+from model_check.oracle.adapter.process import STEP_TIMEOUT, AdapterFailed
+from model_check.oracle.guided.adapter import AdapterServers
+from model_check.oracle.setup import ForeignSetup
+from model_check.oracle.simulation.requests import SimulationRequests
+from model_check.oracle.simulation.search import REQUEST_STEPS, SUSPECT, drawn_request
+from model_check.present.json.report import ReportPart
+from model_check.raft.setup import Setup
+
+ROUNDS = 50
+"""The number of requests to each adapter, each with newly drawn settings."""
+
+
+class SimulationSpeed(ReportPart, frozen=True, kw_only=True):
+    """How fast an adapter takes random runs with three servers."""
+
+    adapter: str
+    steps_per_second: int
+    """The simulated steps for each second of the adapter's own processor time."""
+    memory_bytes: int
+    """The adapter's largest resident memory after a request."""
+
+
+class OwnAdapter:
+    """A project file with its adapter, as they would lie at the root of a library's checkout.
+
+    Raises:
+        LibraryError: if ``directory`` has no such file.
+    """
+
+    def __init__(self, directory: Path) -> None:
+        project = read_project(directory / PROJECT_FILE)
+        if project is None or project.table.adapter is None:
+            raise LibraryError(f"{directory / PROJECT_FILE} names no adapter: add it to [conform]")
+        self._files, self._table = read_files(directory), project.table
+        self._written: dict[Path, Files] = {}
+
+    def checkout(self, library: Files, target: Path) -> Project:
+        """Write the library with the adapter. The outputs of an earlier build there stay.
+
+        Raises:
+            LibraryError: if the adapter would replace a file of the library, and so a bug.
+        """
+        if common := sorted(self._files.keys() & library.keys()):
+            raise LibraryError(f"the library has {common[0]} too: keep only the adapter's files")
+        files, earlier = {**library, **self._files}, self._written.get(target, {})
+        for name in earlier.keys() - files.keys():
+            (target / name).unlink()
+        for name, content in files.items() - earlier.items():
+            (target / name).parent.mkdir(parents=True, exist_ok=True)
+            (target / name).write_bytes(content)
+        self._written[target] = files
+        return Project(target.resolve() / PROJECT_FILE, self._table)
+
+    def built(self, library: Files, target: Path) -> Project:
+        """Return the `checkout`, after its build.
+
+        Raises:
+            LibraryError: if it cannot be built.
+        """
+        project = self.checkout(library, target)
+        build_project(project, lambda _: None)
+        return project
+
+
+def compare_speeds(
+    own: OwnAdapter, bugs: Sequence[tuple[str, RealBug]], work: Path
+) -> list[SimulationSpeed]:
+    """Return the speeds of the shipped adapter and of ``own``, which simulate in turns on the most
+    frequent release of the ``bugs``. A library with threads has no speeds.
+
+    Raises:
+        BenchFailed: if an adapter cannot be built, or fails.
+    """
+    name, version = mode((library, bug.release) for library, bug in bugs)
+    if (release := choose(f"{name}@{version}")).library.has_threads:
+        return []
+    try:
+        project = own.built(release_files(name, version), work.resolve() / name)
+        commands = {"shipped": built(release), "project": project.command}
+        with ExitStack() as stack:
+            meters = [stack.enter_context(closing(_Meter(each))) for each in commands.values()]
+            for meter in meters * ROUNDS:
+                meter.simulate()
+    except (AdapterFailed, LibraryError) as error:
+        raise BenchFailed(str(error)) from None
+    return [meter.result(label) for label, meter in zip(commands, meters, strict=True)]
+
+
+class _Meter:
+    """Counts the steps, time and memory of one adapter's simulations."""
+
+    def __init__(self, command: Sequence[str]) -> None:
+        others = psutil.Process().children(recursive=True)
+        adapter = Adapter(command=tuple(command), servers=3, step_timeout=STEP_TIMEOUT)
+        self._servers = AdapterServers(ForeignSetup(adapter=adapter, space=Setup()))
+        self._processes = {*psutil.Process().children(recursive=True)}.difference(others)
+        self._requests, self._chance = SimulationRequests(), Random(0)  # noqa: S311
+        self._steps = self._memory = 0
+        self._seconds = 0.0
+
+    def simulate(self) -> None:
+        servers = self._servers.drawn(self._chance)
+        if not servers.reader.init.simulation_speed:
+            return
+        request = drawn_request(self._chance, servers, REQUEST_STEPS, SUSPECT)
+        self._steps += self._requests.reply_to(request, servers).steps
+        try:
+            self._seconds = sum(sum(each.cpu_times()[:2]) for each in self._processes)
+            memory = sum(each.memory_info().rss for each in self._processes)
+        except psutil.NoSuchProcess:
+            raise BenchFailed("an adapter has exited in a simulation of the release") from None
+        self._memory = max(self._memory, memory)
+
+    def result(self, adapter: str) -> SimulationSpeed:
+        speed = round(self._steps / self._seconds) if self._seconds else 0
+        return SimulationSpeed(adapter=adapter, steps_per_second=speed, memory_bytes=self._memory)
+
+    def close(self) -> None:
+        self._servers.close()
