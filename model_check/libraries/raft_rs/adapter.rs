@@ -3,8 +3,8 @@
 //!
 //! raft-ref sends one event at a time to one server, such as a timeout, a message or a restart. The
 //! adapter turns the event into calls of the public API, and answers with the server's effects and
-//! its new state. There is no real clock, network or disk. The module `protocol`, which the build
-//! adds, implements this exchange.
+//! its new state. There is no real clock, network or disk. The kit, which the build adds,
+//! implements this exchange.
 
 #[macro_use]
 mod promises;
@@ -27,7 +27,6 @@ mod model_members;
 mod model_node;
 mod model_replication;
 mod models;
-mod protocol;
 mod reads;
 mod ready;
 mod settings;
@@ -36,14 +35,15 @@ mod timers;
 
 use calls::Call;
 use protobuf::Message as _;
-use protocol::*;
 use raft::eraftpb::{self, MessageType::*};
 use raft::{Config, Progress, RawNode, StateRole, INVALID_ID};
+use raft_ref_kit::parts::LogView;
+use raft_ref_kit::protocol::{self, *};
 use reads::PendingReads;
 use settings::{Settings, ELECTION_TICKS};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::rc::Rc;
-use storage::{Image, LogView, Store};
+use storage::{Image, Store};
 
 fn main() -> std::io::Result<()> {
     serve::<Peer>()
@@ -137,14 +137,15 @@ impl Server for Peer {
     fn state(&self) -> State {
         let raft = &self.node.raft;
         let with_members = self.settings.has("members");
-        let describe = |image: &Image| {
-            LogView::clone(&image.log_view).describe(&image.hard_state, with_members)
+        let report = |log: &LogView, state: &eraftpb::HardState| {
+            log.report(state.term, optional_id(state.vote), with_members)
         };
+        let describe = |image: &Image| report(&image.log_view, &image.hard_state);
         let writes = self.writes.iter().map(|write| PendingWrite {
             durable: describe(&write.image),
             messages: write.messages.clone(),
         });
-        let stored = self.in_memory().describe(&raft.hard_state(), with_members);
+        let stored = report(&self.in_memory(), &raft.hard_state());
         let batch = self.is_batching().then(|| PendingWrite {
             durable: stored.clone(),
             messages: messages::for_others(self.unsent.iter().map(|(_, m)| m.clone())),
@@ -238,7 +239,7 @@ impl Peer {
     /// durable commit index, as the library demands.
     fn restart(&mut self) {
         let applied = match self.settings.application.state_machine {
-            "volatile" => self.durable.log_view.base.index,
+            "volatile" => self.durable.log_view.base().index,
             _ => self.node.store().applied.min(self.durable.hard_state.commit),
         };
         let started = Self::start(self.node.raft.id, &self.settings, self.durable.clone(), applied);
@@ -251,7 +252,7 @@ impl Peer {
 
     /// Returns the members that the node uses.
     fn members(&self) -> Members {
-        Members::of(&self.node.raft.prs().conf().to_conf_state())
+        members::of(&self.node.raft.prs().conf().to_conf_state())
     }
 
     fn leads(&self) -> bool {
@@ -262,10 +263,10 @@ impl Peer {
     /// handed out yet.
     fn in_memory(&self) -> LogView {
         let unstable = &self.node.raft.raft_log.unstable;
-        let received = unstable.snapshot.as_ref().and_then(LogView::of);
-        let mut log = received.unwrap_or_else(|| LogView::clone(&self.node.store().log_view));
+        let received = unstable.snapshot.as_ref().and_then(storage::log_after);
+        let mut log = received.unwrap_or_else(|| self.node.store().log_view.clone());
         if !unstable.entries.is_empty() {
-            log.write(unstable.offset, &unstable.entries);
+            storage::write(&mut log, unstable.offset, &unstable.entries);
         }
         log
     }
@@ -295,21 +296,21 @@ impl Peer {
 
     /// Proposes the configuration `new`, if one entry can express the change.
     fn change(&mut self, new: &Members) {
-        let latest = self.in_memory().members_at(u64::MAX);
-        let Some(mut change) = latest.change_to(new, self.settings.has("auto_leave")) else {
+        let (log, auto_leave) = (self.in_memory(), self.settings.has("auto_leave"));
+        let Some(mut change) = members::proposal(log.last_members(), new, auto_leave) else {
             return;
         };
         let is_v1 = self.settings.application.conf_change_v1.at(self.node.raft.id);
         let single = members::as_v1(&change).filter(|_| is_v1);
-        if is_v1 && change.changes.len() > 1 && self.settings.has("auto_leave") {
+        if is_v1 && change.changes.len() > 1 && auto_leave {
             change.transition = eraftpb::ConfChangeTransition::Auto;
         }
         let size = single.as_ref().map_or(change.compute_size(), |single| single.compute_size());
         let fits = !self.node.raft.has_pending_conf()
             && self.members().outgoing.is_empty() != change.changes.is_empty();
         let result = self.submit(Call::Propose, size as usize, &mut |node| match &single {
-            Some(single) => node.propose_conf_change(new.context(), single.clone()),
-            None => node.propose_conf_change(new.context(), change.clone()),
+            Some(single) => node.propose_conf_change(members::context(new), single.clone()),
+            None => node.propose_conf_change(members::context(new), change.clone()),
         });
         if let (Ok(()), Some(entry)) = (result, self.node.raft.raft_log.unstable_entries().last()) {
             let (index, is_change) = (entry.index, storage::is_change(entry));

@@ -2,6 +2,7 @@
 //! leader that a server names, and transfers of leadership.
 
 use crate::calls::{Call, Completed};
+use crate::model_members::election_result;
 use crate::settings::{CAMPAIGN_TICKS, ELECTION_TICKS};
 use crate::{storage::is_change, Peer};
 use raft::eraftpb::MessageType::{self, *};
@@ -111,7 +112,7 @@ impl Peer {
         let is_due = done.call == Call::Tick && before.elapsed + 1 >= ELECTION_TICKS;
         if is_due && before.role == Leader && self.config().check_quorum && raft.promotable() {
             let was_active = |id| done.earlier(id).map(|old| old.is_active || id == raft.id);
-            let has_quorum = self.members().election_result(&was_active) == Some(true);
+            let has_quorum = election_result(&self.members(), &was_active) == Some(true);
             require_eq!(LEADER_TIMER, self.leads(), has_quorum, "whether it still leads");
             let active = self.followers(|progress| progress.recent_active);
             require!(RECENT_ACTIVE, active.is_empty(), "{active:?} stay active after the check");
@@ -174,7 +175,7 @@ impl Peer {
         if answer.term == term && raft.prs().conf().voters().contains(answer.from) {
             let received = |id| (id == answer.from).then_some(!answer.reject);
             let vote = |id| raft.prs().votes().get(&id).copied().or(received(id));
-            let result = self.members().election_result(&vote);
+            let result = election_result(&self.members(), &vote);
             require!(ELECTION_RESULT, result != Some(true), "it has won, but goes on");
             require!(ELECTION_RESULT, result != Some(false), "it has lost, but goes on");
         }

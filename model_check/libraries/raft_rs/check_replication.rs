@@ -2,6 +2,7 @@
 //! `Progress` for each follower, the commit index, and a follower's answers.
 
 use crate::calls::{Call, Completed, Replication};
+use crate::model_members::quorum_index;
 use crate::{check_ready::excessive_size, protocol::Id, Peer};
 use raft::eraftpb::MessageType::*;
 use raft::ProgressState::{self, Probe, Replicate, Snapshot};
@@ -101,7 +102,7 @@ impl Peer {
     /// Returns the last index that a quorum has, and whether two commit groups have it.
     pub fn quorum_index(&self) -> (u64, bool) {
         let matched = |id| self.node.raft.prs().get(id).map_or(0, |progress| progress.matched);
-        self.members().quorum_index(&matched, self.groups.as_deref())
+        quorum_index(&self.members(), &matched, self.groups.as_deref())
     }
 
     fn check_commit(&self, done: &Completed) {
@@ -202,7 +203,7 @@ impl Peer {
         let Some(message) = done.received(&[MsgSnapshot]) else { return };
         let (raft, snapshot) = (&self.node.raft, message.get_snapshot().get_metadata());
         let (index, requested) = (snapshot.index, done.before.requested_snapshot);
-        let members = crate::protocol::Members::of(snapshot.get_conf_state());
+        let members = crate::members::of(snapshot.get_conf_state());
         if members.all().contains(&raft.id) && index >= requested.max(done.before.committed) {
             require_eq!(RESTORE, raft.raft_log.committed, index, "the commit index");
             let is_met = raft.snap().is_some() && raft.pending_request_snapshot == 0;

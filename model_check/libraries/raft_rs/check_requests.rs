@@ -2,6 +2,7 @@
 //! bookkeeping of reads, and the status.
 
 use crate::calls::{Call, Completed};
+use crate::model_members::election_result;
 use crate::storage::{is_change, Store};
 use crate::{reads, Peer};
 use raft::eraftpb::MessageType::*;
@@ -157,7 +158,7 @@ impl Peer {
                         || answer.is_some_and(|it| it.from == id),
                 )
             };
-            let is_confirmed = self.members().election_result(&confirms) == Some(true);
+            let is_confirmed = election_result(&self.members(), &confirms) == Some(true);
             require!(READ_QUORUM, !is_confirmed, "a read stays pending, although it has a quorum");
         }
     }

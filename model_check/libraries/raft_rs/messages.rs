@@ -6,10 +6,11 @@
 //! is a number that a heartbeat carries and its reply echoes. It shows that the reply was sent
 //! after a read began.
 
-use crate::protocol::{self, Body, Members, Position};
-use crate::{reads, storage::describe_entry, Peer};
+use crate::protocol::{self, Body, Position};
+use crate::{members, reads, storage::describe_entry, Peer};
 use protobuf::Message as _;
 use raft::eraftpb::{Message, MessageType::*};
+use raft_ref_kit::parts::{from_hex, push_hex};
 use serde_json::json;
 use std::fmt::Write as _;
 
@@ -23,20 +24,14 @@ fn encode(round: u64, message: &Message) -> String {
     let bytes = message.write_to_bytes().expect("an encoded message");
     let mut text = String::with_capacity(2 * bytes.len() + 8);
     let _ = write!(text, "{round}:");
-    let digits = bytes.iter().flat_map(|byte| [byte >> 4, byte & 15]);
-    text.extend(digits.map(|digit| char::from(b"0123456789abcdef"[usize::from(digit)])));
+    push_hex(&mut text, &bytes);
     text
 }
 
 /// Returns the round and the message in a payload, or `None` if it is malformed.
 pub fn decode(payload: &str) -> Option<(u64, Message)> {
     let (round, hex) = payload.split_once(':')?;
-    let mut bytes = Vec::with_capacity(hex.len() / 2);
-    for pair in hex.as_bytes().chunks(2) {
-        let digit = |slot: usize| char::from(*pair.get(slot)?).to_digit(16);
-        bytes.push((16 * digit(0)? + digit(1)?) as u8);
-    }
-    Some((round.parse().ok()?, Message::parse_from_bytes(&bytes).ok()?))
+    Some((round.parse().ok()?, Message::parse_from_bytes(&from_hex(hex)?).ok()?))
 }
 
 /// Returns the messages that are addressed to other servers, sorted by receiver.
@@ -119,7 +114,7 @@ impl Peer {
             }
             MsgSnapshot => {
                 let last = m.get_snapshot().get_metadata();
-                let members = Members::of(last.get_conf_state());
+                let members = members::of(last.get_conf_state());
                 Body::InstallSnapshot {
                     last_included_index: last.index,
                     last_included_term: last.term,

@@ -1,7 +1,7 @@
 //! Models quorums and changes of members with plain sets, and compares raft-rs with that model
 //! under random changes, valid or not, among nine servers.
 
-use crate::members::single_change;
+use crate::members::{self, single_change};
 use crate::models::{message, node, Random};
 use crate::protocol::{Id, Members, Position};
 use crate::storage::snapshot;
@@ -11,76 +11,69 @@ use std::collections::BTreeSet;
 
 const SERVERS: Id = 9;
 
-impl Members {
-    /// Returns the voters and the learners.
-    pub fn all(&self) -> BTreeSet<Id> {
-        &(&self.voters | &self.outgoing) | &self.learners
-    }
+/// Returns the sets of which a quorum needs a majority.
+fn voter_sets(members: &Members) -> impl Iterator<Item = &BTreeSet<Id>> {
+    [&members.voters, &members.outgoing].into_iter().filter(|voters| !voters.is_empty())
+}
 
-    /// Returns the sets of which a quorum needs a majority.
-    fn voter_sets(&self) -> impl Iterator<Item = &BTreeSet<Id>> {
-        [&self.voters, &self.outgoing].into_iter().filter(|voters| !voters.is_empty())
-    }
+/// Returns whether an election is won, or `None` while the missing votes can decide it.
+pub fn election_result(members: &Members, vote: &dyn Fn(Id) -> Option<bool>) -> Option<bool> {
+    let wins_if = |missing| {
+        voter_sets(members).all(|voters| {
+            2 * voters.iter().filter(|&&id| vote(id).unwrap_or(missing)).count() > voters.len()
+        })
+    };
+    Some(wins_if(false)).filter(|&is_won| is_won == wins_if(true))
+}
 
-    /// Returns whether an election is won, or `None` while the missing votes can decide it.
-    pub fn election_result(&self, vote: &dyn Fn(Id) -> Option<bool>) -> Option<bool> {
-        let wins_if = |missing| {
-            self.voter_sets().all(|voters| {
-                2 * voters.iter().filter(|&&id| vote(id).unwrap_or(missing)).count() > voters.len()
-            })
+/// Returns the last index that may be committed, and whether two of the `groups` have it.
+/// Group 0 stands for none.
+pub fn quorum_index(
+    members: &Members,
+    matched: &dyn Fn(Id) -> u64,
+    groups: Option<&[(Id, u64)]>,
+) -> (u64, bool) {
+    let (mut index, mut spans_groups) = (u64::MAX, true);
+    for voters in voter_sets(members) {
+        let own = || groups.into_iter().flatten().filter(|(id, _)| voters.contains(id));
+        let in_two_groups = |index| {
+            let mut found = own().filter(|&&(id, group)| group > 0 && matched(id) >= index);
+            found.next().is_some_and(|first| found.any(|other| other.1 != first.1))
         };
-        Some(wins_if(false)).filter(|&is_won| is_won == wins_if(true))
-    }
-
-    /// Returns the last index that may be committed, and whether two of the `groups` have it.
-    /// Group 0 stands for none.
-    pub fn quorum_index(
-        &self,
-        matched: &dyn Fn(Id) -> u64,
-        groups: Option<&[(Id, u64)]>,
-    ) -> (u64, bool) {
-        let (mut index, mut spans_groups) = (u64::MAX, true);
-        for voters in self.voter_sets() {
-            let own = || groups.into_iter().flatten().filter(|(id, _)| voters.contains(id));
-            let in_two_groups = |index| {
-                let mut found = own().filter(|&&(id, group)| group > 0 && matched(id) >= index);
-                found.next().is_some_and(|first| found.any(|other| other.1 != first.1))
+        let is_enough = |&index: &u64| {
+            let count = voters.iter().filter(|&&id| matched(id) >= index).count();
+            let suits_groups = match in_two_groups(0) {
+                true => in_two_groups(index),
+                false => own().all(|&(_, group)| group > 0) || count == voters.len(),
             };
-            let is_enough = |&index: &u64| {
-                let count = voters.iter().filter(|&&id| matched(id) >= index).count();
-                let suits_groups = match in_two_groups(0) {
-                    true => in_two_groups(index),
-                    false => own().all(|&(_, group)| group > 0) || count == voters.len(),
-                };
-                2 * count > voters.len() && suits_groups
-            };
-            let best = voters.iter().map(|&id| matched(id)).filter(is_enough).max();
-            index = index.min(best.unwrap_or(0));
-            spans_groups &= in_two_groups(0);
-        }
-        (index, spans_groups)
-    }
-
-    /// Returns the members after a joint or a simple change, or `None` if it is invalid.
-    fn changed(&self, changes: &[ConfChangeSingle], is_joint: bool) -> Option<Self> {
-        let mut new = self.clone();
-        for change in changes.iter().filter(|change| change.node_id != 0) {
-            new.voters.remove(&change.node_id);
-            new.learners.remove(&change.node_id);
-            match change.change_type {
-                AddNode => new.voters.insert(change.node_id),
-                AddLearnerNode => new.learners.insert(change.node_id),
-                RemoveNode => false,
-            };
-        }
-        let fits = if is_joint {
-            new.outgoing = self.voters.clone();
-            !self.voters.is_empty()
-        } else {
-            (&self.voters ^ &new.voters).len() <= 1
+            2 * count > voters.len() && suits_groups
         };
-        (fits && self.outgoing.is_empty() && !new.voters.is_empty()).then_some(new)
+        let best = voters.iter().map(|&id| matched(id)).filter(is_enough).max();
+        index = index.min(best.unwrap_or(0));
+        spans_groups &= in_two_groups(0);
     }
+    (index, spans_groups)
+}
+
+/// Returns the members after a joint or a simple change, or `None` if it is invalid.
+fn changed(members: &Members, changes: &[ConfChangeSingle], is_joint: bool) -> Option<Members> {
+    let mut new = members.clone();
+    for change in changes.iter().filter(|change| change.node_id != 0) {
+        new.voters.remove(&change.node_id);
+        new.learners.remove(&change.node_id);
+        match change.change_type {
+            AddNode => new.voters.insert(change.node_id),
+            AddLearnerNode => new.learners.insert(change.node_id),
+            RemoveNode => false,
+        };
+    }
+    let fits = if is_joint {
+        new.outgoing = members.voters.clone();
+        !members.voters.is_empty()
+    } else {
+        (&members.voters ^ &new.voters).len() <= 1
+    };
+    (fits && members.outgoing.is_empty() && !new.voters.is_empty()).then_some(new)
 }
 
 pub fn compare(random: &mut Random) {
@@ -91,16 +84,16 @@ pub fn compare(random: &mut Random) {
         for _ in 0..12 {
             let change = random_change(random);
             let is_simple = Changer::new(node.raft.prs()).simple(&change.changes).is_ok();
-            let expected = model.changed(&change.changes, false).is_some();
+            let expected = changed(&model, &change.changes, false).is_some();
             require_eq!(CHANGES, is_simple, expected, "simple({change:?}).is_ok() on {model:?}");
             let is_joint = change.transition != Auto || change.changes.len() > 1;
             let expected = if is_joint || !change.changes.is_empty() {
-                model.changed(&change.changes, is_joint)
+                changed(&model, &change.changes, is_joint)
             } else {
                 Some(Members { outgoing: [].into(), ..model.clone() }).filter(|new| *new != model)
             };
             let result = node.apply_conf_change(&change).ok();
-            let members = result.as_ref().map(Members::of);
+            let members = result.as_ref().map(members::of);
             require_eq!(CHANGES, members, expected, "{model:?} after {change:?}");
             if members != expected {
                 break;
@@ -126,11 +119,11 @@ fn check_pairs() {
         for id in [2, 4] {
             let changes = pair.map(|change_type| single_change(id, change_type));
             let change = ConfChangeV2 { changes: changes.to_vec().into(), ..Default::default() };
-            let members = node(3).apply_conf_change(&change).ok().as_ref().map(Members::of);
+            let members = node(3).apply_conf_change(&change).ok().as_ref().map(members::of);
             require_eq!(
                 CHANGES,
                 members,
-                model.changed(&changes, true),
+                changed(&model, &changes, true),
                 "the result of {change:?}"
             );
         }
@@ -165,13 +158,14 @@ fn compare_quorums(tracker: &mut ProgressTracker, model: &Members, random: &mut 
     }
     let matched = |id| indexes[id as usize - 1];
     tracker.enable_group_commit(false);
-    let (found, expected) = (tracker.maximal_committed_index(), model.quorum_index(&matched, None));
+    let (found, expected) =
+        (tracker.maximal_committed_index(), quorum_index(model, &matched, None));
     require_eq!(QUORUMS, found, expected, "the commit index of {model:?} at {indexes:?}");
     tracker.enable_group_commit(true);
     let (found, expected) =
-        (tracker.maximal_committed_index(), model.quorum_index(&matched, Some(&groups)));
+        (tracker.maximal_committed_index(), quorum_index(model, &matched, Some(&groups)));
     require_eq!(GROUP_COMMIT, found, expected, "that of {model:?} at {indexes:?} in {groups:?}");
-    let result = model.election_result(&|id| votes[id as usize - 1]);
+    let result = election_result(model, &|id| votes[id as usize - 1]);
     let expected = result.map_or("Pending", |is_won| if is_won { "Won" } else { "Lost" });
     let found = format!("{:?}", tracker.tally_votes().2); // its type is private
     require_eq!(QUORUMS, found, expected, "the result of {model:?} with {votes:?}");
@@ -181,13 +175,13 @@ fn compare_quorums(tracker: &mut ProgressTracker, model: &Members, random: &mut 
     require_eq!(QUORUMS, [granted, refused], [true, false].map(tally), "the tally of {model:?}");
     let (ids, count) = (tracker.conf().voters().ids(), voters.len());
     require_eq!(QUORUMS, (ids.len(), ids.is_empty()), (count, false), "(len, is_empty) of ids()");
-    let is_voter = model.voter_sets().any(|voters| voters.contains(&1));
+    let is_voter = voter_sets(model).any(|voters| voters.contains(&1));
     require_eq!(QUORUMS, ids.contains(1), is_voter, "ids().contains(1) of {model:?}");
 }
 
 /// Sends a snapshot to a node that knows some `voters`, or none as a new node of TiKV.
 fn check_restore(state: ConfState, voters: Id) {
-    let (mut node, members) = (node(voters), Members::of(&state));
+    let (mut node, members) = (node(voters), members::of(&state));
     let mut request = message(MessageType::MsgSnapshot, 2, 1);
     request.set_snapshot(snapshot(Position { index: 5, term: 1 }, state.clone()));
     let is_taken = node.step(request).is_ok() && node.snap().is_some();
@@ -199,8 +193,8 @@ fn check_restore(state: ConfState, voters: Id) {
     );
     if is_taken {
         let restored = node.raft.prs().conf().to_conf_state();
-        let is_voter = members.voter_sets().any(|voters| voters.contains(&1));
-        require_eq!(RESTORE, Members::of(&restored), members, "the configuration");
+        let is_voter = voter_sets(&members).any(|voters| voters.contains(&1));
+        require_eq!(RESTORE, members::of(&restored), members, "the configuration");
         let tracked = BTreeSet::from_iter(node.raft.prs().iter().map(|(&id, _)| id));
         require_eq!(RESTORE, tracked, members.all(), "the set of servers with a Progress");
         require_eq!(RESTORE, restored.auto_leave, state.auto_leave, "auto_leave");

@@ -9,9 +9,9 @@
 //! setting `busy_disk=wait`.
 
 use crate::calls::Call;
-use crate::protocol::{self, Applied, Members, Position};
-use crate::storage::{describe_entry, is_change, position_of, Image, LogView};
-use crate::Peer;
+use crate::protocol::{self, Applied, Position};
+use crate::storage::{describe_entry, is_change, position_of, Image};
+use crate::{members, Peer};
 use protobuf::Message as _;
 use raft::{prelude::*, INVALID_ID};
 
@@ -58,7 +58,10 @@ impl Peer {
         self.node.mut_store().save(&mut ready).expect("a Ready that can be stored");
         self.send(ready.take_messages());
         self.backlog.extend(ready.take_committed_entries());
-        ready.take_read_states().iter().for_each(|state| self.reads.confirm(state));
+        ready
+            .take_read_states()
+            .iter()
+            .for_each(|state| self.reads.confirm(self.node.raft.id, state));
         if self.is_asynchronous() {
             self.write_later(ready);
         } else {
@@ -197,7 +200,7 @@ impl Peer {
         let index = entry.index;
         self.node.mut_store().applied = index;
         if is_change(entry) {
-            let result = self.apply_change(entry).map(|state| Members::of(&state));
+            let result = self.apply_change(entry).map(|state| members::of(&state));
             require_eq!(CHANGES, result, Ok(self.members()), "the result of change {index}");
             if self.node.snap().is_none() {
                 // An application can go on without a change only if a snapshot replaces it.
@@ -209,7 +212,7 @@ impl Peer {
             }
             self.configure_members();
         }
-        let entry = describe_entry(entry, || LogView::clone(&self.node.store().log_view));
+        let entry = describe_entry(entry, || self.node.store().log_view.clone());
         self.effects.applied.push(Applied { index, entry });
     }
 

@@ -5,58 +5,25 @@
 //! its content that stands for the disk, and a restart loads it. A `LogView` is the log in the form
 //! that is reported to raft-ref.
 
-use crate::faults::Faults;
-use crate::protocol::{self, Log, Members, Position, Stored};
+use crate::protocol::{self, Members, Position};
+use crate::{faults::Faults, members};
 use raft::{prelude::*, storage::MemStorage, GetEntriesContext, Result, StorageError};
+use raft_ref_kit::parts::LogView;
 use std::cell::{Ref, RefCell};
 use std::rc::Rc;
 
-/// A log in raft-ref's form. It is updated with each write, since converting a long log is slow.
-#[derive(Clone, Default)]
-pub struct LogView {
-    /// The last discarded entry, and the configuration as of it.
-    pub base: Position,
-    pub base_members: Members,
-    log: Log,
+/// Returns the empty log that follows a snapshot, or `None` for an empty snapshot.
+pub fn log_after(snapshot: &Snapshot) -> Option<LogView> {
+    let base = position_of(snapshot)?;
+    Some(LogView::after(base, members::of(snapshot.get_metadata().get_conf_state())))
 }
 
-impl LogView {
-    /// Returns an empty log that begins after `base`.
-    pub fn after(base: Position, base_members: Members) -> Self {
-        Self { base, base_members, log: Log::default() }
-    }
-
-    /// Returns the empty log that follows a snapshot, or `None` for an empty snapshot.
-    pub fn of(snapshot: &Snapshot) -> Option<Self> {
-        let base = position_of(snapshot)?;
-        Some(Self::after(base, Members::of(snapshot.get_metadata().get_conf_state())))
-    }
-
-    /// Replaces the entries from `index` on.
-    pub fn write(&mut self, index: u64, entries: &[Entry]) {
-        self.log.truncate(index.saturating_sub(self.base.index + 1));
-        for entry in entries {
-            let members = is_change(entry).then(|| self.members_at(u64::MAX).after(entry));
-            self.log.push(entry.term, command_in(entry), members);
-        }
-    }
-
-    /// Returns the last configuration up to `index`.
-    pub fn members_at(&self, index: u64) -> Members {
-        let in_log = self.log.members_within(index.saturating_sub(self.base.index));
-        in_log.unwrap_or(&self.base_members).clone()
-    }
-
-    /// Returns the persistent state for raft-ref: this log, with a term and a vote.
-    pub fn describe(self, hard_state: &HardState, with_members: bool) -> Stored {
-        Stored {
-            current_term: hard_state.term,
-            voted_for: crate::optional_id(hard_state.vote),
-            log: self.log,
-            snapshot_index: self.base.index,
-            snapshot_term: self.base.term,
-            snapshot_members: with_members.then_some(self.base_members),
-        }
+/// Replaces the entries of `log` from `index` on.
+pub fn write(log: &mut LogView, index: u64, entries: &[Entry]) {
+    log.truncate(index.saturating_sub(1));
+    for entry in entries {
+        let members = is_change(entry).then(|| members::after(log.last_members(), entry));
+        log.push(entry.term, command_in(entry), members);
     }
 }
 
@@ -66,7 +33,7 @@ pub fn describe_entry(entry: &Entry, log: impl FnOnce() -> LogView) -> protocol:
     protocol::Entry {
         term: entry.term,
         command: command_in(entry).map(|bytes| String::from_utf8_lossy(bytes).into()),
-        members: is_change(entry).then(|| log().members_at(entry.index - 1).after(entry)),
+        members: is_change(entry).then(|| members::after(log().members_at(entry.index - 1), entry)),
     }
 }
 
@@ -106,7 +73,7 @@ impl SharedEntries {
 #[derive(Clone, Default)]
 pub struct Image {
     pub hard_state: HardState,
-    pub log_view: Rc<LogView>,
+    pub log_view: LogView,
     pub entries: SharedEntries,
 }
 
@@ -114,18 +81,18 @@ impl Image {
     /// Returns a disk that has only a snapshot and its term. At index 0, it has only the term.
     pub fn initial(snapshot: Position, members: Members) -> Self {
         let base = if snapshot.index > 0 { snapshot } else { Position::default() };
-        let mut disk = Self { log_view: LogView::after(base, members).into(), ..Self::default() };
+        let mut disk = Self { log_view: LogView::after(base, members), ..Self::default() };
         (disk.hard_state.term, disk.hard_state.commit) = (snapshot.term, snapshot.index);
         disk
     }
 
     pub fn last_index(&self) -> u64 {
-        self.log_view.base.index + self.entries.length as u64
+        self.log_view.base().index + self.entries.length as u64
     }
 
     /// Returns whether the log has this entry, or the snapshot covers its index.
     pub fn has(&self, index: u64, term: u64) -> bool {
-        let Some(slot) = index.checked_sub(self.log_view.base.index + 1) else { return true };
+        let Some(slot) = index.checked_sub(self.log_view.base().index + 1) else { return true };
         self.entries.read().get(slot as usize).is_some_and(|entry| entry.term == term)
     }
 }
@@ -137,7 +104,7 @@ pub struct Store {
     /// The last applied index, which is all that raft-ref needs of a state machine.
     pub applied: u64,
     /// The log, as it was read back from `memory` after each write.
-    pub log_view: Rc<LogView>,
+    pub log_view: LogView,
     pub entries: SharedEntries,
     auto_leave: bool,
     pub faults: RefCell<Faults>,
@@ -147,9 +114,9 @@ impl Store {
     /// Returns a store with the content of `image`.
     pub fn load(image: Image, applied: u64, auto_leave: bool) -> Result<Self> {
         let Image { hard_state, log_view, entries } = image;
-        let (memory, base) = (MemStorage::new(), log_view.base);
+        let (memory, base) = (MemStorage::new(), log_view.base());
         if base.index > 0 {
-            let members = log_view.base_members.conf_state(auto_leave);
+            let members = members::conf_state(log_view.members_at(base.index), auto_leave);
             memory.wl().apply_snapshot(snapshot(base, members))?;
         }
         memory.wl().append(&entries.read())?;
@@ -162,8 +129,8 @@ impl Store {
 
     /// Stores the snapshot, the hard state and the entries of a `Ready`.
     pub fn save(&mut self, ready: &mut Ready) -> Result<()> {
-        if let Some(log_view) = LogView::of(ready.snapshot()) {
-            if log_view.base.index == self.log_view.base.index {
+        if let Some(log_view) = log_after(ready.snapshot()) {
+            if log_view.base().index == self.log_view.base().index {
                 // A follower may request the snapshot that it has, which `MemStorage` would refuse.
                 let hard_state = self.image().hard_state;
                 self.memory = MemStorage::new();
@@ -183,30 +150,30 @@ impl Store {
     /// Discards the entries up to `index`, and returns whether any were discarded. It refuses an
     /// index that is not applied, since the library leaves that check to its caller.
     pub fn compact(&mut self, index: u64) -> Result<bool> {
-        if index <= self.log_view.base.index || index > self.applied {
+        if index <= self.log_view.base().index || index > self.applied {
             return Ok(false);
         }
         let base = Position { index, term: self.memory.term(index)? };
         self.memory.wl().compact(index)?; // keeps the entry at `index`, and so its term
-        self.rebase(LogView::after(base, self.log_view.members_at(index)))?;
+        self.rebase(LogView::after(base, self.log_view.members_at(index).clone()))?;
         Ok(true)
     }
 
     /// Rebuilds the view of the log on a new base, after a snapshot or a compaction.
     fn rebase(&mut self, log_view: LogView) -> Result<()> {
-        self.log_view = log_view.into();
+        self.log_view = log_view;
         self.read_back(0)
     }
 
     /// Copies the entries from the index `from` on out of `memory`, so that raft-ref sees the log
     /// that the library has really stored.
     fn read_back(&mut self, from: u64) -> Result<()> {
-        let (first, high) = (self.log_view.base.index + 1, self.last_index()? + 1);
+        let (first, high) = (self.log_view.base().index + 1, self.last_index()? + 1);
         let low = from.min(high).max(first);
         let context = GetEntriesContext::empty(false);
         let read =
             if low < high { self.memory.entries(low, high, None, context)? } else { Vec::new() };
-        Rc::make_mut(&mut self.log_view).write(low, &read);
+        write(&mut self.log_view, low, &read);
         self.entries.write((low - first) as usize, read);
         Ok(())
     }
@@ -217,7 +184,7 @@ impl Store {
     }
 
     fn conf_state(&self) -> ConfState {
-        self.log_view.members_at(self.applied).conf_state(self.auto_leave)
+        members::conf_state(self.log_view.members_at(self.applied), self.auto_leave)
     }
 }
 
@@ -250,7 +217,7 @@ impl Storage for Store {
     }
 
     fn first_index(&self) -> Result<u64> {
-        Ok(self.log_view.base.index.max(self.faults.borrow().compacted) + 1)
+        Ok(self.log_view.base().index.max(self.faults.borrow().compacted) + 1)
     }
 
     fn last_index(&self) -> Result<u64> {
@@ -261,10 +228,11 @@ impl Storage for Store {
     /// one must name the receiver, which would refuse it otherwise.
     fn snapshot(&self, request_index: u64, to: u64) -> Result<Snapshot> {
         let (index, needed) = (self.applied, request_index.max(self.first_index()? - 1));
-        let LogView { base, base_members, .. } = &*self.log_view;
+        let base = self.log_view.base();
+        let base_members = self.log_view.members_at(base.index);
         let is_stored = self.faults.borrow().snapshot_source == "stored";
-        if is_stored && base.index >= needed.max(1) && base_members.all().contains(&to) {
-            return Ok(snapshot(*base, base_members.conf_state(self.auto_leave)));
+        if is_stored && base.index >= needed.max(1) && base_members.has(to) {
+            return Ok(snapshot(base, members::conf_state(base_members, self.auto_leave)));
         }
         if index < needed || self.faults.borrow_mut().delays_snapshot(to) {
             return Err(StorageError::SnapshotTemporarilyUnavailable.into());

@@ -56,7 +56,7 @@ impl<N: Node> Host<N> {
         if is_change {
             world.lasting.learners |= world.added_learners(&members);
             if self.setup.features.may_lose_reads && members.is_sole_voter(self.id()) {
-                world.reads.remove_unconfirmed(|_| true); // no reply will confirm them
+                world.reads.remove_unconfirmed(); // no reply will confirm them
             }
         }
         world.advance_machine(Snapshot::new(at.index, at.term, members));

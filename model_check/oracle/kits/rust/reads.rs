@@ -32,9 +32,9 @@ impl Reads {
         self.0.remove(&id);
     }
 
-    /// Gives up the reads without an index for whose id the function returns true.
-    pub fn remove_unconfirmed(&mut self, mut is_lost: impl FnMut(u64) -> bool) {
-        self.0.retain(|&id, read| read.index.is_some() || !is_lost(id));
+    /// Gives up the reads without an index.
+    pub fn remove_unconfirmed(&mut self) {
+        self.0.retain(|_, read| read.index.is_some());
     }
 
     /// Returns the id of the oldest read, if that read still lacks its index.
