@@ -22,7 +22,6 @@ from model_check.oracle.adapter.declarations import (
     EVENT_TYPES,
     INITIAL_SNAPSHOT,
     NO_UNKNOWN_FETCHES,
-    PARTIAL_FINGERPRINTS,
     RESENDS_SNAPSHOTS,
 )
 from model_check.oracle.adapter.observed import (
@@ -229,8 +228,6 @@ class AdapterServers(Servers[ForeignMessage]):
         """Return these servers with cached steps, in a process of their own; None once the cache
         has proved wrong. They are valid until servers of another age or other settings are asked
         for."""
-        if PARTIAL_FINGERPRINTS in self.reader.init.reports:
-            return None
         if not self._memoized:
             self._memoized.append(MemoizedServers(self.given))
         (last,) = self._memoized
