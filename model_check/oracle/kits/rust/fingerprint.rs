@@ -26,7 +26,8 @@ impl<N: Node> Server<N> {
 
 impl<N: Node> Hash for World<N> {
     fn hash<H: Hasher>(&self, hasher: &mut H) {
-        (self.lasting, self.blocking, self.has_revealed, self.race, &self.machine).hash(hasher);
+        (self.lasting, self.blocking, self.race, &self.machine).hash(hasher);
+        (self.has_revealed_term, self.has_revealed_commit).hash(hasher);
         (&self.clients, &self.reads, &self.rounds).hash(hasher);
         (self.out.applied.len(), self.out.messages.len()).hash(hasher);
         for disk in [&self.durable, &self.saved] {

@@ -86,7 +86,8 @@ pub trait Node: Sized + 'static {
     fn library() -> Library<Self>;
     /// Returns a server's configuration, and what the library does with that configuration.
     fn configure(settings: &mut Settings) -> (Self::Config, Features);
-    /// Starts a server from [`Host::disk`], at first and after each crash.
+    /// Starts a server from [`Host::disk`], at first and after each crash. Tell the library that
+    /// [`Host::machine`] has applied the entries up to its index, which may still be in the log.
     fn start(host: Host<Self>, config: &Self::Config) -> Self;
 
     /// Passes a message to the library.

@@ -237,7 +237,7 @@ impl<N: Node> Server<N> {
         let is_blocked = self.world().blocking > 0;
         if is_blocked && self.runs_ahead() {
             // The leader was not ahead before this write, so the write has undone an earlier one.
-            self.world().has_revealed = true;
+            self.world().has_revealed_commit = true;
         }
     }
 
@@ -308,7 +308,8 @@ impl<N: Node> Server<N> {
         let (status, log, (_, _, unflushed)) = (self.status(), self.log(), self.unflushed());
         let world = &mut *self.world();
         world.is_write_open = false;
-        world.has_revealed &= !world.writes.is_empty();
+        world.has_revealed_term &= !world.writes.is_empty();
+        world.has_revealed_commit &= !world.writes.is_empty();
         world.rounds.track(status.term);
         world.finish_messages(unflushed, &log);
         world.sort_answers();

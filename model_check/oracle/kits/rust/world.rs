@@ -51,7 +51,8 @@ pub struct World<N: Node> {
     pub is_write_open: bool,
     pub is_atomic: bool,
     /// Whether a term or a commit has got out before its write; see `runs_ahead`.
-    pub has_revealed: bool,
+    pub has_revealed_term: bool,
+    pub has_revealed_commit: bool,
     pub callbacks: VecDeque<Callback<N>>,
 
     /// The messages that leave in this event.
@@ -92,7 +93,8 @@ impl<N: Node> World<N> {
             blocking: 0,
             is_write_open: false,
             is_atomic: false,
-            has_revealed: false,
+            has_revealed_term: false,
+            has_revealed_commit: false,
             callbacks: VecDeque::new(),
             leaving: Vec::new(),
             unflushed: Vec::new(),

@@ -126,7 +126,8 @@ impl<N: Node> World<N> {
             Some((term, _, log)) => (*term, log),
             None => (self.durable.term, &self.durable.view),
         };
-        self.has_revealed |= term > synced_term || commit > log.last_index();
+        self.has_revealed_term |= term > synced_term;
+        self.has_revealed_commit |= commit > log.last_index();
     }
 
     /// Returns whether the library has a term, a vote or a log that it has yet to flush.
@@ -161,10 +162,11 @@ impl<N: Node> Server<N> {
     pub fn runs_ahead(&self) -> bool {
         let (status, world, id) = (self.status(), self.world(), self.host.id());
         let durable = &world.durable;
-        let is_durable = status.term <= durable.term
-            && status.vote == durable.vote
-            && status.commit <= durable.last_index();
-        if world.has_revealed || status.role != Role::Leader || is_durable {
+        let is_elected = status.term <= durable.term && status.vote == durable.vote;
+        let is_committed = status.commit <= durable.last_index();
+        let can_be_shown =
+            world.has_revealed_commit || is_committed && (is_elected || world.has_revealed_term);
+        if status.role != Role::Leader || can_be_shown {
             return false;
         }
         let is_ahead = world.blocking > 0 || world.machine.members.is_sole_voter(id);
