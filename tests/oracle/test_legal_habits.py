@@ -6,10 +6,24 @@ import pytest
 from model_check.oracle.adapter.observed import ObservedState
 from model_check.oracle.wire.decoding import AdapterProtocolError
 from model_check.oracle.wire.messages import RELAYED_READ, MessagePart, message_in, own_name
-from raft_ref import Apply, ApplyTurn, Entry, Log, Restart, Restore, Send, TimeoutNow
+from raft_ref import (
+    AppendEntries,
+    AppendEntriesReply,
+    Apply,
+    ApplyTurn,
+    Entry,
+    Log,
+    Receive,
+    Restart,
+    Restore,
+    Send,
+    TimeoutNow,
+)
 from raft_ref.disk import AsyncDisk
 from raft_ref.messages import ReadIndex
 from raft_ref.types import PersistentState
+from spec.extensions.disk.evidence import Released
+from spec.extensions.elections.contact import rejoin
 from spec.extensions.membership.rules import members_applied
 from spec.observation.evidence import Evidence
 from spec.observation.monitor_state import MonitorState
@@ -88,3 +102,15 @@ def test_a_relayed_read_may_have_a_name():
 def test_a_wrong_field_is_reported_with_its_message_and_the_right_fields(kind):
     with pytest.raises(AdapterProtocolError, match=f"{kind} from S1 to S2: .*`ctx`.* term, id"):
         sent(kind, term=1, ctx=1)
+
+
+@pytest.mark.parametrize(("to", "term", "is_legal"), [(2, 2, True), (3, 2, False), (2, 1, False)])
+def test_a_released_reply_may_answer_an_old_leader(to, term, is_legal):
+    disk = AsyncDisk(PersistentState(2))
+    state = ObservedState(disk.durable, disk=disk)
+    server = MonitorState(1, configuration("123"), state, Evidence(), disk)
+    empty = {"prev_log_index": 0, "prev_log_term": 0, "entries": (), "leader_commit": 0}
+    request = Receive(AppendEntries(source=2, destination=1, term=1, **empty))
+    reply = AppendEntriesReply(source=1, destination=to, term=term, success=False, match_index=0)
+    left = Released(frozenset({reply}))
+    assert (rejoin.check(observe(server, request, state, (left,), disk)) is None) == is_legal

@@ -109,6 +109,9 @@ def rejoin(step: ObservedStep) -> Mismatch | None:
         return None  # the answer may be made when a write is completed, or wait for one already
     replies: list[Message] = [*step.sent(AppendEntriesReply), *step.sent(PreVoteReply)]
     replies += step.sent(AppendEntries)  # the answer of ra's leaders
+    if step.released:  # an answer that equals a waiting message is not among the new messages
+        left = step.released.messages
+        replies += (each for each in left if isinstance(each, AppendEntriesReply | PreVoteReply))
     if any(each.destination == request.source and each.term >= term for each in replies):
         return None
     where = f"the answer to the {type(request).__name__} of term {request.term}"
