@@ -67,9 +67,6 @@ class Library(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=T
     has_threads: bool = False
     """Whether it owns its threads, and cannot be stepped. The directory then has a harness for
     `model_check.wiretap.threaded`, and `profile`, `network` and `options` do not apply."""
-    caches_checks: bool = False
-    """Whether a process of the adapter remembers costly checks that have passed, and so is worth
-    keeping for the next search."""
     profile: str = "paper"
     """The name of the set of safe deviations from the Raft paper that the library is allowed."""
     profile_with: dict[str, str] = {}
@@ -239,9 +236,9 @@ class LibraryAdapter(Adapter):
 
     @property
     def reuses_processes(self) -> bool:
-        """Whether searches share its processes, which pays only if a process gets faster with use,
-        as a JVM does."""
-        return self.choice.library.language == "java" or self.choice.library.caches_checks
+        """Whether searches share its processes, which pays only on a JVM. A native program is at
+        full speed within milliseconds."""
+        return self.choice.library.language == "java"
 
 
 def choice_of(adapter: Adapter) -> LibraryChoice | None:

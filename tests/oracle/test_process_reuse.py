@@ -82,12 +82,3 @@ def test_the_oldest_idle_process_ends_first(ended):
     assert ended == [0]
     reuse.end_idle_processes()
     assert ended == [*range(reuse.MOST_IDLE + 1)]
-
-
-def test_the_process_that_has_simulated_is_preferred(monkeypatch):
-    monkeypatch.setattr(reuse, "SimulateRequest", str)
-    clusters = [start_or_reuse(ADAPTER) for _ in range(3)]
-    clusters[1].exchange(["simulate"])
-    for cluster in clusters:
-        cluster.close()
-    assert [start_or_reuse(ADAPTER).id for _ in range(3)] == [1, 2, 0]

@@ -16,7 +16,7 @@ from model_check.oracle.adapter.cluster import Adapter, Cluster
 from model_check.oracle.adapter.declarations import WIDE_LIMITS
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.replies import AnyReply
-from model_check.oracle.adapter.requests import AnyRequest, SimulateRequest
+from model_check.oracle.adapter.requests import AnyRequest
 
 MOST_IDLE = 3
 """The maximum number of idle processes. A search, the shortening of its findings, and the base of a
@@ -53,12 +53,12 @@ def end_idle_processes(kept: int = 0) -> None:
 
 
 def _take_idle(adapter: Adapter) -> _ReusableCluster | None:
-    """Take the fitting process that has simulated most, and so is likely the fastest."""
     with _lock:
-        fitting = (idle for idle in reversed(_idle) if idle.fixed == _fixed_for_process(adapter))
-        if cluster := max(fitting, key=lambda idle: idle.simulations, default=None):
-            _idle.remove(cluster)
-        return cluster
+        for cluster in reversed(_idle):
+            if cluster.fixed == _fixed_for_process(adapter):
+                _idle.remove(cluster)
+                return cluster
+    return None
 
 
 def _fixed_for_process(adapter: Adapter) -> object:
@@ -74,7 +74,6 @@ class _ReusableCluster(Cluster):
     def __init__(self, adapter: Adapter) -> None:
         self.fixed = _fixed_for_process(adapter)
         self._is_sound, self._is_released = True, False
-        self.simulations = 0
         super().__init__(adapter)
 
     def exchange(self, requests: Sequence[AnyRequest]) -> list[AnyReply]:
@@ -82,7 +81,6 @@ class _ReusableCluster(Cluster):
         was_sound, self._is_sound = self._is_sound, False  # an interrupt leaves replies unread
         replies = super().exchange(requests)
         self._is_sound = was_sound
-        self.simulations += SimulateRequest in map(type, requests)
         return replies
 
     def kill(self) -> None:

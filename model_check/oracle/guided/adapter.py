@@ -153,12 +153,10 @@ class AdapterServers(Servers[ForeignMessage]):
         return self.process.waste
 
     def close(self) -> None:
-        """End the processes. The main process is last, so that it stays longest for reuse."""
-        try:
-            for servers in self._memoized:
-                servers.close()
-        finally:
-            self._cluster.close()
+        """End the processes."""
+        self._cluster.close()
+        for servers in self._memoized:
+            servers.close()
 
     def drawn(self, chance: Random) -> Self:
         """Return servers with random settings and a random initial term and index, as far as the
