@@ -300,18 +300,24 @@ def _advice_after_pass(result: PlanResult[CounterexampleT]) -> str:
     return f"--depth {deeper[0]} searches longer" if deeper else "another --seed tries other runs"
 
 
+def _detection_caveat(result: PlanResult[CounterexampleT]) -> Caveat:
+    """Return the row on how many known bugs such searches find. Resized searches count for none."""
+    found, missed = len(result.detection.found), len(result.detection.missed)
+    is_resized = any(rung.is_resized for rung in result.planned)
+    if is_resized and not found:
+        return "limits", "not a proof, and detection was not measured at this size"
+    share = f"{'at least ' if is_resized else ''}{found} of {found + missed}"
+    whole = f"not a proof: the same searches catch {share} bugs planted in the reference Raft"
+    return "limits", whole, f"not a proof: catches {share} bugs planted in the reference"
+
+
 def _limit_caveats(result: PlanResult[CounterexampleT]) -> Iterator[Caveat]:
     """Yield the rows that weaken the verdict: how many known bugs such searches find, how large the
     runs were, and each way in which the searches fell short of the plan."""
     if result.subject.why_unsearchable:
         return
     if not result.rung_findings:
-        found, missed = len(result.detection.found), len(result.detection.missed)
-        share = f"{found} of {found + missed}"
-        if any(rung.is_resized for rung in result.planned):
-            share = f"at least {share}"
-        whole = f"not a proof: the same searches catch {share} bugs planted in the reference Raft"
-        yield "limits", whole, f"not a proof: catches {share} bugs planted in the reference"
+        yield _detection_caveat(result)
         if result.steps:
             entries = count(result.extent.longest_log, "log entry", "log entries")
             sizes = f"at most {count(result.extent.voters, 'voter')} and {entries}"

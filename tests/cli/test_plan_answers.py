@@ -18,6 +18,7 @@ from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.raft.bounds import Bounds
 from raft_ref.adapter import AdapterServer
+from tests.ladder.test_baseline import KNOWN
 from tests.ladder.test_ladder import TOY as TOY_FILE
 from tests.ladder.test_surveys import guided
 from tests.support import in_process
@@ -129,3 +130,8 @@ def test_the_estimate_counts_down_and_is_dropped_once_it_is_wrong(monkeypatch):
     assert str(status).endswith("about 40 s left")
     assert str(status).endswith("about 35 s left")
     assert str(status).endswith("slower than estimated (80 s so far)")
+
+
+def test_an_entry_that_is_not_seen_is_not_called_fixed(answer, tmp_path):
+    (known := tmp_path / "known.toml").write_text(KNOWN)
+    assert "may be rare rather than fixed" in flat(answer(0, f"{QUICK} --baseline", known, *TOY))

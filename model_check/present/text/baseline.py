@@ -62,7 +62,7 @@ def with_baseline(
         index: entry for index, entry in enumerate(baseline) if is_complete and index not in known
     }
     # Entries steer the search away from known bugs, so even their own seed may miss them.
-    missed = _entries_caveat("not seen", unseen, ": no sign of a fix, since runs vary")
+    missed = _entries_caveat("not seen", unseen, ": may be rare rather than fixed")
     limits = missed, _entries_caveat("added", added), *text.limits
     rows += (("added", str(entry)) for entry in added.values())
     text = replace(text, rows=(*rows, *text.rows), known=known)
