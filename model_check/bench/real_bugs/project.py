@@ -26,6 +26,7 @@ from model_check.oracle.simulation.requests import SimulationRequests
 from model_check.oracle.simulation.search import REQUEST_STEPS, SUSPECT, drawn_request
 from model_check.present.json.report import ReportPart
 from model_check.raft.setup import Setup
+from model_check.raft.system import Bounds
 
 ROUNDS = 50
 """The number of requests to each adapter, each with newly drawn settings."""
@@ -113,7 +114,7 @@ class _Meter:
     def __init__(self, command: Sequence[str]) -> None:
         others = psutil.Process().children(recursive=True)
         adapter = Adapter(command=tuple(command), servers=3, step_timeout=STEP_TIMEOUT)
-        self._servers = AdapterServers(ForeignSetup(adapter=adapter, space=Setup()))
+        self._servers = AdapterServers(ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds())))
         self._processes = {*psutil.Process().children(recursive=True)}.difference(others)
         self._requests, self._chance = SimulationRequests(), Random(0)  # noqa: S311
         self._steps = self._memory = 0
