@@ -7,18 +7,21 @@ from pathlib import Path
 
 import click
 
+from model_check.cli.options.building import tell
 from model_check.cli.output import live_status
 from model_check.cli.probes import with_probes
 from model_check.libraries.build import TOOLCHAINS
 from model_check.libraries.catalogue import LibraryChoice, LibraryError, choice_of
 from model_check.libraries.locating.locator import FindingLocator, SourceLocator
 from model_check.libraries.locating.project import ProjectLocator
+from model_check.libraries.projects.file import project_of
 from model_check.libraries.projects.probed import has_sources
 from model_check.libraries.projects.trees import Tree
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.present.text.conform_answer import explained_finding, worst_findings
 from model_check.present.text.notes import Note
 from model_check.present.text.verdict_text import VerdictText
+from raft_ref.files.text import shortened
 
 
 def located(
@@ -37,6 +40,9 @@ def located(
         if choice:
             locator, folder = FindingLocator(choice.library, setup, base), package_folder(choice)
         else:
+            if (own := project_of(setup.adapter)) and own.table.build:
+                tell(shortened(text.headline, 97))  # the build may take minutes
+                tell("locating that in the source; Ctrl-C skips to the answer")
             project = with_probes(setup.adapter)
             setup = replace(setup, adapter=replace(setup.adapter, command=project.command))
             locator, folder = ProjectLocator(project, setup, base, base_tree), Path()

@@ -6,7 +6,7 @@ import sys
 import threading
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager, nullcontext, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, TypeVar
 
@@ -116,9 +116,13 @@ def prepare_explorer() -> None:
 @contextmanager
 def _status_lines(status: object) -> Iterator[Callable[[object], None]]:
     """Print the latest status at intervals, while a default answer is being worked out."""
-    if is_verbose():
-        yield lambda _: None
-        return
+    with nullcontext(lambda _: None) if is_verbose() else periodic_lines(status) as update:
+        yield update
+
+
+@contextmanager
+def periodic_lines(status: object) -> Iterator[Callable[[object], None]]:
+    """Print the latest status at intervals."""
     latest, ended = deque([status], maxlen=1), threading.Event()
 
     def report() -> None:

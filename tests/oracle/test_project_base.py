@@ -9,6 +9,7 @@ import sys
 import sysconfig
 import venv
 from pathlib import Path
+from zipfile import ZipFile
 
 import pytest
 
@@ -85,6 +86,69 @@ def test_an_adapter_outside_the_repository_is_refused_before_it_is_overwritten(t
     with pytest.raises(LibraryError, match="starts even without the base's sources"):
         of_base()
     assert out.read_text() == "new"
+
+
+@pytest.mark.parametrize("command", ["sh start", "cat link"])
+def test_a_script_or_a_link_does_not_hide_an_adapter_outside(tmp_path, command):
+    write({(out := tmp_path / "out"): "new", "start": f"#!/usr/bin/env bash\ncat {out}"})
+    Path("link").symlink_to(out)
+    commit({"raft": "old"} | project_file(build=f"cp raft {out}", adapter=command))
+    with pytest.raises(LibraryError, match="starts even without the base's sources"):
+        of_base()
+    assert out.read_text() == "new"
+
+
+@pytest.mark.parametrize("pattern", ["*.jar", "lib/"])
+def test_the_base_gets_ignored_jars_but_not_todays_raft(pattern):
+    write({".gitignore": pattern, "src/my/Raft.java": ""})
+    commit(project_file(build="cat src/my/*", adapter="ls lib"))
+    Path("lib").mkdir()
+    for name, member in {"json": "other/Raft.class", "mine": "my/Raft.class"}.items():
+        with ZipFile(f"lib/{name}.jar", "w") as jar:
+            jar.writestr(member, "")
+    assert of_base() == "json.jar"
+
+
+def test_a_vendored_raft_is_the_bases():
+    write({".gitignore": "vendor\nout", "raft": "old"})
+    commit(project_file(build="test -e out || cat vendor/* raft > out", adapter="cat out"))
+    write({"vendor/json": "json ", **dict.fromkeys(["raft", "vendor/raft", "out"], "new")})
+    assert of_base() == "json oldold"
+
+
+def test_a_build_that_fetches_its_dependencies_gets_none_of_today():
+    write({".gitignore": "vendor", "version": "1", "vendor/other": "2"})
+    commit(project_file(build="mkdir -p vendor; cp version vendor", adapter="cat vendor/*"))
+    assert of_base() == "1"
+
+
+@pytest.mark.parametrize("python", [".venv/bin/python", ". .venv/bin/activate; python"])
+def test_a_script_finds_the_virtual_environment(repository, python):
+    write({"run.sh": f"{python} main.py", "main.py": "import sys; print('old', sys.prefix)"})
+    commit(project_file(adapter="sh -e run.sh"))
+    write({"main.py": "print('new')"})
+    venv.create(".venv", symlinks=True)
+    assert of_base() == f"old {repository}/.venv"
+
+
+@pytest.mark.parametrize("paths", ["../json/code ../repo/raft", "$(cat check/go.mod) raft"])
+def test_a_sibling_checkout_is_shared_but_no_output(paths, capsys):
+    write({"../json/go.mod": "", "../json/code": "json ", "../out": "new"})
+    write({"raft": "old", "check/go.mod": "../../json/code"})
+    commit(project_file(build=f"cat {paths} > ../out; cp ../out .", adapter="cat out"))
+    write({"raft": "new"})
+    assert (of_base(), Path("../out").read_text()) == ("json old", "new")
+    assert "the base uses today's ../json/code, so" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize("folder", ["../raft", "vendor"])
+def test_a_raft_in_shared_code_is_refused(folder):
+    write(
+        {f"{folder}/go.mod": "", f"{folder}/code": "new", ".gitignore": "vendor", "adapter.c": ""}
+    )
+    commit(project_file(build=f"cat adapter.c {folder}/code > out", adapter="cat out"))
+    with pytest.raises(LibraryError, match="its Raft may be today's"):
+        of_base()
 
 
 def test_a_base_without_an_adapter_gets_no_other_file_of_today():

@@ -75,6 +75,16 @@ def test_without_probes_the_verdict_stands_and_coverage_is_refused(keys, reason,
     assert (code, reason in printed) == (2, True)
 
 
+def test_a_long_build_shows_progress_and_the_verdict_comes_before_probes(raft_ref, monkeypatch):
+    monkeypatch.setattr("model_check.cli.output.STATUS_SECONDS", 0.01)
+    write({"adapter.py": VOTES_TWICE, "run.txt": projects.TWO_VOTES})
+    write({".gitignore": "vendor", "vendor/json": ""})
+    write(project_file(adapter=COMMAND, build="cat vendor/json; sleep 0.2", language="java"))
+    _, printed = raft_ref("conform", "replay", "run.txt", "--verbose")
+    assert re.search(r"s\] building the adapter .*violates: .*building a copy", printed)
+    assert "does not build" not in printed
+
+
 def test_a_pass_is_built_once(raft_ref, tmp_path):
     build = f"echo >> {tmp_path}/builds"
     write({"adapter.py": RAFT, "run.txt": projects.TWO_VOTES})

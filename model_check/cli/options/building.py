@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+import sys
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 
 import click
 
-from model_check.cli.output import live_status
+from model_check.cli.output import live_status, periodic_lines
 from model_check.libraries.catalogue import LibraryError
 from raft_ref.entry.systems import require
 
@@ -28,7 +29,7 @@ def building(what: str) -> Iterator[None]:
     require("adapters")
     start = time.monotonic()
     try:
-        with live_status(f"building {what}"):
+        with (live_status if sys.stderr.isatty() else periodic_lines)(f"building {what}"):
             yield
     except LibraryError as error:
         raise click.ClickException(str(error)) from None

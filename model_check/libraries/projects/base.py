@@ -1,12 +1,13 @@
 """Builds a project as it was before a change: with the adapter of that time, or else with today's.
 
-A base that runs today's Raft would hide every new bug. So its adapter is first tried without the
+A base that runs today's Raft would hide every new bug. So its adapter is also tried without the
 base's sources, and the base is refused if the adapter starts all the same.
 """
 
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
@@ -16,13 +17,24 @@ from typing import NamedTuple
 from msgspec import structs
 
 from model_check.libraries.catalogue import LibraryError
-from model_check.libraries.projects.adapter_files import is_build_file, lent_files, project_tree
+from model_check.libraries.projects.adapter_files import (
+    adapter_files,
+    is_build_file,
+    lent_files,
+    project_tree,
+)
 from model_check.libraries.projects.build import built_copy
+from model_check.libraries.projects.dependencies import (
+    IgnoredDependencies,
+    with_dependencies_if_needed,
+)
 from model_check.libraries.projects.file import PROJECT_FILE, Project, read_project
-from model_check.libraries.projects.relocation import Relocation
-from model_check.libraries.projects.trees import Tree, revision_tree, work_tree
+from model_check.libraries.projects.relocation import Relocation, sibling_paths
+from model_check.libraries.projects.trees import Tree, TreeFile, revision_tree, work_tree
 from model_check.libraries.revisions import find_base, unknown_base
 from raft_ref.files.text import listed
+
+_SHELL = re.compile(rb"#!.*\b(?:ba|da|z)?sh\b")
 
 
 class ProjectBase(NamedTuple):
@@ -106,30 +118,71 @@ def built_base(
         LibraryError: if it cannot be built, or would not run the base's Raft.
     """
 
-    def starts_with(project: Project, names: set[str]) -> bool:
-        tree = {name: base.tree[name] for name in names}
+    def starts_with(project: Project, names: set[str], added: Tree) -> bool:
+        tree = added | {name: base.tree[name] for name in names}
         try:
             return starts(built_copy(project, tree, "no-sources", lambda _: None).command)
         except LibraryError:
             return False
 
-    project, scripts = base.project, {*filter(is_build_file, base.tree)}
-    if starts_with(replace(project, table=structs.replace(project.table, build=None)), scripts):
+    def attempt(
+        ignored: IgnoredDependencies, say: Callable[[str], None]
+    ) -> tuple[Project, IgnoredDependencies]:
+        place = f"{purpose}-with-ignored" if ignored.files else purpose
+        copy = built_copy(project, ignored.files | base.tree, place, say)
+        if not starts(copy.command):
+            raise _DoesNotStart(copy, ignored)
+        return copy, ignored
+
+    project = base.project
+    scripts = {name for name, file in base.tree.items() if _is_script(name, file)}
+    unbuilt = replace(project, table=structs.replace(project.table, build=None))
+    if starts_with(unbuilt, scripts, {}):
         raise LibraryError(
             f"`{project.table.adapter}` starts even without the base's sources, so it would not "
             "run the base's Raft: build the adapter inside the repository, and start it from there"
         )
     lent = listed(sorted(name for name in base.lent if Path(name).name != PROJECT_FILE), 6)
-    if lent and starts_with(project, scripts | base.lent):
-        raise LibraryError(
-            f"{base.name} has no adapter, and today's ({lent}) works without the base's sources, "
-            "so it would bring today's Raft: keep the Raft in files of its own, and list only the "
-            "others as adapter_files"
-        )
     say(f"building the base, {base.name}" + (lent and f", with today's {lent}"))
     try:
-        return built_copy(project, base.tree, purpose, say)
+        copy, ignored = with_dependencies_if_needed(project.root, base.tree, attempt, say)
+    except _DoesNotStart as failed:
+        copy, ignored = failed.args  # the caller's own start reports the adapter's reason
     except LibraryError as error:
         hint = lent and "; if the adapter needs more of today's files, list all as adapter_files"
-        hint = hint or "; a base has only the repository's files, and none that Git ignores"
+        hint = hint or "; if it needs a file that Git ignores, let the build make that file"
         raise LibraryError(f"{error}{hint}") from None
+    shared = listed([*ignored.names, *_siblings(base)], 6)
+    adapter = base.lent or adapter_files(project, base.tree)
+    if (lent or shared) and starts_with(project, scripts | adapter, ignored.files):
+        raise LibraryError(
+            f"the adapter needs no source of the base but its own, so its Raft may be today's, in "
+            f"{shared}: keep the Raft in this repository, in files that are not adapter_files"
+            if shared
+            else f"{base.name} has no adapter, and today's ({lent}) works without the base's "
+            "sources, so it would bring today's Raft: keep the Raft in files of its own, and list "
+            "only the others as adapter_files"
+        )
+    if shared:
+        say(f"warning: the base uses today's {shared}, so a bug there counts as old")
+    return copy
+
+
+class _DoesNotStart(LibraryError):
+    """A copy builds, but its adapter does not start. The arguments are the attempt's result."""
+
+
+def _is_script(name: str, file: TreeFile) -> bool:
+    """Return whether a file can lead to an adapter, but holds no Raft."""
+    return is_build_file(name) or file.kind == "link" or bool(_SHELL.match(file.content))
+
+
+def _siblings(base: ProjectBase) -> list[str]:
+    """Return the paths in other checkouts that the base's commands and build files name."""
+    project, root = base.project, base.project.root
+    commands = f"{project.table.build or ''} {project.table.adapter}"
+    paths = {*sibling_paths(commands, root, project.directory).values()}
+    for name in filter(is_build_file, base.tree):
+        text, file = os.fsdecode(base.tree[name].content), root / name
+        paths.update(sibling_paths(text, root, file.parent, file.name).values())
+    return sorted(os.path.relpath(path) for path in paths if not Path(path).is_relative_to(root))

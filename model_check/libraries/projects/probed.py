@@ -22,6 +22,10 @@ from model_check.libraries.probes.table import RUNTIMES, VARIABLE, ProbeTable, S
 from model_check.libraries.processes import run_tool
 from model_check.libraries.projects.adapter_files import adapter_files, project_tree
 from model_check.libraries.projects.build import built_copy
+from model_check.libraries.projects.dependencies import (
+    IgnoredDependencies,
+    with_dependencies_if_needed,
+)
 from model_check.libraries.projects.file import PROJECT_FILE, Project, project_of, repository_root
 from model_check.libraries.projects.protocol_code import (
     SUFFIXES,
@@ -91,12 +95,18 @@ def probed_project(adapter: Adapter, scratch: Path, say: Callable[[str], None]) 
     else:
         say("building a copy of the project with probes, which record the code that runs")
         edited, table = _with_probes(tree, sources, language, scratch)
-        try:
-            copy = built_copy(project, edited, "probes", say, _WITH_LINE_NUMBERS)
-        except LibraryError as error:
-            raise LibraryError(f"a copy with probes does not build: {error}") from None
-        probed = ProbedProject(language, copy.command, table, project.root)
-        _require_hits(adapter, probed, scratch / "first hits")
+
+        def attempt(ignored: IgnoredDependencies, say: Callable[[str], None]) -> ProbedProject:
+            place = "probes-with-ignored" if ignored.files else "probes"
+            try:
+                copy = built_copy(project, ignored.files | edited, place, say, _WITH_LINE_NUMBERS)
+            except LibraryError as error:
+                raise LibraryError(f"a copy with probes does not build: {error}") from None
+            built = ProbedProject(language, copy.command, table, project.root)
+            _require_hits(adapter, built, scratch / "first hits")
+            return built
+
+        probed = with_dependencies_if_needed(project.root, edited, attempt, say)
     named = adapter_files(project, tree) if project.table.adapter_files else ()
     return replace(probed, adapter_files=named, declared=project.table.protocol_code)
 

@@ -2,6 +2,7 @@
 
 A base that used today's Raft would show every new bug too, and the check would pass. The ways there
 are absolute paths in files, commands and variables, symbolic links, and installed Python packages.
+Relative paths to other checkouts become absolute, since the copy is not beside them.
 """
 
 from __future__ import annotations
@@ -18,9 +19,12 @@ from model_check.libraries.cache import cache_directory
 from model_check.libraries.checkout import directories
 from model_check.libraries.git import HOOK_VARIABLES
 from model_check.libraries.projects import python_imports
+from model_check.libraries.projects.adapter_files import is_build_file
 from model_check.libraries.projects.trees import Tree, TreeFile
 
 _PYTHON_MANIFESTS = "pyproject.toml", "setup.py", "setup.cfg"
+_MANIFESTS = "go.mod", "go.work", "Cargo.toml", "pom.xml", "package.json", *_PYTHON_MANIFESTS
+_UPWARD_PATH = re.compile(r"(?:(?<![\w./})*-])|(?<=-[ILC]))(?:\.\./)+(\w[\w./-]*)")
 _UNMOVED = "HOME", "PWD", "OLDPWD", "GOPATH", "_", *HOOK_VARIABLES
 
 
@@ -55,7 +59,7 @@ class Relocation:
         def moved(found: re.Match[str]) -> str:
             path = Path(os.path.normpath(f"{self.original}{found[1]}"))
             inner = [it for it in (path, *path.parents) if self.original in it.parents]
-            is_shared = cache_directory() in inner or any(map(_is_virtual_environment, inner))
+            is_shared = cache_directory() in inner or any(map(is_virtual_environment, inner))
             stays = is_shared or not path.is_relative_to(self.original)
             return found[0] if stays else f"{self.copy}{found[1]}"
 
@@ -71,7 +75,13 @@ class Relocation:
         text = os.fsdecode(file.content)
         if file.kind == "link" and os.path.normpath(Path(name).parent / text).startswith(".."):
             text = os.path.normpath((self.original / name).parent / text)
+        elif is_build_file(name):
+            text = self._anchored(text, (self.original / name).parent, Path(name).name)
         return file._replace(content=os.fsencode(self.text(text)))
+
+    def _anchored(self, text: str, directory: Path, file: str = "") -> str:
+        paths = sibling_paths(text, self.original, directory, file)
+        return _UPWARD_PATH.sub(lambda found: paths.get(found[0], found[0]), text)
 
     def command(self, text: str, directory: Path) -> str:
         """Return a shell command for the copy, which in the original runs in ``directory``. It
@@ -79,8 +89,9 @@ class Relocation:
 
         def shared(found: re.Match[str]) -> str:
             path = directory / found[0]
-            return shlex.quote(str(path)) if _is_virtual_environment(path) else found[0]
+            return shlex.quote(str(path)) if is_virtual_environment(path) else found[0]
 
+        text = self._anchored(text, directory)
         text = re.sub(r"(?<![^\s;&(])[\w.][\w./-]*(?=/bin/)", shared, self.text(text))
         return text.replace("PYTHONPATH=", f"PYTHONPATH={shlex.quote(str(self.python_folder))}:")
 
@@ -120,5 +131,25 @@ class Relocation:
         return Path(python_imports.__file__).read_text("utf-8") + call
 
 
-def _is_virtual_environment(folder: Path) -> bool:
+def sibling_paths(text: str, root: Path, directory: Path, file: str = "") -> dict[str, str]:
+    """Return the absolute form of each relative path that leaves ``root`` for a checkout. ``text``
+    is a command that runs in ``directory``, or the ``file`` of this name there.
+
+    Other paths, such as ``../build``, may be outputs, which a copy must not share.
+    """
+    paths = {}
+    for found in _UPWARD_PATH.finditer(text):
+        if not os.path.normpath(directory.relative_to(root) / found[0]).startswith("../"):
+            continue
+        if file not in _MANIFESTS and os.path.exists(directory / found[1]):
+            continue  # a script has changed to a subdirectory first
+        path = Path(os.path.normpath(directory / found[0]))
+        folders = (it for it in (path, *path.parents) if it not in root.parents)
+        if any(os.path.exists(it / name) for it in folders for name in (".git", *_MANIFESTS)):
+            paths[found[0]] = f"{path}/" if found[0].endswith("/") else str(path)
+    return paths
+
+
+def is_virtual_environment(folder: Path) -> bool:
+    """Return whether ``folder`` is an environment of Python or conda."""
     return any(os.path.exists(folder / marker) for marker in ("pyvenv.cfg", "conda-meta"))

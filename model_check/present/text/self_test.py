@@ -81,7 +81,8 @@ def _simulation_rows(result: SelfTest, declared: int) -> Iterator[tuple[str, str
 
 def _describe_setting(setting: SettingPart) -> str:
     """Return the option of a setting, its meaning, and its values."""
-    meaning = ": ".join(filter(None, (setting.name, setting.about)))
+    name = "" if setting.name == setting.option else setting.name
+    meaning = ": ".join(filter(None, (name, setting.about)))
     values = [f"default {setting.default}", *map(" ".join, setting.presets.items())]
     values += [f"drawn from {', '.join(dict.fromkeys(setting.draw))}"] if setting.draw else []
     return f"{setting.option}{meaning and f' ({meaning})'}: {'; '.join(values)}"
@@ -90,7 +91,8 @@ def _describe_setting(setting: SettingPart) -> str:
 def _visibility_rows(visible: Visibility) -> Iterator[tuple[str, str]]:
     """Yield how many known bugs the adapter can show, and which each missing capability hides."""
     shown = visible.known - len(visible.invisible)
-    yield "can show", f"{shown} of the {visible.known} known bugs, given the run that exposes each"
+    count = f"{shown} of the {visible.known} known bugs"
+    yield "can show", f"{count}: typical mistakes with these features (raft-ref mutants list)"
     for name, bugs in visible.costs.items():
         examples = f", such as {bugs[0]}" if bugs else ""
         hidden = f"{len(bugs) or 'none'} of them{examples}"
