@@ -11,14 +11,25 @@ import (
 
 // task is a snapshot or a batch of entries, with the tokens that wait for it.
 type task[E any] struct {
-	snapshot *Snapshot
-	entries  []E
-	tokens   []any
+	snapshot    *Snapshot
+	entries     []E
+	tokens      []any
+	followsSync bool
+}
+
+// applyIsBlocked reports whether the next task must wait for a Sync. Other tasks may run ahead of
+// it, since their entries are committed even if this server crashes.
+func (h *Host[M, E]) applyIsBlocked() bool {
+	next := &h.tasks[0]
+	return h.blocking > 0 && next.followsSync && h.hasRevealedCommit && h.isSoleVoter() && h.lastOf(next.entries).Index > h.durable.LastIndex()
 }
 
 // applyNext lets the apply thread take one turn. A turn ends after a change of members, so that
 // events can come between two changes.
 func (h *Host[M, E]) applyNext() {
+	for h.applyIsBlocked() {
+		h.completeEarly()
+	}
 	if snapshot := h.tasks[0].snapshot; snapshot != nil {
 		h.advanceMachine(*snapshot)
 		h.out.Restored = &Position{Index: snapshot.Index, Term: snapshot.Term}

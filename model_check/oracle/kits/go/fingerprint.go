@@ -23,6 +23,9 @@ type Fingerprinter struct {
 	ignored []string
 	// fields has the indexes of the fields that count, for each type of struct.
 	fields map[reflect.Type][]int
+	// messageType is the type of a host's messages, which a library may queue in the order of a map.
+	messageType reflect.Type
+	receiverOf  func(message unsafe.Pointer) uint64
 	// path has the pointers that lead to the current value, so that a cycle ends.
 	path   []reference
 	buffer []byte
@@ -41,9 +44,15 @@ func NewFingerprinter(ignored ...string) *Fingerprinter {
 	return &Fingerprinter{ignored: ignored, fields: map[reflect.Type][]int{}}
 }
 
-// ignoreHost keeps a node's pointer to its host from being followed.
-func (f *Fingerprinter) ignoreHost(host reflect.Type) {
-	f.fields[host], f.fields[reflect.TypeFor[Settings]()] = nil, nil
+// hostFingerprinter returns the Fingerprinter for a library's nodes and their hosts.
+func hostFingerprinter[M, E any](ignored []string, describe func(M) Message[E]) *Fingerprinter {
+	f := NewFingerprinter(ignored...)
+	f.fields[reflect.TypeFor[Host[M, E]]()], f.fields[reflect.TypeFor[Settings]()] = nil, nil // a node points to these
+	f.messageType, f.receiverOf = reflect.TypeFor[M](), func(message unsafe.Pointer) uint64 {
+		defer func() { _ = recover() }() // a library's queue may hold what is never sent, such as nil
+		return describe(*(*M)(message)).To
+	}
+	return f
 }
 
 // Of returns the encoding of the values.
@@ -112,6 +121,9 @@ func (f *Fingerprinter) appendList(out []byte, list reflect.Value) []byte {
 	if item.Kind() == reflect.Func {
 		return out
 	}
+	if item == f.messageType && list.Kind() == reflect.Slice && length > 1 && length <= 4*maxUnflushed {
+		return f.appendMessages(out, list)
+	}
 	if length > 0 && list.Kind() == reflect.Slice && f.isNumeric(list.Index(0)) {
 		memory := unsafe.Slice((*byte)(list.UnsafePointer()), length*int(item.Size()))
 		if length <= longestQueue {
@@ -124,6 +136,19 @@ func (f *Fingerprinter) appendList(out []byte, list reflect.Value) []byte {
 			i = length - queueEnd
 		}
 		out = f.appendValue(out, list.Index(i))
+	}
+	return out
+}
+
+// appendMessages encodes messages by receiver, in the order in which the kit would send them.
+func (f *Fingerprinter) appendMessages(out []byte, list reflect.Value) []byte {
+	byReceiver := map[uint64][]byte{}
+	for i := range list.Len() {
+		to := f.receiverOf(list.Index(i).Addr().UnsafePointer())
+		byReceiver[to] = f.appendValue(byReceiver[to], list.Index(i))
+	}
+	for _, to := range IDs(byReceiver) {
+		out = append(out, byReceiver[to]...)
 	}
 	return out
 }

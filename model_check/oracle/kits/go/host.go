@@ -146,7 +146,7 @@ func (h *Host[M, E]) AfterSave(token any) {
 func (h *Host[M, E]) Apply(entries ...E) {
 	if len(entries) > 0 {
 		h.reveal(0, h.lastOf(entries).Index)
-		h.tasks = append(h.tasks, task[E]{entries: entries})
+		h.tasks = append(h.tasks, task[E]{entries: entries, followsSync: h.blocking > 0})
 	}
 }
 

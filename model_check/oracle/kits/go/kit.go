@@ -5,8 +5,8 @@
 // the node hands the library's work to its [Host]. Nothing waits for the disk unless you say so.
 // Each optional interface that the node implements declares a feature.
 //
-// This file and host.go are all that most adapters need. The type parameters M and E are the
-// library's own types for a message and a log entry. Servers and log entries are numbered from 1.
+// The type parameters M and E are the library's own types for a message and a log entry.
+// Servers and log entries are numbered from 1.
 package kit
 
 import "raftref/kit/protocol"
@@ -151,7 +151,7 @@ type Features struct {
 	CheckQuorum   bool // a leader steps down if no quorum answers
 	FollowerReads bool // a follower asks its leader for a read index
 	ReadRetries   bool // the application may repeat Read with the same id
-	MayLoseReads  bool // even an established leader may drop a read without notice
+	MayLoseReads  bool // an established leader may drop a read without notice, but not every read
 	OwnAnswers    bool // the library answers its clients, through Host.Answer
 
 	MembersOnApply   bool // a change takes effect when it is applied, not when it is appended

@@ -54,10 +54,9 @@ func (l Library[N, M, E]) handshake() func(protocol.Cluster) (protocol.Adapter, 
 	common := setup[M, E]{
 		startNode:       func(h *Host[M, E]) Node[M] { return l.Start(h) },
 		describeMessage: l.DescribeMessage, describeEntry: l.DescribeEntry, prototype: prototype,
-		codec: newCodec(l.Types), fingerprinter: NewFingerprinter(l.Ignore...),
+		codec: newCodec(l.Types), fingerprinter: hostFingerprinter(l.Ignore, l.DescribeMessage),
 		hasMembership: is[Changer](prototype) || is[JointChanger](prototype),
 	}
-	common.fingerprinter.ignoreHost(reflect.TypeFor[Host[M, E]]())
 	isVerified := false
 	return func(cluster protocol.Cluster) (adapter protocol.Adapter, err error) {
 		if !isVerified {
@@ -110,7 +109,7 @@ func (l Library[N, M, E]) adapter(common setup[M, E], cluster *protocol.Cluster)
 
 	adapter := common.declarations()
 	adapter.Name, adapter.LeftOut, adapter.SimulationSpeed = l.Name, l.LeftOut, cmp.Or(l.StepsPerSecond, 50_000)
-	adapter.Promises = append(slices.Clone(l.Promises), stableEntries)
+	adapter.Promises = append(slices.Clone(l.Promises), stableEntries, durableLeader)
 	for _, setting := range declared {
 		adapter.Settings = append(adapter.Settings, setting.under(cluster))
 	}

@@ -1,4 +1,4 @@
-// One server as raft-ref sees it: its starts and its shutdown, its events, and its state.
+// One server as raft-ref sees it: its events and its state.
 
 package kit
 
@@ -33,9 +33,9 @@ type volatile[M, E any] struct {
 	blocking int
 	// isWriteOpen is whether the next save joins the last write.
 	isWriteOpen, isAtomic bool
-	// hasRevealed is whether a term or a commit has got out before its write; see runsAhead.
-	hasRevealed bool
-	callbacks   []callback[M]
+	// These are whether a term or a commit has got out before its write; see runsAhead.
+	hasRevealedTerm, hasRevealedCommit bool
+	callbacks                          []callback[M]
 
 	// made and leaving are the messages of this event. unflushed are those still in the library.
 	made, leaving, unflushed []*outgoing[E]
@@ -55,94 +55,18 @@ type volatile[M, E any] struct {
 }
 
 // server implements protocol.Server, whose methods are not for nodes.
-type server[M, E any] struct{ *Host[M, E] }
-
-// newServer returns a server of a new cluster, or of a cluster that begins at a term or a snapshot.
-func newServer[M, E any](setup *setup[M, E], settings Settings, origin Position) server[M, E] {
-	h := &Host[M, E]{Settings: settings, setup: setup}
-	snapshot := Snapshot{Members: Members{Voters: h.cluster.Voters}}
-	bootstraps := h.features.Bootstraps && origin.Index == 0
-	if bootstraps {
-		snapshot.Members = Members{}
-	} else if origin.Index > 0 {
-		snapshot.Index, snapshot.Term = origin.Index, origin.Term
-	}
-	h.durable = NewDisk(snapshot, h.describeEntry)
-	waitsToJoin := h.features.StartsOnJoin && !slices.Contains(h.cluster.Voters, h.ID)
-	if !waitsToJoin && origin.Index == 0 {
-		h.start(true)
-		h.finishWork()
-	}
-	if waitsToJoin {
-		h.durable.Term = origin.Term
-		h.crash()
-	} else if h.node == nil || origin.Term > h.durable.Term {
-		h.durable.Term, h.durable.Vote, h.out = origin.Term, 0, protocol.Outputs{}
-		h.start(false)
-		h.finishWork()
-	}
-	h.finishEvent()
-	return server[M, E]{h} // its first event has the outputs so far
-}
-
-func (h *Host[M, E]) crash() {
-	h.volatile = volatile[M, E]{saved: h.durable, machine: h.durable.Snapshot}
-}
-
-// start starts a node from the durable state.
-func (h *Host[M, E]) start(isNew bool) {
-	h.crash()
-	h.isNew = isNew
-	h.node = h.startNode(h)
-	h.batcher, _ = h.node.(Batcher[M, E])
-	h.isNew = false
-}
-
-// finishWork completes all writes and applies all entries.
-func (h *Host[M, E]) finishWork() {
-	for h.settle(); len(h.writes)+len(h.tasks) > 0; h.settle() {
-		h.persist()
-	}
-	h.durable = h.saved
-}
-
-// join starts a server to which the cluster has sent its first message.
-func (h *Host[M, E]) join() {
-	if h.learners>>h.ID&1 == 1 {
-		h.joinedAs = Learner
-	}
-	h.start(h.durable.Term == 0)
-}
-
-// addedLearners returns a bit for each learner that the state machine does not know.
-func (h *Host[M, E]) addedLearners(members Members) (bits uint64) {
-	for _, id := range members.Learners {
-		if h.features.StartsOnJoin && !h.machine.Members.Has(id) {
-			bits |= 1 << id
-		}
-	}
-	return bits
-}
-
-func (h *Host[M, E]) knownLearners() uint64 {
-	if h.features.StartsOnJoin && !h.features.MembersOnApply {
-		return h.learners | h.addedLearners(h.lastMembers())
-	}
-	return h.learners
-}
-
-// shutDown stops a removed server, after its outstanding work.
-func (h *Host[M, E]) shutDown() {
-	if h.isRemoved {
-		h.finishWork()
-		h.isShutDown, h.reads, h.clients, h.snapshotsTo = true, Reads{}, nil, nil
-	}
+type server[M, E any] struct {
+	*Host[M, E]
+	// repeatFailure is set if the library has panicked in its first work; see newServer.
+	repeatFailure func()
 }
 
 // Handle processes one event.
 func (s server[M, E]) Handle(event protocol.Event) (out protocol.Outputs) {
 	h := s.Host
 	switch {
+	case s.repeatFailure != nil:
+		s.repeatFailure()
 	case h.node == nil && event.Type != "deliver":
 	case event.Type == "restart":
 		h.out, h.isShutDown = protocol.Outputs{}, false // until it sees again that it is removed
@@ -164,6 +88,9 @@ func (h *Host[M, E]) dispatch(event protocol.Event) {
 		h.persist()
 		return
 	case "apply_turn":
+		for h.applyIsBlocked() {
+			h.completeWrite()
+		}
 		h.applyNext()
 		return
 	}
@@ -205,7 +132,7 @@ func (h *Host[M, E]) persist() {
 		h.completeWrite()
 		if h.blocking > 0 && h.runsAhead() {
 			// The leader was not ahead before this write, so the write has undone an earlier one.
-			h.hasRevealed = true
+			h.hasRevealedCommit = true
 		}
 	} else {
 		h.WaitForApply()
@@ -250,8 +177,10 @@ func (h *Host[M, E]) settle() {
 		case len(h.tasks) > 0 && !h.hasSlowApply:
 			h.applyNext()
 		case canFlush && !h.isPaused() && flusher.Flush():
-		case len(h.writes) > 0 && (len(h.unflushed) > maxUnflushed || h.runsAhead()):
+		case len(h.writes) > 0 && len(h.unflushed) > maxUnflushed:
 			h.completeWrite()
+		case len(h.writes) > 0 && h.runsAhead():
+			h.completeEarly()
 		case !h.hasSlowDisk && h.awaitsApply() && h.hasUnflushedWork(): // raft-ref sees no disk to wait for
 			h.applyNext()
 		default:
@@ -274,7 +203,9 @@ func (h *Host[M, E]) hasUnflushedWork() bool {
 
 // finishEvent collects the outputs of an event.
 func (h *Host[M, E]) finishEvent() {
-	h.mayRace, h.isWriteOpen, h.hasRevealed = false, false, h.hasRevealed && len(h.writes) > 0
+	if h.mayRace, h.isWriteOpen = false, false; len(h.writes) == 0 {
+		h.hasRevealedTerm, h.hasRevealedCommit = false, false
+	}
 	h.trackTerm()
 	h.finishMessages()
 	h.out.ReadReady = h.reads.Answer(h.machine.Index)

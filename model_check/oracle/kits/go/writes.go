@@ -123,7 +123,8 @@ func (h *Host[M, E]) reveal(term, commit uint64) {
 	if h.blocking > 0 {
 		synced = &h.writes[h.blocking-1].disk
 	}
-	h.hasRevealed = h.hasRevealed || term > synced.Term || commit > synced.LastIndex()
+	h.hasRevealedTerm = h.hasRevealedTerm || term > synced.Term
+	h.hasRevealedCommit = h.hasRevealedCommit || commit > synced.LastIndex()
 }
 
 // runsAhead reports whether a sole voter leads or commits in memory only, and has told nobody.
@@ -131,10 +132,28 @@ func (h *Host[M, E]) reveal(term, commit uint64) {
 // library has let the commit out, the writes stay open, and a crash shows the loss.
 func (h *Host[M, E]) runsAhead() bool {
 	status := h.status()
-	if h.hasRevealed || status.Role != Leader || status.Term <= h.durable.Term && status.Vote == h.durable.Vote && status.Commit <= h.durable.LastIndex() {
+	isElected := status.Term <= h.durable.Term && status.Vote == h.durable.Vote
+	canBeShown := h.hasRevealedCommit || status.Commit <= h.durable.LastIndex() && (isElected || h.hasRevealedTerm)
+	if status.Role != Leader || canBeShown {
 		return false
 	}
-	return h.blocking > 0 || h.machine.Members.IsSoleVoter(h.ID) || h.lastMembers().IsSoleVoter(h.ID)
+	return h.blocking > 0 || h.isSoleVoter() || h.lastMembers().IsSoleVoter(h.ID)
+}
+
+// isSoleVoter reports whether the server is alone in the applied or the last saved configuration.
+func (h *Host[M, E]) isSoleVoter() bool {
+	return h.machine.Members.IsSoleVoter(h.ID) || h.saved.view.MembersAt(h.saved.LastIndex()).IsSoleVoter(h.ID)
+}
+
+var durableLeader = Promise{Name: "durable-leader", Source: "the paper, Figure 2, Persistent state", Harm: "minor",
+	Text: "A sole voter reveals its term and its commits only once they are durable; a crash in between is not tried."}
+
+// completeEarly completes a write within the step. No crash can then show what got out before it.
+func (h *Host[M, E]) completeEarly() {
+	isSilent := !h.hasRevealedTerm && !h.hasRevealedCommit
+	h.Require(durableLeader.Name, isSilent || !h.hasSlowDisk, "it sends or applies before its write")
+	h.hasRevealedTerm, h.hasRevealedCommit = false, false
+	h.completeWrite()
 }
 
 // reportDisk returns the durable state and the outstanding writes. The work that a Batcher has

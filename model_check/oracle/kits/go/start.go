@@ -1,0 +1,116 @@
+// The starts of a server, and its shutdown.
+
+package kit
+
+import (
+	"slices"
+
+	"raftref/kit/protocol"
+)
+
+// newServer returns a server of a new cluster, or of a cluster that begins at a term or a snapshot.
+//
+// A panic in Start is an error of the adapter or of its settings. A panic in the work after that
+// is a finding, which needs a step: the server then waits, and repeats the panic at its first event.
+func newServer[M, E any](setup *setup[M, E], settings Settings, origin Position) (s server[M, E]) {
+	newHost := func(hasMembers bool) *Host[M, E] {
+		h, snapshot := &Host[M, E]{Settings: settings, setup: setup}, Snapshot{}
+		if origin.Index > 0 {
+			snapshot.Index, snapshot.Term = origin.Index, origin.Term
+		}
+		if hasMembers || origin.Index > 0 {
+			snapshot.Members.Voters = h.cluster.Voters
+		}
+		h.durable = NewDisk(snapshot, h.describeEntry)
+		return h
+	}
+	s.Host = newHost(!setup.features.Bootstraps)
+	defer func() {
+		if s.node == nil {
+			return
+		}
+		switch cause := recover(); cause.(type) {
+		case nil:
+		case protocol.AdapterError:
+			panic(cause)
+		default:
+			s = server[M, E]{newHost(true), func() { newHost(!setup.features.Bootstraps).begin(origin) }}
+			s.durable.Term = origin.Term
+			s.crash()
+		}
+	}()
+	s.begin(origin)
+	return s
+}
+
+// begin starts the server for the first time. Its first event has the outputs of that.
+func (h *Host[M, E]) begin(origin Position) {
+	waitsToJoin := h.features.StartsOnJoin && !slices.Contains(h.cluster.Voters, h.ID)
+	if !waitsToJoin && origin.Index == 0 {
+		h.start(true)
+		h.finishWork()
+	}
+	if waitsToJoin {
+		h.durable.Term = origin.Term
+		h.crash()
+	} else if h.node == nil || origin.Term > h.durable.Term {
+		h.durable.Term, h.durable.Vote, h.out = origin.Term, 0, protocol.Outputs{}
+		h.start(false)
+		h.finishWork()
+	}
+	h.finishEvent()
+}
+
+func (h *Host[M, E]) crash() {
+	h.volatile = volatile[M, E]{saved: h.durable, machine: h.durable.Snapshot}
+}
+
+// start starts a node from the durable state.
+func (h *Host[M, E]) start(isNew bool) {
+	h.crash()
+	h.isNew = isNew
+	h.node = h.startNode(h)
+	h.batcher, _ = h.node.(Batcher[M, E])
+	h.isNew = false
+}
+
+// finishWork completes all writes and applies all entries.
+func (h *Host[M, E]) finishWork() {
+	for h.settle(); len(h.writes)+len(h.tasks) > 0; h.settle() {
+		h.persist()
+	}
+	h.durable = h.saved
+}
+
+// join starts a server to which the cluster has sent its first message.
+func (h *Host[M, E]) join() {
+	if h.learners>>h.ID&1 == 1 {
+		h.joinedAs = Learner
+	}
+	h.start(h.durable.Term == 0)
+}
+
+// addedLearners returns a bit for each learner that the state machine does not know.
+func (h *Host[M, E]) addedLearners(members Members) (bits uint64) {
+	for _, id := range members.Learners {
+		if h.features.StartsOnJoin && !h.machine.Members.Has(id) {
+			bits |= 1 << id
+		}
+	}
+	return bits
+}
+
+func (h *Host[M, E]) knownLearners() uint64 {
+	if h.features.StartsOnJoin && !h.features.MembersOnApply {
+		return h.learners | h.addedLearners(h.lastMembers())
+	}
+	return h.learners
+}
+
+// shutDown stops a removed server, after its outstanding work.
+func (h *Host[M, E]) shutDown() {
+	if h.isRemoved {
+		h.finishWork()
+		h.isShutDown, h.reads, h.clients, h.snapshotsTo = true, Reads{}, nil, nil
+	}
+}
