@@ -1,0 +1,1 @@
+"""The kit adapters in ``docs/examples``, on releases of their libraries."""
