@@ -115,6 +115,21 @@ def test_a_crash_can_come_between_a_truncation_and_its_entries(play):
     assert (code, text.startswith("violates: LeaderCompleteness")) == (1, True), text
 
 
+@pytest.mark.parametrize("early", ["tell-term", "tell-commit"])
+def test_a_blocked_sole_voter_neither_commits_nor_applies_ahead_of_its_disk(play, early):
+    steps = "servers 1; option slow_apply=false; manual writes; timeout 1; crash 1"
+    code, text = play(f"{early} {CORRECT}", f"{steps}; expect last 1 = 1")
+    assert (code, "durable-leader" in text) == (1, True), text
+    assert play(f"{CORRECT} {early}", steps)[0] == 0
+
+
+def test_a_panic_in_the_first_work_of_a_server_is_a_finding(play, language):
+    if language != "go":
+        pytest.skip("the kit for Rust reports it as a failure to start")
+    code, text = play(f"{CORRECT} first-panic", "timeout 1")
+    assert (code, "cannot bootstrap" in text) == (1, True), text
+
+
 def test_misuse_is_the_adapters_failure_and_names_the_remedy(play, language):
     for mistake, words in (MISUSE | OWN_MISUSE[language]).items():
         code, text = play(f"{CORRECT} {mistake}", "timeout 1")

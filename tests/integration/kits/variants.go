@@ -61,6 +61,9 @@ type variant struct {
 func (v variant) Done(committed any) { v.host.Apply(committed.([]Entry)...) }
 
 func (v variant) Flush() bool {
+	if has("first-panic") {
+		panic("cannot bootstrap")
+	}
 	ready, hasWork := v.raft.TakeReady()
 	if hasWork {
 		for _, call := range os.Args[1:] {
@@ -96,6 +99,10 @@ func (v variant) perform(call string, ready *Ready) {
 		if call == "send" || call == map[Role]string{Leader: "leader-sends", Follower: "follower-sends"}[v.raft.Role] {
 			h.Send(ready.Messages...)
 			ready.Messages = nil
+		}
+	case "tell-term", "tell-commit":
+		if commit := map[string]uint64{"tell-commit": v.raft.Commit}[call]; v.raft.Role == Leader {
+			h.Send(Message{Type: Append, To: 2, Term: ready.Term, Commit: commit})
 		}
 	case "send-after-save":
 		h.SendAfterSave(ready.Messages...)

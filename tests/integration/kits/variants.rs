@@ -1,6 +1,7 @@
 //! Variants of the template. The arguments name the calls of `flush`, in order, and other mistakes.
 
-use super::{example::Ready, kit, Entry, Features, Library, Node, Role, Settings};
+use super::example::{Append, Body, Message, Ready};
+use super::{kit, Entry, Features, Library, Node, Role, Settings};
 use std::mem::take;
 
 /// The command that leaves only server 2.
@@ -80,6 +81,11 @@ fn perform(node: &Node, call: &str, ready: &mut Ready) {
         "send" => host.send(take(&mut ready.messages)),
         "leader-sends" if node.raft.role == Role::Leader => perform(node, "send", ready),
         "follower-sends" if node.raft.role == Role::Follower => perform(node, "send", ready),
+        "tell-term" | "tell-commit" if node.raft.role == Role::Leader => {
+            let commit = if call == "tell-commit" { node.raft.commit } else { 0 };
+            let append = Append { previous: Default::default(), entries: Vec::new(), commit };
+            host.send([Message { to: 2, term: ready.term, body: Body::Append(append) }]);
+        }
         "send-after-save" => host.send_after_save(take(&mut ready.messages)),
         "apply" => host.apply(take(&mut ready.committed)),
         "apply-after-save" => {

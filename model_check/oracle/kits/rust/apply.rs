@@ -12,11 +12,13 @@ pub struct Task<N: Node> {
     pub snapshot: Option<Snapshot>,
     pub entries: VecDeque<N::Entry>,
     pub callbacks: Vec<Callback<N>>,
+    /// The last index of its entries if the node has handed them out after a sync, and else 0.
+    pub after_sync: u64,
 }
 
 impl<N: Node> Task<N> {
     pub fn new(snapshot: Option<Snapshot>, entries: Vec<N::Entry>) -> Self {
-        Self { snapshot, entries: entries.into(), callbacks: Vec::new() }
+        Self { snapshot, entries: entries.into(), callbacks: Vec::new(), after_sync: 0 }
     }
 }
 
@@ -24,6 +26,9 @@ impl<N: Node> Host<N> {
     /// Lets the apply thread take one turn. A turn ends after a change of members, so that events
     /// can come between two changes.
     pub(crate) fn apply_next(&self, node: &mut N) {
+        if self.world().apply_is_blocked() {
+            self.world().complete_early();
+        }
         let snapshot = self.world().tasks.front_mut().and_then(|task| task.snapshot.take());
         if let Some(snapshot) = snapshot {
             self.world().advance_machine(snapshot.clone());
@@ -69,6 +74,17 @@ impl<N: Node> World<N> {
         let (id, stops) = (self.setup.id, self.setup.features.stops_when_removed);
         self.lasting.is_removed |= stops && self.machine.members.has(id) && !next.members.has(id);
         self.machine = next;
+    }
+
+    /// Returns whether the next task must wait for a sync. Other tasks may run ahead of it, since
+    /// their entries are committed even if this server crashes.
+    pub fn apply_is_blocked(&self) -> bool {
+        let id = self.setup.id;
+        self.blocking > 0
+            && self.has_revealed_commit
+            && self.tasks.front().is_some_and(|task| task.after_sync > self.durable.last_index())
+            && (self.machine.members.is_sole_voter(id)
+                || self.saved.view.last_members().is_sole_voter(id))
     }
 
     /// Returns whether the node waits for the apply thread.

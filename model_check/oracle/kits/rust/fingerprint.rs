@@ -45,7 +45,7 @@ impl<N: Node> Hash for World<N> {
             }
         }
         for task in &self.tasks {
-            (&task.snapshot, task.entries.len(), &task.callbacks).hash(hasher);
+            (&task.snapshot, task.entries.len(), task.after_sync, &task.callbacks).hash(hasher);
             if self.setup.library.fingerprint.is_some() {
                 for entry in &task.entries {
                     N::describe_entry(entry, &self.machine.members).hash(hasher);

@@ -157,7 +157,8 @@ impl<N: Node> Host<N> {
         let (entries, mut world) = (Vec::from_iter(entries), self.world());
         if let Some(last) = last_of::<N>(&entries) {
             world.reveal(0, last.index);
-            world.tasks.push_back(Task::new(None, entries));
+            let after_sync = if world.blocking > 0 { last.index } else { 0 };
+            world.tasks.push_back(Task { after_sync, ..Task::new(None, entries) });
         }
     }
 

@@ -63,7 +63,12 @@ impl<N: Node> protocol::Server for Server<N> {
             match event {
                 Event::Restart => self.restart(),
                 Event::Persist => self.persist(),
-                Event::ApplyTurn => self.apply_next(),
+                Event::ApplyTurn => {
+                    while self.world().apply_is_blocked() {
+                        self.world().complete_write();
+                    }
+                    self.apply_next()
+                }
                 input => self.dispatch(input),
             }
             self.settle();
@@ -293,8 +298,11 @@ impl<N: Node> Server<N> {
             (!world.writes.is_empty(), world.unflushed.len() > MAX_UNFLUSHED);
         let is_unseen = !world.setup.has_slow_disk && world.awaits_apply(); // no disk shows it
         drop(world);
-        if has_writes && (is_full || self.runs_ahead()) {
+        if has_writes && is_full {
             return self.world().complete_write();
+        }
+        if has_writes && self.runs_ahead() {
+            return self.world().complete_early();
         }
         let applies = is_unseen && (!self.unflushed().2.is_empty() || self.has_unflushed_state());
         if applies {

@@ -104,7 +104,7 @@ impl<N: Node> Setup<N> {
             harmless_kinds: vec![FORWARDED],
             left_out: library.left_out.clone(),
             events: events::declarations(self),
-            promises: library.promises.clone(),
+            promises: [&library.promises[..], &[crate::writes::DURABLE_LEADER]].concat(),
             ..About::default()
         };
         let mut declare = |is_on: bool, features: &'static str, reports: &'static str| {

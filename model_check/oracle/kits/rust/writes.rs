@@ -7,11 +7,19 @@
 use crate::disk::Save;
 use crate::messages::{report_all, Outgoing};
 use crate::parts::LogView;
-use crate::protocol::{self, adapter_error, PendingWrite};
+use crate::protocol::{self, adapter_error, BrokenPromise, PendingWrite};
 use crate::server::Server;
 use crate::world::{last_of, Callback, World};
-use crate::{Id, Node, Role, Snapshot, Status};
+use crate::{Harm, Id, Node, Promise, Role, Snapshot, Status};
 use std::{mem, sync::Arc};
+
+pub const DURABLE_LEADER: Promise = Promise {
+    name: "durable-leader",
+    text: "A sole voter reveals its term and its commits only once they are durable; a crash in \
+           between is not tried.",
+    source: "the paper, Figure 2, Persistent state",
+    harm: Harm::Minor,
+};
 
 /// The length of the queue from which a write joins the last, as in a group commit.
 const MAX_WRITES: usize = 8;
@@ -116,6 +124,17 @@ impl<N: Node> World<N> {
 
     pub fn is_paused(&self) -> bool {
         self.writes.back().is_some_and(|write| write.is_pause)
+    }
+
+    /// Completes a write within the step. No crash can then show what got out before it.
+    pub fn complete_early(&mut self) -> bool {
+        let has_revealed =
+            mem::take(&mut self.has_revealed_term) | mem::take(&mut self.has_revealed_commit);
+        if has_revealed && self.setup.has_slow_disk {
+            let details = "it sends or applies before its write".into();
+            self.out.broken.push(BrokenPromise { promise: DURABLE_LEADER.name, details });
+        }
+        self.complete_write()
     }
 
     /// Notes that others learn of a leader's term or of a commit index, without waiting for any
