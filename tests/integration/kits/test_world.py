@@ -42,6 +42,7 @@ REMOVED = (
 )
 MISUSE = {
     "atomic-sync": "nothing can wait for the disk inside",
+    "compaction": "which may be empty",
     "entry-0": "number the entries from 1",
     "unequal-features": "declare its setting as",
 }
@@ -128,6 +129,21 @@ def test_a_panic_in_the_first_work_of_a_server_is_a_finding(play, language):
         pytest.skip("the kit for Rust reports it as a failure to start")
     code, text = play(f"{CORRECT} first-panic", "timeout 1")
     assert (code, "cannot bootstrap" in text) == (1, True), text
+
+
+def test_a_library_that_applies_at_once_sees_its_state_machine(play):
+    code, text = play(f"{CORRECT} at-once", "servers 1; timeout 1; request 1; expect commit 1 = 2")
+    assert code == 0, text
+
+
+@pytest.mark.parametrize(("start", "waiting"), [("resume", 0), ("", 1)])
+def test_a_durable_state_machine_answers_before_it_applies_again(play, language, start, waiting):
+    if language != "go":
+        pytest.skip("the variants in Rust do not replace the start")
+    steps = "servers 1; timeout 1; request 1; crash 1; read 1"
+    calls = f"{CORRECT} removals read-last {start}"
+    code, text = play(calls, f"{steps}; expect reads 1 = {waiting}", "--no-rules")
+    assert code == 0, text
 
 
 def test_misuse_is_the_adapters_failure_and_names_the_remedy(play, language):

@@ -34,11 +34,15 @@ func runWith[N kit.Node[Message]](wrap func(variant) N) {
 		if has("random-field") {
 			v.deadline = rand.Int()
 		}
+		if has("resume") {
+			h.Resume(h.Disk().LastIndex())
+		}
 		return wrap(v)
 	}
 	library.Features = func(s kit.Settings) kit.Features {
 		f := features(s)
 		f.MembersOnApply, f.StopsWhenRemoved, f.Sticky = true, true, has("unequal-features") && s.ID == 2
+		f.AppliesAtOnce, f.FollowerReads = has("at-once"), has("read-last")
 		return f
 	}
 	library.DescribeEntry = func(e Entry, before kit.Members) kit.Entry {
@@ -110,6 +114,12 @@ func (v variant) perform(call string, ready *Ready) {
 		h.Apply(ready.Committed...)
 	case "apply-after-save":
 		h.AfterSave(ready.Committed)
+	case "compaction":
+		h.SaveCompaction(h.Machine(), 0)
+	case "at-once":
+		if n := len(ready.Committed); n > 0 && h.Machine().Index != ready.Committed[n-1].Index {
+			panic("the state machine lags")
+		}
 	case "atomic-sync":
 		h.Atomically(h.Sync)
 	case "entry-0":
@@ -142,7 +152,9 @@ func (r *removable) Applied(e Entry) {
 }
 
 func (r *removable) Read(id uint64) {
-	if len(r.raft.Voters) == 1 {
+	if has("read-last") {
+		r.host.ReadReady(id, r.host.Disk().LastIndex())
+	} else if len(r.raft.Voters) == 1 {
 		r.host.ReadReady(id, r.raft.Commit)
 	}
 }

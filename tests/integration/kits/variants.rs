@@ -37,6 +37,7 @@ pub fn library() -> Library<Node> {
 
 pub fn features(settings: &Settings) -> Features {
     Features {
+        applies_at_once: has("at-once"),
         members_on_apply: true,
         stops_when_removed: true,
         sticky: has("unequal-features") && settings.id() == 2,
@@ -92,6 +93,8 @@ fn perform(node: &Node, call: &str, ready: &mut Ready) {
             let committed = take(&mut ready.committed);
             host.after_save(|node| node.host.apply(committed));
         }
+        "compaction" => host.save_compaction(host.machine(), 0),
+        "at-once" => assert_eq!(host.machine().index, node.raft.commit),
         "atomic-sync" => host.atomically(|| host.sync()),
         "entry-0" => host.save_entries([no_op(0)]),
         "entry-9" => host.save_entries([no_op(9)]),

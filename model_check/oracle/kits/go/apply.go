@@ -50,6 +50,13 @@ func (h *Host[M, E]) applyNext() {
 	h.tasks = h.tasks[1:]
 }
 
+// applyAtOnce runs a new task within the library's call, unless an earlier task is still running.
+func (h *Host[M, E]) applyAtOnce() {
+	if h.features.AppliesAtOnce && h.node != nil && len(h.tasks) == 1 {
+		h.WaitForApply()
+	}
+}
+
 // applyEntry applies an entry, and returns whether it has changed the members.
 func (h *Host[M, E]) applyEntry(entry E) bool {
 	members := h.machine.Members

@@ -108,6 +108,9 @@ func (d Disk[E]) Compacted(snapshot Snapshot, index uint64) Disk[E] {
 		panic(fmt.Sprintf("the log is compacted up to entry %d, but ends at %d", index, d.LastIndex()))
 	}
 	if term, _ := d.TermAt(index); index > d.Base().Index {
+		if index == snapshot.Index { // a leader's snapshot may contradict the log
+			term = snapshot.Term
+		}
 		kept := d.entries[d.countBelow(index+1):]
 		d = d.WithSnapshot(Snapshot{Index: index, Term: term, Members: d.view.MembersAt(index)}).WithEntries(kept)
 	}

@@ -30,6 +30,19 @@ func (h *Host[M, E]) Disk() *Disk[E] { return &h.saved }
 // After a restart, it is the disk's snapshot.
 func (h *Host[M, E]) Machine() Snapshot { return h.machine }
 
+// Resume says, in Start, that a durable state machine has applied the entries up to index. Keep
+// that index with SaveData.
+func (h *Host[M, E]) Resume(index uint64) {
+	if index <= h.machine.Index {
+		return
+	}
+	term, isKnown := h.saved.TermAt(index)
+	if !isKnown {
+		panic(fmt.Sprintf("the state machine has applied entry %d, but the log ends at %d", index, h.saved.LastIndex()))
+	}
+	h.advanceMachine(Snapshot{Index: index, Term: term, Members: h.saved.view.MembersAt(index)})
+}
+
 // IsNew reports, during Start, whether the server starts for the first time and with an empty disk.
 func (h *Host[M, E]) IsNew() bool { return h.isNew }
 
@@ -77,12 +90,16 @@ func (h *Host[M, E]) Truncate(index uint64) {
 	}
 }
 
-// SaveSnapshot writes a leader's snapshot in place of the whole log. Also call Restore.
+// SaveSnapshot writes a leader's snapshot in place of the whole log; to keep the entries after it,
+// use SaveCompaction. Also call Restore.
 func (h *Host[M, E]) SaveSnapshot(snapshot Snapshot) { h.save(h.saved.WithSnapshot(snapshot)) }
 
 // SaveCompaction writes a snapshot whose last entry is in the log, and discards the entries up to
 // index. It raises the stored commit index to the snapshot.
 func (h *Host[M, E]) SaveCompaction(snapshot Snapshot, index uint64) {
+	if !is[Compactor](h.prototype) {
+		panic(protocol.AdapterError("the library compacts its log: give the node the method Compact, which may be empty"))
+	}
 	if h.beforeCompaction == nil {
 		before := h.saved.view
 		h.beforeCompaction = &before
@@ -147,6 +164,7 @@ func (h *Host[M, E]) Apply(entries ...E) {
 	if len(entries) > 0 {
 		h.reveal(0, h.lastOf(entries).Index)
 		h.tasks = append(h.tasks, task[E]{entries: entries, followsSync: h.blocking > 0})
+		h.applyAtOnce()
 	}
 }
 
@@ -154,6 +172,7 @@ func (h *Host[M, E]) Apply(entries ...E) {
 func (h *Host[M, E]) Restore(snapshot Snapshot) {
 	snapshot.Members = snapshot.Members.Sorted()
 	h.tasks = append(h.tasks, task[E]{snapshot: &snapshot})
+	h.applyAtOnce()
 }
 
 // WaitForApply returns when the apply thread has done all its work.
@@ -173,7 +192,8 @@ func (h *Host[M, E]) AfterApply(token any) {
 	last.tokens = append(last.tokens, token)
 }
 
-// ReadReady lets the kit answer a read once the entries up to index are applied.
+// ReadReady lets the kit answer a read once the entries up to index are applied. If the library
+// answers the read itself, pass Machine().Index, so that the kit adds no wait.
 func (h *Host[M, E]) ReadReady(id, index uint64) { h.reads.Confirm(id, index) }
 
 // ReadFailed ends a read that the library has refused.

@@ -23,9 +23,18 @@ impl<N: Node> Task<N> {
 }
 
 impl<N: Node> Host<N> {
+    /// Runs the tasks within the library's call, if it applies at once and they need no node.
+    pub(crate) fn apply_at_once(&self) {
+        let library = &self.setup.library;
+        let needs_node = library.applied.is_some() || library.restored.is_some();
+        while self.setup.features.applies_at_once && !needs_node && !self.world().tasks.is_empty() {
+            self.apply_next(None);
+        }
+    }
+
     /// Lets the apply thread take one turn. A turn ends after a change of members, so that events
     /// can come between two changes.
-    pub(crate) fn apply_next(&self, node: &mut N) {
+    pub(crate) fn apply_next(&self, mut node: Option<&mut N>) {
         if self.world().apply_is_blocked() {
             self.world().complete_early();
         }
@@ -33,12 +42,12 @@ impl<N: Node> Host<N> {
         if let Some(snapshot) = snapshot {
             self.world().advance_machine(snapshot.clone());
             self.world().out.restored = Some(snapshot.last());
-            if let Some(restored) = self.setup.library.restored {
+            if let Some((restored, node)) = self.setup.library.restored.zip(node.as_deref_mut()) {
                 restored(node, &snapshot);
             }
         }
         let next_entry = || self.world().tasks.front_mut()?.entries.pop_front();
-        while next_entry().is_some_and(|entry| !self.apply_entry(node, &entry)) {}
+        while next_entry().is_some_and(|entry| !self.apply_entry(node.as_deref_mut(), &entry)) {}
         let world = &mut *self.world();
         if let Some(task) = world.tasks.front_mut().filter(|task| task.entries.is_empty()) {
             world.callbacks.extend(task.callbacks.drain(..));
@@ -47,8 +56,8 @@ impl<N: Node> Host<N> {
     }
 
     /// Applies an entry, and returns whether it has changed the members.
-    fn apply_entry(&self, node: &mut N, entry: &N::Entry) -> bool {
-        if let Some(applied) = self.setup.library.applied {
+    fn apply_entry(&self, node: Option<&mut N>, entry: &N::Entry) -> bool {
+        if let Some((applied, node)) = self.setup.library.applied.zip(node) {
             applied(node, entry);
         }
         let mut world = self.world();
@@ -70,7 +79,7 @@ impl<N: Node> Host<N> {
 }
 
 impl<N: Node> World<N> {
-    fn advance_machine(&mut self, next: Snapshot) {
+    pub fn advance_machine(&mut self, next: Snapshot) {
         let (id, stops) = (self.setup.id, self.setup.features.stops_when_removed);
         self.lasting.is_removed |= stops && self.machine.members.has(id) && !next.members.has(id);
         self.machine = next;

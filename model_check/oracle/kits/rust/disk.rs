@@ -95,17 +95,19 @@ impl<E: Clone> Disk<E> {
                 (self.snapshot, self.entries) = (snapshot.clone(), Vec::new());
             }
             Save::Compaction(snapshot, index) => {
-                self.discard(*index, describe);
+                self.discard(snapshot, *index, describe);
                 (self.snapshot, self.commit) = (snapshot.clone(), self.commit.max(snapshot.index));
             }
             Save::Data(data) => self.data.clone_from(data),
         }
     }
 
-    fn discard(&mut self, index: u64, describe: Describe<E>) {
+    fn discard(&mut self, snapshot: &Snapshot, index: u64, describe: Describe<E>) {
         let last = self.last_index();
         assert!(index <= last, "the log is compacted up to entry {index}, but ends at {last}");
         if let Some(term) = self.term_at(index) {
+            // A leader's snapshot may contradict the log.
+            let term = if index == snapshot.index { snapshot.term } else { term };
             self.entries.drain(..self.count_up_to(index));
             let members = self.view.members_at(index).clone();
             self.view = LogView::after(Position { index, term }, members);

@@ -2,7 +2,7 @@
 
 use crate::apply::Task;
 use crate::disk::Save;
-use crate::protocol::BrokenPromise;
+use crate::protocol::{adapter_error, BrokenPromise};
 use crate::setup::Setup;
 use crate::world::{last_of, Callback, World};
 use crate::{Answer, Disk, Id, Node, Snapshot, Suffrage};
@@ -42,6 +42,19 @@ impl<N: Node> Host<N> {
     /// restart, it is the disk's snapshot.
     pub fn machine(&self) -> Snapshot {
         self.world().machine.clone()
+    }
+
+    /// Says, in `start`, that a durable state machine has applied the entries up to `index`. Keep
+    /// that index with `save_data`.
+    pub fn resume(&self, index: u64) {
+        let mut world = self.world();
+        if index > world.machine.index {
+            let Some(term) = world.saved.term_at(index) else {
+                panic!("the state machine has applied entry {index}, which the log lacks");
+            };
+            let members = world.saved.view.members_at(index).clone();
+            world.advance_machine(Snapshot::new(index, term, members));
+        }
     }
 
     /// Returns, in `start`, whether the server starts for the first time and with an empty disk.
@@ -95,7 +108,8 @@ impl<N: Node> Host<N> {
         }
     }
 
-    /// Writes a leader's snapshot in place of the whole log. Also call `restore`.
+    /// Writes a leader's snapshot in place of the whole log; to keep the entries after it, use
+    /// `save_compaction`. Also call `restore`.
     pub fn save_snapshot(&self, snapshot: Snapshot) {
         self.world().save(Save::Snapshot(snapshot));
     }
@@ -103,6 +117,9 @@ impl<N: Node> Host<N> {
     /// Writes a snapshot whose last entry is in the log, and discards the entries up to `index`. It
     /// raises the stored commit index to the snapshot.
     pub fn save_compaction(&self, snapshot: Snapshot, index: u64) {
+        if self.setup.library.compact.is_none() {
+            adapter_error("the library compacts its log: give it a `compact`, which may be empty");
+        }
         self.world().save_compaction(snapshot, index);
     }
 
@@ -160,18 +177,21 @@ impl<N: Node> Host<N> {
             let after_sync = if world.blocking > 0 { last.index } else { 0 };
             world.tasks.push_back(Task { after_sync, ..Task::new(None, entries) });
         }
+        drop(world);
+        self.apply_at_once();
     }
 
     /// Passes a leader's snapshot to the apply thread.
     pub fn restore(&self, snapshot: Snapshot) {
         self.world().tasks.push_back(Task::new(Some(snapshot), Vec::new()));
+        self.apply_at_once();
     }
 
     /// Returns when the apply thread has done all its work. That work needs the node, so write
     /// `self.host.clone().wait_for_apply(self)`.
     pub fn wait_for_apply(&self, node: &mut N) {
         while !self.world().tasks.is_empty() {
-            self.apply_next(node);
+            self.apply_next(Some(node));
         }
     }
 

@@ -248,7 +248,7 @@ impl<N: Node> Server<N> {
 
     fn apply_next(&mut self) {
         let host = self.host.clone();
-        self.act(|node| host.apply_next(node));
+        self.act(|node| host.apply_next(Some(node)));
     }
 
     /// Does all work that need not wait for the events `persist` and `apply_turn`.
