@@ -12,6 +12,7 @@ import pytest
 from model_check.bench.installations import TimedProcess
 from model_check.bench.real_bugs import corpus, measure
 from model_check.bench.real_bugs.corpus import LineEdit, apply_edits, bugs_of, select_bugs
+from model_check.bench.real_bugs.project import OwnAdapter
 from model_check.cli.main import run
 from model_check.libraries import catalogue
 from model_check.libraries.build import adapter_variants
@@ -146,3 +147,22 @@ def test_the_list_has_the_named_bugs(capsys):
 def test_bad_arguments_are_refused(words, complaint, capsys):
     assert run(["bench", "bugs", *words]) == 2
     assert complaint in capsys.readouterr().err
+
+
+def test_a_projects_adapter_gets_each_bug_alone_and_keeps_its_outputs(tmp_path):
+    (own := tmp_path / "own").mkdir()
+    (own / "raft-ref.toml").write_text('[conform]\nbuild = "cat *.go >> log"\nadapter = "true"')
+    adapter, target = OwnAdapter(own), tmp_path / "checkout"
+    adapter.built({"a.go": b"bug ", "b.go": b"old "}, target)
+    adapter.built({"a.go": b"fix "}, target)
+    assert (target / "log").read_text() == "bug old fix "
+    with pytest.raises(LibraryError, match="keep only the adapter's files"):
+        adapter.checkout({"raft-ref.toml": b""}, target)
+
+
+def test_a_project_needs_its_file_and_one_library(tmp_path, capsys):
+    assert run(["bench", "bugs", "etcd-raft", "--project", str(tmp_path)]) == 2
+    assert "raft-ref.toml" in capsys.readouterr().err
+    (tmp_path / "raft-ref.toml").write_text('[conform]\nadapter = "true"')
+    assert run(["bench", "bugs", "--project", str(tmp_path)]) == 2
+    assert "name that library" in capsys.readouterr().err

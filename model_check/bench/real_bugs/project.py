@@ -25,8 +25,8 @@ from model_check.oracle.setup import ForeignSetup
 from model_check.oracle.simulation.requests import SimulationRequests
 from model_check.oracle.simulation.search import REQUEST_STEPS, SUSPECT, drawn_request
 from model_check.present.json.report import ReportPart
+from model_check.raft.bounds import Bounds
 from model_check.raft.setup import Setup
-from model_check.raft.system import Bounds
 
 ROUNDS = 50
 """The number of requests to each adapter, each with newly drawn settings."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import Annotated, Any, TypeVar
+from typing import Annotated, Any, TypeVar, cast
 
 import msgspec
 from msgspec import Struct
@@ -165,7 +165,7 @@ def message_in(part: MessagePart) -> ForeignMessage:
             relayed_read(message)
     except AdapterProtocolError as error:
         decoder = _ADAPTER_DECODERS.get(part.kind, _RELAYED_READ_DECODER)
-        names = ", ".join(field.encode_name for field in msgspec.structs.fields(decoder.type))
+        names = ", ".join(cast(type[msgspec.Struct], decoder.type).__struct_encode_fields__)
         raise AdapterProtocolError(
             f"in `fields` of the {part.kind} from S{part.source} to S{part.destination}: {error}; "
             f"that kind has the fields {names}"
