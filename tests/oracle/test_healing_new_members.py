@@ -38,3 +38,28 @@ def test_a_member_may_refuse_such_a_snapshot_although_it_holds_the_entries(monke
     servers.events -= {Compact}
     healing = heal(run)
     assert (healing.stall, healing.undecided) == (None, exemptions.OLD_SNAPSHOT)
+
+
+GIVING_UP = (
+    REFUSING
+    + """
+refusing = step
+def step(config, state, event):
+    done = refusing(config, state, event)
+    is_late = lambda output: getattr(getattr(output, "message", None), "last_included_index", 0) > 1
+    return replace(done, outputs=tuple(each for each in done.outputs if not is_late(each)))
+"""
+)
+"""Besides, the leader never sends its newer snapshot."""
+
+
+def test_an_old_snapshot_excuses_no_leader_that_has_a_newer_snapshot(monkeypatch, tmp_path):
+    (tmp_path / "giving_up.py").write_text(GIVING_UP)
+    monkeypatch.syspath_prepend(tmp_path)
+    features = ["snapshots", "single_server_changes"]
+    servers = core(features, required=True, core="giving_up:step", servers=3, voters=2)
+    servers.is_white_box = False
+    run = played(servers, *START, (1, change([1, 2], learners=[3]), ALL), (1, Compact(1), ()))
+    assert heal(run).undecided == exemptions.OLD_SNAPSHOT
+    servers.resends_snapshots = True
+    assert heal(run).stall.key == "not-caught-up"

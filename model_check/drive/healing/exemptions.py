@@ -136,7 +136,12 @@ def _awaited_snapshot(
     if snapshot.term != term or is_answered:
         return None
     if snapshot.members is not None and node not in snapshot.members.servers:
-        return OLD_SNAPSHOT
+        # A leader that knows of the failure, and has a snapshot with the member, lacks nothing.
+        stored = log.members_at(log.snapshot_index)
+        is_replaced = log.snapshot_index > snapshot.last_included_index
+        is_named = stored is not None and node in stored.servers
+        if not (run.servers.resends_snapshots and is_replaced and is_named):
+            return OLD_SNAPSHOT
     return LOST_SNAPSHOT if is_unreported else None
 
 
