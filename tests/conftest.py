@@ -7,8 +7,6 @@ from __future__ import annotations
 import gc
 import os
 import signal
-import subprocess
-import sys
 from collections.abc import Iterator
 
 import pytest
@@ -56,21 +54,18 @@ os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
 # Searches allocate many objects, and hardly any cycles.
 gc.set_threshold(50_000)
 
-_COMPILE = """
-from model_check.kernel.deadline import Deadline
-from model_check.kernel.engine.prepared import prepare
-prepare(Deadline())
-"""
 
-
+@pytest.hookimpl(tryfirst=True)
 def pytest_sessionstart(session: pytest.Session) -> None:
-    """If all tests are run, compile the engine while they are collected and the first ones run."""
+    """If all tests are run, compile the engine first. Otherwise each process would compile it, and
+    say so in the output that some test reads."""
     config = session.config
     is_all = config.args_source is pytest.Config.ArgsSource.TESTPATHS
     if is_all and not hasattr(config, "workerinput") and not config.getoption("collectonly"):
-        compiler = subprocess.Popen([sys.executable, "-c", _COMPILE], stderr=subprocess.DEVNULL)  # noqa: S603
-        config.add_cleanup(compiler.wait)
-        config.add_cleanup(lambda: compiler.send_signal(signal.SIGINT))
+        from model_check.kernel.deadline import Deadline
+        from model_check.kernel.engine.prepared import prepare
+
+        prepare(Deadline())
 
 
 @pytest.fixture(scope="session", autouse=True)
