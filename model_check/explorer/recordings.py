@@ -244,6 +244,7 @@ def _learnt(step: FindingStep, number: int) -> ForeignStep:
         fingerprint=str(number),
         reads=step.reads,
         members=step.members,
+        members_on_arrival=True,  # as the adapters declare whose members are recorded
     )
     if step.disk is not None:
         state = step.disk.added_to(state)

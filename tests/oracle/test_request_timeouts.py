@@ -128,7 +128,7 @@ def test_a_stall_in_the_baseline_stays_a_known_finding():
 def test_the_symptom_names_a_deposed_leader_that_nobody_talks_to(start):
     run = played(start(), (1, ElectionTimeout(), ALL), (2, ElectionTimeout(), (2, 3)))
     symptom = symptom_of(RunningCluster(run, frozenset({2})), NO_LEADER, [])
-    assert symptom == ("", "S1 still acts as the leader, although S3 is in a later term")
+    assert symptom == ("", "S1 still acts as the leader, although S3 is in a later term", "")
 
 
 @pytest.mark.parametrize("features", [["noop"], ["noop", "pre_vote"], []])

@@ -1,6 +1,6 @@
 //! Variants of the template. The arguments name the calls of `flush`, in order, and other mistakes.
 
-use super::example::{Append, Body, Message, Ready};
+use super::example::{Append, Body, Message, Position, Ready};
 use super::{kit, Entry, Features, Library, Node, Role, Settings};
 use std::mem::take;
 
@@ -84,7 +84,8 @@ fn perform(node: &Node, call: &str, ready: &mut Ready) {
         "follower-sends" if node.raft.role == Role::Follower => perform(node, "send", ready),
         "tell-term" | "tell-commit" if node.raft.role == Role::Leader => {
             let commit = if call == "tell-commit" { node.raft.commit } else { 0 };
-            let append = Append { previous: Default::default(), entries: Vec::new(), commit };
+            let previous = Position { term: 0, index: 0 };
+            let append = Append { previous, entries: Vec::new(), commit };
             host.send([Message { to: 2, term: ready.term, body: Body::Append(append) }]);
         }
         "send-after-save" => host.send_after_save(take(&mut ready.messages)),

@@ -166,7 +166,7 @@ def test_the_recipe_for_a_pytest_of_its_own_stays_away_from_the_project(environm
     (recipe,) = (text for _, _, text in FENCED.findall(page) if "pytest raft-tests" in text)
     _, installed, rest = recipe.partition(f"pip install pytest {URL}\n")
     assert installed
-    (project / ".raft-ref").symlink_to(environment)
+    (project / ".raft-venv").symlink_to(environment)
     (project / "adapter").symlink_to(ROOT / "raft_ref/examples/toy.py")
     (project / "conftest.py").write_text("import a_dependency_of_the_project")
     (project / "pytest.ini").write_text("[pytest]\naddopts = --an-option-of-its-plugins")
