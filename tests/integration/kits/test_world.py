@@ -146,6 +146,16 @@ def test_a_durable_state_machine_answers_before_it_applies_again(play, language,
     assert code == 0, text
 
 
+@pytest.mark.parametrize(
+    ("slow", "waits", "writes"), [("true", "", 1), ("false", "", 0), ("true", "sync", 0)]
+)
+def test_a_callback_of_an_idle_disk_may_be_late(play, slow, waits, writes):
+    steps = f"option slow_callbacks={slow}; {ELECTED}; heartbeat 1"
+    calls = f"state entries {waits} send-after-save apply-after-save"
+    code, text = play(calls, f"{steps}; write 1")
+    assert code == (0 if writes else 4), text  # a step that is impossible is inconclusive
+
+
 def test_misuse_is_the_adapters_failure_and_names_the_remedy(play, language):
     for mistake, words in (MISUSE | OWN_MISUSE[language]).items():
         code, text = play(f"{CORRECT} {mistake}", "timeout 1")

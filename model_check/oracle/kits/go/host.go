@@ -132,10 +132,9 @@ func (h *Host[M, E]) Atomically(saves func()) {
 // messages wait for the writes, and so does the next event. A crash meanwhile loses the messages.
 func (h *Host[M, E]) Sync() {
 	h.closeWrite()
-	if h.blocking = len(h.writes); h.blocking > 0 {
-		for _, w := range h.writes {
-			w.lent = nil
-		}
+	h.blocking, h.hasSynced = len(h.writes), true
+	for _, w := range h.writes {
+		w.lent = nil
 	}
 }
 
@@ -151,10 +150,13 @@ func (h *Host[M, E]) SendAfterSave(messages ...M) {
 }
 
 // AfterSave calls the node's Done once the writes so far are durable. The server runs on
-// meanwhile. The token is any value but a function.
+// meanwhile. Without a Sync, that may take time even if nothing is written.
+// The token is any value but a function.
 func (h *Host[M, E]) AfterSave(token any) {
 	h.checkToken(token)
-	h.closeWrite()
+	if h.closeWrite(); len(h.writes) == 0 && h.callsBackLate && !h.hasSynced {
+		h.writes = append(h.writes, &write[M, E]{disk: h.saved})
+	}
 	h.callAfter(len(h.writes), callback[M]{token: token})
 }
 

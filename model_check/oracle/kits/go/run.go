@@ -29,7 +29,7 @@ type setup[M, E any] struct {
 	buffer        []byte
 
 	features                                             Features
-	hasMembership, skipsPreVote                          bool
+	hasMembership, skipsPreVote, callsBackLate           bool
 	hasSlowDisk, splitsWrites, hasSlowApply, flushesLate bool
 }
 
@@ -80,6 +80,10 @@ func (l Library[N, M, E]) adapter(common setup[M, E], cluster *protocol.Cluster)
 	if isBatcher {
 		declared = append(declared, lateFlush.declared)
 	}
+	isContinuer := is[Continuer](common.prototype)
+	if isContinuer {
+		declared = append(declared, slowCallbacks.declared)
+	}
 	settings, features := make([]Settings, len(cluster.Nodes)), make([]Features, len(cluster.Nodes))
 	for i, id := range cluster.Nodes {
 		var err error
@@ -105,6 +109,7 @@ func (l Library[N, M, E]) adapter(common setup[M, E], cluster *protocol.Cluster)
 		setups[i] = common
 		setups[i].skipsPreVote = common.features.PreVote && !features[i].PreVote
 		setups[i].flushesLate = isBatcher && lateFlush.At(settings[i])
+		setups[i].callsBackLate = isContinuer && common.hasSlowDisk && slowCallbacks.At(settings[i])
 	}
 
 	adapter := common.declarations()

@@ -31,6 +31,8 @@ type volatile[M, E any] struct {
 	writes []*write[M, E]
 	// blocking counts the oldest writes, for which a Sync waits.
 	blocking int
+	// hasSynced is whether the node has called Sync in this event.
+	hasSynced bool
 	// isWriteOpen is whether the next save joins the last write.
 	isWriteOpen, isAtomic bool
 	// These are whether a term or a commit has got out before its write; see runsAhead.
@@ -203,7 +205,7 @@ func (h *Host[M, E]) hasUnflushedWork() bool {
 
 // finishEvent collects the outputs of an event.
 func (h *Host[M, E]) finishEvent() {
-	if h.mayRace, h.isWriteOpen = false, false; len(h.writes) == 0 {
+	if h.mayRace, h.isWriteOpen, h.hasSynced = false, false, false; len(h.writes) == 0 {
 		h.hasRevealedTerm, h.hasRevealedCommit = false, false
 	}
 	h.trackTerm()

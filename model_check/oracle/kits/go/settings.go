@@ -111,10 +111,11 @@ func faultSetting(option, about string, others ...bool) Setting[bool] {
 
 // The kit's own settings. They are off by default, so that a finding names those that it needs.
 var (
-	slowDisk    = faultSetting("slow_disk", "a crash can come before a write", true, true, true, true).Shared()
-	splitWrites = faultSetting("split_writes", "a crash can come between two writes of one event", false, false, true).Shared()
-	slowApply   = faultSetting("slow_apply", "the apply thread lags", true, true).Shared()
-	lateFlush   = faultSetting("late_flush", "the work of several events gathers in one write", false, false, true)
+	slowDisk      = faultSetting("slow_disk", "a crash can come before a write", true, true, true, true).Shared()
+	splitWrites   = faultSetting("split_writes", "a crash can come between two writes of one event", false, false, true).Shared()
+	slowApply     = faultSetting("slow_apply", "the apply thread lags", true, true).Shared()
+	slowCallbacks = faultSetting("slow_callbacks", "even an idle disk calls back late", true).Fixed(false)
+	lateFlush     = faultSetting("late_flush", "the work of several events gathers in one write", false, false, true)
 )
 
 // readSettings returns the settings of a server, or an error for an unknown or invalid option.

@@ -142,7 +142,7 @@ impl<N: Node> Host<N> {
     /// wait for the writes, and so does the next event. A crash meanwhile loses the messages.
     pub fn sync(&self) {
         let mut world = self.world();
-        world.blocking = world.close_write();
+        (world.blocking, world.has_synced) = (world.close_write(), true);
     }
 
     /// Sends messages now. A message to the server itself is never lost.
@@ -162,9 +162,13 @@ impl<N: Node> Host<N> {
         }
     }
 
-    /// Calls `done` once the writes so far are durable. The server runs on meanwhile.
+    /// Calls `done` once the writes so far are durable. The server runs on meanwhile. Without a
+    /// `sync`, that may take time even if nothing is written.
     pub fn after_save(&self, done: impl FnOnce(&mut N) + Send + 'static) {
         let mut world = self.world();
+        if world.close_write() == 0 && self.setup.calls_back_late && !world.has_synced {
+            world.begin_write(false);
+        }
         let writes = world.close_write();
         world.call_after(writes, Callback::Closure(Box::new(done)));
     }

@@ -316,6 +316,7 @@ impl<N: Node> Server<N> {
         let (status, log, (_, _, unflushed)) = (self.status(), self.log(), self.unflushed());
         let world = &mut *self.world();
         world.is_write_open = false;
+        world.has_synced = false;
         world.has_revealed_term &= !world.writes.is_empty();
         world.has_revealed_commit &= !world.writes.is_empty();
         world.rounds.track(status.term);

@@ -17,6 +17,7 @@ pub struct Setup<N: Node> {
     pub splits_writes: bool,
     pub has_slow_apply: bool,
     pub flushes_late: bool,
+    pub calls_back_late: bool,
 }
 
 /// The setup and the configuration of each server, by rising id.
@@ -74,6 +75,8 @@ impl<N: Node> Setup<N> {
         let about = "the work of several events gathers in one write";
         let flushes_late =
             library.unflushed.is_some() && settings.fault("late_flush", about, seldom).get();
+        let about = "even an idle disk calls back late";
+        let is_late = settings.fault("slow_callbacks", about, &[true]).fixed(false).get();
         Self {
             id: settings.id,
             voters,
@@ -84,6 +87,7 @@ impl<N: Node> Setup<N> {
             splits_writes: splits && has_slow_disk,
             has_slow_apply: lags && !features.applies_at_once,
             flushes_late,
+            calls_back_late: is_late && has_slow_disk,
         }
     }
 

@@ -53,6 +53,8 @@ pub struct World<N: Node> {
     /// Whether a term or a commit has got out before its write; see `runs_ahead`.
     pub has_revealed_term: bool,
     pub has_revealed_commit: bool,
+    /// Whether the node has called `sync` in this event.
+    pub has_synced: bool,
     pub callbacks: VecDeque<Callback<N>>,
 
     /// The messages that leave in this event.
@@ -95,6 +97,7 @@ impl<N: Node> World<N> {
             is_atomic: false,
             has_revealed_term: false,
             has_revealed_commit: false,
+            has_synced: false,
             callbacks: VecDeque::new(),
             leaving: Vec::new(),
             unflushed: Vec::new(),

@@ -36,7 +36,7 @@ pub struct Write<N: Node> {
 }
 
 impl<N: Node> World<N> {
-    fn begin_write(&mut self, is_pause: bool) {
+    pub fn begin_write(&mut self, is_pause: bool) {
         self.writes.push_back(Write {
             saves: mem::take(&mut self.quiet),
             after: (self.saved.term, self.saved.vote, self.saved.view.clone()),
