@@ -76,6 +76,13 @@ def test_silence_is_blamed_if_no_quorum_is_left_without_that_server(voters, know
     assert "vote-refused" in (found.key, found.other_key)
 
 
+def test_silence_to_an_outdated_request_is_not_blamed_on_a_missed_promotion():
+    aware = server(log=(configuration(1, 2, 3, 4),))
+    ahead = server(ASK.term + 1, log=(configuration(1, 2),))
+    found = symptom(NO_LEADER, [aware, aware, ahead], [ASK, on_link(1, 3, ASK)])
+    assert found.key == "vote-ignored"
+
+
 def test_the_entry_of_a_silent_non_voter_accepts_that_bug_alone():
     key = f"no-leader/{NON_VOTER_SILENT}"
     entry = stall(key, CHANGE, SINGLE_VOTER, other_symptom="vote-ignored").generalized()

@@ -86,12 +86,12 @@ def _of_election(cluster: RunningCluster, messages: Sequence[Message]) -> StallS
     vote = "vote" if is_vote else "pre-vote"
     first = _of_first_missing_vote(cluster, own, replies, vote)
     silent = {request.destination for request in own} - replies.keys()
-    decisive = _of_silent_voters(cluster, node, silent, vote)
+    decisive = _of_silent_voters(cluster, node, silent, vote, max(each.term for each in own))
     return decisive._replace(other_key=first.key) if decisive else first
 
 
 def _of_silent_voters(
-    cluster: RunningCluster, node: NodeId, silent: set[NodeId], vote: str
+    cluster: RunningCluster, node: NodeId, silent: set[NodeId], vote: str, term: int
 ) -> StallSymptom | None:
     """Return the symptom if ``node`` cannot win without the ``silent`` servers. A refusal then
     explains nothing: it may come from a rival candidate, who is just as stuck."""
@@ -100,7 +100,9 @@ def _of_silent_voters(
     if not members.is_quorum(willing):
         return None
     silent = {*filter(members.is_voter, silent & willing)}
-    unaware = {voter for voter in silent if not cluster.members(voter).is_voter(voter)}
+    # A server beyond the requested `term` may be silent for that reason alone.
+    current = {voter for voter in silent if cluster.term(voter) <= term}
+    unaware = {voter for voter in current if not cluster.members(voter).is_voter(voter)}
     ignores = f"ignores the {vote} requests of S{node}"
     if not members.is_quorum(willing - unaware):
         words = f"S{min(unaware)} has not learnt that it is a voter, and {ignores}"
