@@ -13,7 +13,7 @@ from tests.support.libraries import adapter_command
 def output_of(tool: str, *arguments: str | Path) -> str:
     command = [Maven.find_tool(tool), *arguments]
     done = subprocess.run(command, capture_output=True, text=True, check=False)  # noqa: S603
-    assert done.returncode == 0, done.stderr
+    assert done.returncode == 0, done.stdout + done.stderr
     return done.stdout
 
 
