@@ -143,6 +143,8 @@ class Servers(ABC, Generic[MessageT]):
     """Whether a server that was removed must never be added again."""
     is_white_box = False
     """Whether this is a core: its states hide nothing, and it leaves no work to an application."""
+    splits_writes = False
+    """Whether a crash can come between the storage operations of one event."""
     resends_snapshots = False
     """Whether a leader is known to learn of its lost snapshots."""
     answers_every_read = False

@@ -15,7 +15,8 @@ from model_check.oracle.adapter.observed import Arrival, observed_event
 from model_check.oracle.wire.decoding import AdapterProtocolError
 from model_check.oracle.wire.messages import RELAYED_READ, ForeignMessage
 from model_check.raft.situations import unmatched
-from raft_ref import Receive
+from raft_ref import ElectionTimeout, Receive, Restart
+from raft_ref.disk import WriteCompleted
 from raft_ref.messages import ReadIndex
 from spec.extensions.disk.evidence import disk_of
 from spec.observation.events import HarmlessMessage
@@ -58,6 +59,25 @@ def replaces_an_unwritten_entry(seed):
 def test_a_disk_pauses_until_the_next_leader_replaces_its_entries(monkeypatch):
     monkeypatch.setattr(backlogs, "AT_COMMIT", 1)
     assert any(map(replaces_an_unwritten_entry, range(8)))
+
+
+def test_a_server_crashes_between_two_writes_and_then_campaigns(monkeypatch):
+    monkeypatch.setattr(backlogs, "CRASH_RATES", (1,))
+    monkeypatch.setattr(backlogs, "SKIP_CHANCE", 0)
+    servers = servers_with("async_disk", "snapshots")  # the write of a compaction sends nothing
+    servers.splits_writes = True
+    run, chance, steps = Run(servers), Random(0), []  # noqa: S311 - no secret
+    rates = replace(only("request"), weights={"request": 1, "compact": 1}, delivery=0.7)
+    environment = environment_for(servers)(run, rates, chance, lambda *_: 9)
+    while len(steps) < 200:
+        for move in environment.moves():
+            steps.append(run.take(move))
+            environment.notice(steps[-1], 9)
+    at = [step.event for step in steps].index(Restart())
+    write, crash = steps[at - 1 : at + 1]
+    assert (write.node, write.event) == (crash.node, WriteCompleted())
+    assert disk_of(write.after).writes
+    assert next(step.node for step in steps[at:] if step.event == ElectionTimeout()) == crash.node
 
 
 def relayed(fields):

@@ -16,17 +16,28 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Literal, TypeAlias
 
+from model_check.drive.choosers.candidates import campaign_moves
 from model_check.drive.choosers.environment import Environment
 from model_check.drive.choosers.rates import Rates
 from model_check.drive.details import members_in
 from model_check.drive.run import RunMove, delivery_of
 from model_check.drive.servers import MessageT, Servers
-from raft_ref import ApplyTurn, Compact, NodeId, Receive
+from raft_ref import ApplyTurn, Compact, NodeId, Receive, Restart
 from raft_ref.disk import WriteCompleted
 from spec.monitor.run import MonitoredStep
 
 _EpisodeAction: TypeAlias = Literal[
-    "choose", "pause", "append", "change", "compact", "cut_off", "heal", "late", "elect"
+    "choose",
+    "pause",
+    "append",
+    "change",
+    "compact",
+    "cut_off",
+    "heal",
+    "late",
+    "elect",
+    "crash",
+    "campaign",
 ]
 """One action of an episode.
 
@@ -36,6 +47,8 @@ _EpisodeAction: TypeAlias = Literal[
 - ``cut_off``, ``heal``: isolate the slow server, and end the partition.
 - ``late``: deliver the last messages that the slow server has missed.
 - ``elect``: start an election.
+- ``crash``: restart the slow server, and cut off the leader, which then gets a command.
+- ``campaign``: start an election at the slow server.
 """
 _Episode: TypeAlias = tuple[_EpisodeAction, ...]
 
@@ -59,6 +72,8 @@ received."""
 AT_START, AT_COMMIT, AT_SNAPSHOT = 0.4, 0.15, 0.7
 """The chance that an episode begins with a run, when a leader commits, and when a snapshot arrives.
 Later in a run, the cluster can seldom spare a server."""
+CRASH_RATES = 0.03, 0.15, 0.5
+"""The chances of a crash between two storage operations. A run with split writes draws one."""
 SKIP_CHANCE = 0.05
 """The chance that an action is left out, so that episodes vary."""
 SETTLING_MOVES = 10
@@ -71,6 +86,8 @@ MOST_LATE = 6
 def environment_for(servers: Servers[MessageT]) -> type[Environment[MessageT]]:
     """The class of environment for ``servers``: with episodes if a disk or an apply thread can lag.
     A pure step function (``is_white_box``) has no code for pending work, and gets none."""
+    if servers.splits_writes and Restart in servers.events:
+        return SplitWriteEnvironment
     can_lag = not servers.events.isdisjoint((WriteCompleted, ApplyTurn))
     return BacklogEnvironment if can_lag and not servers.is_white_box else Environment
 
@@ -200,3 +217,39 @@ class BacklogEnvironment(Environment[MessageT]):
                 action == "change" or self._chance.random() < 0.2
             )
             yield from self._react(leader, "change" if is_change else "request")
+
+
+class SplitWriteEnvironment(BacklogEnvironment[MessageT]):
+    """Adds an episode that begins with a crash between two storage operations. The leader would
+    repair that disk before it does harm. So it is cut off, and the crashed server campaigns."""
+
+    def set_rates(self, rates: Rates) -> None:
+        """Go on with other rates, also of these crashes."""
+        super().set_rates(rates)
+        self._crash_rate = self._chance.choice(CRASH_RATES)
+
+    def notice(self, step: MonitoredStep, count: float) -> None:
+        """Perhaps begin the episode, if ``step`` completes a write, sends nothing, and leaves a
+        further write outstanding."""
+        super().notice(step, count)
+        run, pending = self.run, self._state_classes[step.node - 1].pending
+        if not isinstance(step.event, WriteCompleted) or "write" not in pending:
+            return
+        # Frequent crashes before the first commit would leave nothing to lose.
+        rate = self._crash_rate if step.after.commit_index else min(CRASH_RATES)
+        is_silent = all(sent.origin != len(run.moves) - 1 for sent in run.deliverable())
+        if is_silent and "campaign" not in self._actions and self._chance.random() < rate:
+            self._begin(step.node, ("crash", "campaign"))
+
+    def _perform(self, action: _EpisodeAction) -> Iterator[RunMove[MessageT]]:
+        run, slow = self.run, self._slow
+        if action == "crash":
+            self._paused = None
+            yield from run.moves_for(slow, Restart())
+            self._split(leaders := self._leaders())
+            for leader in leaders:
+                yield from self._react(leader, "request")
+        elif action == "campaign":
+            yield from campaign_moves(run, slow, self._reached_by(slow), self._chance)
+        else:
+            yield from super()._perform(action)

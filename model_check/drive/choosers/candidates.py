@@ -36,7 +36,15 @@ def election_moves(
     if chance.random() < 0.4:
         timeouts = (RunMove[MessageT](other, ElectionTimeout()) for other in others)
         candidate = min(timeouts, key=frequency).node
-    for node in reached_by(candidate) if chance.random() < 0.85 else ():
+    voters = reached_by(candidate) if chance.random() < 0.85 else ()
+    yield from campaign_moves(run, candidate, voters, chance)
+
+
+def campaign_moves(
+    run: Run[MessageT], candidate: NodeId, voters: Sequence[NodeId], chance: Random
+) -> Iterator[RunMove[MessageT]]:
+    """Yield the timeouts by which the ``voters`` lose contact, and ``candidate`` campaigns."""
+    for node in voters:
         for event in end_of_contact(run, node, chance) if node != candidate else ():
             yield from run.moves_for(node, event)
     yield from run.moves_for(candidate, ElectionTimeout())

@@ -39,6 +39,8 @@ FEATURE_REPORTS = (
 """
 SOLE_VOTER_WAITS = "sole_voter_waits"
 """In `InitOk.reports`, with ``disk``: a sole voter counts only what its disk has stored."""
+SPLIT_WRITES = "split_writes"
+"""In `InitOk.reports`, with ``disk``: the storage operations of one event are separate writes."""
 INITIAL_SNAPSHOT = "initial_snapshot"
 """In `InitOk.reports`: ``reset`` may have a ``snapshot``, from which an old cluster begins."""
 REPEAT = "repeat"
@@ -58,7 +60,7 @@ NO_UNKNOWN_FETCHES = "no_unknown_fetches"
 PARTIAL_FINGERPRINTS = "partial_fingerprints"
 """In `InitOk.reports`: fingerprints omit state, so no state may be taken for another."""
 CAPABILITIES = (
-    *(SOLE_VOTER_WAITS, INITIAL_SNAPSHOT, REPEAT, WIDE_LIMITS, MEMBERS_ON_ARRIVAL),
+    *(SOLE_VOTER_WAITS, INITIAL_SNAPSHOT, REPEAT, WIDE_LIMITS, MEMBERS_ON_ARRIVAL, SPLIT_WRITES),
     *(RESENDS_SNAPSHOTS, ANSWERS_EVERY_READ, NO_UNKNOWN_FETCHES, PARTIAL_FINGERPRINTS),
 )
 DECLARED_AS = {"reads": "read", "backlog": "apply_turn"}
@@ -97,6 +99,8 @@ def check_features(features: frozenset[str], provided: frozenset[str]) -> None:
             raise ValueError(f"init_ok lists {name!r}: add {' or '.join(needed)} to features")
     if "apply_turn" in provided and "applied" not in provided:
         raise ValueError("init_ok lists 'apply_turn': add applied to reports")
+    if SPLIT_WRITES in provided and "disk" not in provided:
+        raise ValueError(f"init_ok lists {SPLIT_WRITES!r}: add disk to reports")
     if INITIAL_SNAPSHOT in provided and not provided >= {"current_term", "log"}:
         raise ValueError(f"init_ok lists {INITIAL_SNAPSHOT!r}: report current_term and log")
     for name, feature in FEATURES.items():

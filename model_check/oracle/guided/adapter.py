@@ -23,6 +23,7 @@ from model_check.oracle.adapter.declarations import (
     INITIAL_SNAPSHOT,
     NO_UNKNOWN_FETCHES,
     RESENDS_SNAPSHOTS,
+    SPLIT_WRITES,
 )
 from model_check.oracle.adapter.observed import (
     Arrival,
@@ -133,6 +134,7 @@ class AdapterServers(Servers[ForeignMessage]):
         self.custom_events = reader.custom.events
         self.has_unique_ids = UNIQUE_IDS in reader.init.requires
         self.is_white_box = self._adapter.command == core_adapter.COMMAND
+        self.splits_writes = SPLIT_WRITES in reader.init.reports
         self.resends_snapshots = RESENDS_SNAPSHOTS in reader.init.reports
         self.answers_every_read = ANSWERS_EVERY_READ in reader.init.reports
         self.no_unknown_fetches = NO_UNKNOWN_FETCHES in reader.init.reports

@@ -178,7 +178,42 @@ SCRIPTS: Mapping[SimulationScript, float] = {
 }
 """The usual weight of each script."""
 
-_ACTIONS = [{action.do for action in script} for script in SCRIPTS]
+_RECONNECT = _at_once("connect") + _at_once("heartbeat_timeout", "leader")
+_BEFORE_WRITES: Sequence[tuple[SimulationScript, ActionTarget]] = (
+    (_at_once("elect", "other"), "follower"),
+    (_at_once("propose", "leader") * 3, "follower"),
+    (_at_once("propose", "leader") * 3, "any_leader"),
+    (_settled("change") + _at_once("choose", "other") + _at_once("change", "leader"), "follower"),
+    (_COMMIT + _at_once("compact"), "chosen"),
+    *(
+        (_FOLLOWER + _ISOLATE + missed + _RECONNECT, "follower")
+        for missed in (
+            _COMMIT * 2,
+            _CHANGE * 2,
+            _LEADER + _settled("shrink"),
+            _COMMIT + _settled("compact"),
+        )
+    ),
+    *(
+        (_LEADER + _ISOLATE + _at_once("propose") * 2 + _REPLACE + missed + _RECONNECT, "chosen")
+        for missed in (_COMMIT, _COMMIT + _settled("compact"))
+    ),
+)
+"""The actions that give a server several things to store at once, and which server that is."""
+_DEPOSE = (
+    *_at_once("isolate", "any_leader"),
+    *_settled("propose", "any_leader"),
+    *_settled("elect", "chosen"),
+)
+SPLIT_WRITE_SCRIPTS: Mapping[SimulationScript, float] = {
+    **SCRIPTS,
+    # The leader would repair the crashed server's disk. So it is cut off, and the server campaigns.
+    **{before + _at_once("crash_in_write", at) + _DEPOSE: 2 for before, at in _BEFORE_WRITES},
+    _at_once("custom") + _begun("crash_in_write"): 2,
+    _begun("crash_in_write", "other"): 4,
+}
+"""The scripts for an adapter that declares ``split_writes``."""
+
 _THEMES: Sequence[set[str]] = (
     set(),
     {"change", "shrink", "replace"},
@@ -209,13 +244,18 @@ _WORKLOADS: Mapping[HealingWorkload | None, float] = {
 """How often a run ends with each kind of fault-free phase, or with none."""
 
 
-def draw_mix(chance: Random, servers: int, events: Collection[EventDeclaration]) -> MixPart:
+def draw_mix(
+    chance: Random,
+    servers: int,
+    events: Collection[EventDeclaration],
+    scripts: Mapping[SimulationScript, float] = SCRIPTS,
+) -> MixPart:
     """Return the rates of one run, on this many ``servers`` with these custom ``events``."""
     theme = chance.choice(_THEMES)
     factors: list[float] = [
-        factor * (THEME_FACTOR if actions & theme else 1)
-        for factor, actions in zip(
-            chance.choices((0, 0, 1, 1, 4), k=len(SCRIPTS)), _ACTIONS, strict=True
+        factor * (THEME_FACTOR if any(action.do in theme for action in script) else 1)
+        for factor, script in zip(
+            chance.choices((0, 0, 1, 1, 4), k=len(scripts)), scripts, strict=True
         )
     ]
     factors[0] = factors[0] or 0.25  # some script must have a weight
@@ -224,10 +264,10 @@ def draw_mix(chance: Random, servers: int, events: Collection[EventDeclaration])
     length = servers * (chance.randint(1, EXTENDING_MOVES) if extends else FRESH_MOVES)
     workload = chance.choices([*_WORKLOADS], [*_WORKLOADS.values()])[0]
     if chance.random() < BRIEF_SHARE:
-        factors = [len(script) ** 2 for script in SCRIPTS]
+        factors = [len(script) ** 2 for script in scripts]
         extends, length, workload = False, 1, workload or "none"
     return MixPart(
-        scripts=[weight * factor for weight, factor in zip(SCRIPTS.values(), factors, strict=True)],
+        scripts=[weight * factor for weight, factor in zip(scripts.values(), factors, strict=True)],
         # A listed event is seldom possible, so it does not crowd out the others.
         events=[
             int(chance.random() < event.weight * (0.4 if event.listed_only else share))

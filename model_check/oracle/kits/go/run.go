@@ -159,6 +159,7 @@ func (s *setup[M, E]) declarations() protocol.Adapter {
 	declare(true, "", "applied redirect answers no_unknown_fetches")
 	declare(!f.NewClustersOnly, "", "initial_snapshot")
 	declare(s.hasSlowDisk, "", "disk sole_voter_waits")
+	declare(s.splitsWrites, "", "split_writes")
 	declare(s.hasSlowApply, "", "apply_turn")
 	declare(f.NoOp, "noop", "")
 	declare(f.PreVote, "pre_vote", "")

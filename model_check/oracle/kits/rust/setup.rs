@@ -121,6 +121,7 @@ impl<N: Node> Setup<N> {
         declare(library.fingerprint.is_none(), "", "partial_fingerprints");
         declare(!features.new_clusters_only, "", "initial_snapshot");
         declare(self.has_slow_disk, "", "disk sole_voter_waits");
+        declare(self.splits_writes, "", "split_writes");
         declare(self.has_slow_apply, "", "apply_turn");
         declare(features.no_op, "noop", "");
         declare(features.pre_vote, "pre_vote", "");

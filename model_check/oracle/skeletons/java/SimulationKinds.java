@@ -136,6 +136,10 @@ final class SimulationKinds extends SimulationHashes {
     if (now.vote == step.node && now.term > before.term) {
       observe(step, "campaign", 0, hash(members.membership(step.node), text(before.role),
           bits(members.equals(now.committed), step.move.message != null)));
+      if (run.sim.declares("split_writes")) {
+        observe(step, "restart", 1,
+            bits(now.isTwoChangesBehind(), before.last.term() > before.term));
+      }
     }
     if (now.transferee != 0) {
       observe(step, "transfer", 0, bits(members.votes(now.transferee), members.votes(step.node),

@@ -142,9 +142,34 @@ final class SimulationScripts {
       case "release" -> resend(node, run.delayed);
       case "duplicate" -> resend(node, run.delivered);
       case "shrink", "replace" -> events.reconfigure(chosen, action.equals("replace"));
+      case "crash_in_write" -> crashInWrite(among);
       case "rarest" -> takeRarest(node);
       case "custom" -> causeCustom(node, kind -> true);
       default -> request(node, action);
+    }
+  }
+
+  /**
+   * Exchanges messages until one of these servers crashes between two storage operations. That
+   * server becomes the chosen one.
+   */
+  private void crashInWrite(SimulationSet among) {
+    for (int left = SETTLING * run.views.length; left > 0 && !run.hasEnded; left--) {
+      SimulationMessage message = nextMessage(false);
+      boolean mayWork = message == null || sim.chance(mix.writing());
+      SimulationSet writing = among.and(run.where(view -> view.writes > 1));
+      if (mayWork && !writing.isEmpty()) {
+        int node = sim.oneOf(writing), inFlight = run.pending.size();
+        run.cause(node, SimulationMove.newEvent("persist"));
+        if (run.pending.size() == inFlight && run.views[node].writes > 0 && sim.chance(0.5)) {
+          chosen = node;
+          run.cause(node, SimulationMove.newEvent("restart"));
+          return;
+        }
+      } else if (!mayWork || !work()) {
+        if (message == null) return;
+        run.deliver(message);
+      }
     }
   }
 

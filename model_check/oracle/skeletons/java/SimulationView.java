@@ -61,6 +61,15 @@ final class SimulationView extends SimulationLog {
     return commit < last.index();
   }
 
+  /** Returns whether the log has a third configuration between the committed and the latest. */
+  boolean isTwoChangesBehind() {
+    for (long index = commit + 1; index < last.index(); index++) {
+      SimulationMembers members = membersAt(index);
+      if (!members.equals(committed) && !members.equals(latest)) return true;
+    }
+    return false;
+  }
+
   boolean hasCommittedInTerm() {
     return termAt(commit) == term;
   }

@@ -334,6 +334,10 @@ impl Run<'_> {
             let cause = bits([now.in_force == now.committed, message.is_some()]);
             let outcome = hash([membership(now.in_force, node), before.role as u64, cause]);
             self.observe(step, "campaign", 0, outcome);
+            if self.sim.declares("split_writes") {
+                let outcome = bits([now.is_two_changes_behind(), before.last.term > before.term]);
+                self.observe(step, "restart", 1, outcome);
+            }
         }
         if let Some(target) = now.transferee {
             let outcome = bits([

@@ -173,9 +173,36 @@ impl Run<'_> {
             "release" => self.resend(addressed_to(node, &self.delayed)),
             "duplicate" => self.resend(addressed_to(node, &self.delivered)),
             "shrink" | "replace" => self.reconfigure(self.choices.chosen, action == "replace"),
+            "crash_in_write" => self.crash_in_write(among),
             "rarest" => self.take_rarest(node),
             "custom" => _ = self.cause_custom(node, |_| true),
             _ => self.request(node, action),
+        }
+    }
+
+    /// Exchanges messages until one of these servers crashes between two storage operations.
+    /// That server becomes the chosen one.
+    fn crash_in_write(&mut self, among: Set) {
+        let sim = self.sim;
+        for _ in 0..SETTLING * (sim.everyone.size() + 1) {
+            let message = self.next_message(false);
+            let may_work = message.is_none() || sim.chance(self.mix.writing);
+            let writing = among & self.whose(|view| view.writes > 1);
+            match message {
+                _ if self.has_ended => return,
+                _ if may_work && !writing.is_empty() => {
+                    let (node, in_flight) = (sim.one_of(writing), self.pending.len());
+                    self.cause(node, Event::Persist);
+                    let is_silent = self.pending.len() == in_flight;
+                    if is_silent && self.views[node].writes > 0 && sim.chance(0.5) {
+                        self.choices.chosen = node;
+                        return self.cause(node, Event::Restart);
+                    }
+                }
+                _ if may_work && self.work() => {}
+                None => return,
+                Some(message) => self.deliver(message),
+            }
         }
     }
 

@@ -219,6 +219,12 @@ impl View {
         self.reads.pending.contains(&number)
     }
 
+    /// Returns whether the log has a third configuration between the committed and the latest.
+    pub fn is_two_changes_behind(&self) -> bool {
+        let mut later = (self.commit + 1..self.last.index).map(|index| self.members_at(index));
+        later.any(|members| members != self.committed && members != self.latest)
+    }
+
     /// Returns whether the server has committed an entry of its term.
     pub fn is_settled(&self) -> bool {
         self.position_at(self.commit).term == self.term
