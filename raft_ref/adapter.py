@@ -27,6 +27,7 @@ _BASIC_EVENTS = ("election_timeout", "heartbeat_timeout", "propose", "restart")
 """An adapter lists those that it lacks. It lists all later events if it has them."""
 _ENVELOPE = ("type", "msg_id", "node")
 _OPTIONAL_FIELDS = ("disk", "in_contact", "transferee", "members")
+_FIRST_DIRECTORY = os.getcwd() + os.sep
 
 
 class Unsupported(Exception):
@@ -49,6 +50,9 @@ class AdapterServer(ABC):
 
     The method of an event returns the messages that the server sent; see `sent`.
     """
+
+    fixed_servers: int | None = None
+    """The only size of cluster that the implementation supports; None if it takes any."""
 
     @abstractmethod
     def election_timeout(self) -> list[Json]:
@@ -218,6 +222,11 @@ class AdapterServer(ABC):
         """The promises broken since the last call, each with ``promise`` and ``details``."""
         return []
 
+    def step_notes(self) -> list[str]:
+        """Remarks on the last event, such as a place in the source. A printed run shows them, and
+        no rule reads them."""
+        return []
+
     def close(self) -> None:  # noqa: B027 - most servers have nothing to release
         """Release resources other than memory. Called before a reset replaces this instance."""
 
@@ -298,20 +307,28 @@ class _AdapterHost:
         except Unsupported as error:
             code, text = _NOT_SUPPORTED, str(error)
         except Exception as error:
-            traceback.print_exc()
+            report = _without_our_frames(traceback.TracebackException.from_exception(error))
+            printed = "".join(report.format()).rstrip()
+            print(printed, file=sys.stderr, flush=True)
             text = f"{type(error).__name__}: {error}"
+            if code == _CRASH and kind not in ("init", "reset"):
+                text += f"\n{printed}"  # the first line alone identifies the finding
+            elif report.stack:
+                text += f" (at {report.stack[-1].filename}:{report.stack[-1].lineno})"
         return json.dumps(reply | {"type": "error", "code": code, "text": text})
 
     def _init(self, request: Json) -> Json:
         if request["protocol_version"] != 1:
             raise Unsupported(f"version {request['protocol_version']} of the protocol")
         nodes, self._settings = request["nodes"], request
+        size = _fixed_servers(self._start, nodes)  # before a server can fail on a wrong size
         self._in_force = settings_in_force(self._declared, request["options"], len(nodes))
         while self._servers:  # those of an earlier init
             self._servers.popitem()[1].close()
         self._servers.update((each, self._new(each)) for each in nodes)
         states: list[Json] = [{"node": node, **self._view(node)} for node in nodes]
         server, state = self._servers[nodes[0]], states[0]["state"]
+        size = size or _fixed_servers(server, nodes)
         of_features = _marked_events(type(server))
         self._events = frozenset({*_BASIC_EVENTS, "persist", *of_features})
         optional = ("applied", "redirect", "initial_snapshot", *of_features)
@@ -333,6 +350,7 @@ class _AdapterHost:
             **({"settings": self._in_force} if self._in_force else {}),
             **({"events": events} if (events := server.custom_events()) else {}),
             **({"promises": promises} if (promises := server.documented_promises()) else {}),
+            **({"fixed_servers": size} if size else {}),
             "states": states,
         }
 
@@ -378,6 +396,37 @@ class _AdapterHost:
         return {"state": state, "fingerprint": server.fingerprint()}
 
 
+def _fixed_servers(declaring: object, nodes: list[int]) -> int | None:
+    """Return the `AdapterServer.fixed_servers` of a class or server, which ``nodes`` must fit."""
+    size = getattr(declaring, "fixed_servers", None)
+    if size is None:
+        return None
+    if type(size) is not int or size < 1:
+        raise Unsupported(f"fixed_servers must be a number of servers, not {size!r}")
+    if size != len(nodes):
+        raise Unsupported(f"fixed_servers is {size}, not {len(nodes)}: give --servers {size}")
+    return size
+
+
+def _without_our_frames(report: traceback.TracebackException) -> traceback.TracebackException:
+    """Remove the frames of raft-ref and the standard library, also from causes and groups."""
+    report.stack[:] = [frame for frame in report.stack if _is_the_users(frame.filename)]
+    for frame in report.stack:
+        frame.filename = frame.filename.removeprefix(_FIRST_DIRECTORY)
+    for other in (report.__cause__, report.__context__, *(report.exceptions or ())):
+        if other is not None:
+            _without_our_frames(other)
+    return report
+
+
+def _is_the_users(file: str) -> bool:
+    home, standard = (os.path.dirname(path) + os.sep for path in (__file__, traceback.__file__))
+    # A copy of this file lies among the user's files.
+    if __package__ == "raft_ref" and file.startswith(home):
+        return file.startswith(f"{home}examples")
+    return file != __file__ and ("-packages" in file or not file.startswith((standard, "<frozen")))
+
+
 def _marked_events(server_type: type) -> list[str]:
     """The names of the methods that `event` marks, in the class or a base class."""
     methods = (each for base in reversed(server_type.__mro__) for each in vars(base).items())
@@ -399,6 +448,8 @@ def _outputs(server: AdapterServer, kind: str) -> Json:
         outputs["answers"] = server.write_answers()
     if broken := server.broken_promises():
         outputs["broken"] = broken
+    if notes := server.step_notes():
+        outputs["notes"] = notes
     return outputs
 
 

@@ -167,7 +167,10 @@ def _ladder(
         with ExitStack() as stack:
             with live_status("testing the adapter"):
                 subject = stack.enter_context(foreign_subject(setup, deadline, plan.seed))
-            subject.fixed_servers = setup.adapter.servers if chosen("servers") else None
+            if chosen("servers"):
+                subject.fixed_servers = setup.adapter.servers
+            else:
+                subject.refuse_undeclared_size()
             hurry_over_known_bugs(subject, options.ladder)
             result = run_ladder(
                 options.ladder, subject, deadline, where=plan, profile=options.limit

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from collections.abc import Hashable, Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Generic, TypeVar
 
 from spec.property_forms import E, NodeNumber, O, Renaming, S
@@ -36,6 +36,8 @@ class Outcome(Generic[S, O, M]):
     """The messages that the network is to carry, in the order of sending."""
     failure: str | None = None
     """The exception that the step raised, as text; None if it raised none."""
+    notes: tuple[str, ...] = field(default=(), compare=False, repr=False)
+    """The node's remarks on the step, for the reader of a run."""
 
 
 class Node(ABC, Generic[S, E, O, M]):

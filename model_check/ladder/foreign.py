@@ -48,6 +48,7 @@ from model_check.oracle.guided.adapter import AdapterServers, provided_events
 from model_check.oracle.guided.against import ComparedFinding, compare_finding
 from model_check.oracle.guided.confirmation import confirmed
 from model_check.oracle.self_test.checks import NO_MESSAGE, SelfTest, self_test
+from model_check.oracle.self_test.fixed_size import describe_undeclared_size, undeclared_size
 from model_check.oracle.self_test.visibility import visibility
 from model_check.oracle.setup import ForeignSetup
 from model_check.oracle.simulation.search import can_simulate
@@ -83,11 +84,17 @@ class ForeignSubject(Subject[Finding]):
         self._has_disk = "disk" not in self.tested.hidden
         self.features = self.given.features.union([ASYNC_DISK] if self._has_disk else [])
         self.simulates = can_simulate(self.init, self.given.space)
+        self.fixed_servers = self.init.fixed_servers
         if NO_MESSAGE in self.tested.shortfalls:
             self.why_unsearchable = (
                 f"nothing was searched, since in the self-test {NO_MESSAGE}, and its reply must "
                 "list the vote requests in messages"
             )
+
+    def refuse_undeclared_size(self) -> None:
+        """Search nothing if the Raft ignores the size of its cluster: findings would be false."""
+        if size := undeclared_size(self.given.adapter, self.init):
+            self.why_unsearchable = f"{describe_undeclared_size(size)}, or give --servers {size}"
 
     @property
     def setup(self) -> ForeignSetup:

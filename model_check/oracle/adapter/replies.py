@@ -145,6 +145,8 @@ class InitOk(AdapterReply, frozen=True, kw_only=True, tag="init_ok"):
     promises: tuple[LibraryPromise, ...] = ()
     simulation_speed: Annotated[int, Meta(ge=0, le=1_000_000)] = 0
     """About how many steps ``simulate`` takes in a second; 0 without that request."""
+    fixed_servers: Annotated[int, Meta(ge=1)] | None = None
+    """The only size of cluster that the implementation supports."""
     states: list[InitialState]
 
     def __post_init__(self) -> None:
@@ -165,6 +167,10 @@ class InitOk(AdapterReply, frozen=True, kw_only=True, tag="init_ok"):
             raise ValueError(
                 f"init_ok lists {read[0]!r} in harmless_kinds, but the rules read that kind: list "
                 "only kinds of your own"
+            )
+        if (size := self.fixed_servers) not in (None, len(self.states)):
+            raise ValueError(
+                f"fixed_servers is {size}, not {len(self.states)}: give --servers {size}"
             )
         check_features(frozenset(self.features), self.provided)
         check_declarations(self.events, self.promises, self.provided)
@@ -203,6 +209,8 @@ class EventReply(AdapterReply, frozen=True, kw_only=True):
     read_ready: tuple[AnsweredRead, ...] = ()
     answers: tuple[AnswerPart, ...] = ()
     broken: tuple[BrokenPromisePart, ...] = ()
+    notes: tuple[str, ...] = ()
+    """Remarks on the step, for the reader of a run."""
 
     def all_messages(self) -> list[MessagePart]:
         """The messages that have left the server, and those that wait for its disk."""

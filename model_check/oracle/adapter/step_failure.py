@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from model_check.findings.crashes import NO_ANSWER
+from model_check.findings.crashes import EXITED, NO_ANSWER
 from model_check.oracle.adapter.process import AdapterFailed
 from raft_ref import NodeId
 
@@ -50,8 +50,10 @@ class StepFailed(Exception):
 
     @property
     def description(self) -> str:
-        """How it failed, with the last lines of standard error."""
-        return self.how + "".join(f"\n  {line}" for line in self.stderr[-5:])
+        """How it failed, with the last lines of standard error, or its last Python traceback."""
+        starts = (at for at, line in enumerate(self.stderr) if line.startswith("Traceback (most"))
+        lines = self.stderr[max(starts, default=-5) if self.how == f"{EXITED} 1" else -5 :]
+        return self.how + "".join(f"\n  {line}" for line in lines)
 
     def as_adapters_fault(self) -> AdapterFailed:
         """The exception to raise instead if the server only repeated what it had done before."""

@@ -54,4 +54,4 @@ class LiveServers:
         except StepFailed as failed:
             return Outcome(state, failure=failed.description)
         learnt = self._reader.read_from(self._cluster, node, reply)
-        return outcome_of(state, event, learnt, self._reader.servers)
+        return outcome_of(state, event, learnt, self._reader.servers, reply.notes)

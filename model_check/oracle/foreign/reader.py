@@ -165,7 +165,7 @@ class StepReader:
         if after is not before and after.fingerprint == before.fingerprint and after == before:
             # A search knows an idle step by identity, which must not depend on a cache.
             learnt = replace(learnt, state=before)
-        outcome = outcome_of(before, event, learnt, self.servers)
+        outcome = outcome_of(before, event, learnt, self.servers, reply.notes)
         both = outcome, monitored_step(node, before, event, outcome.state, outcome.outputs)
         _TAKEN.add(key, (both, (event, reply.state)), size=128 + len(after.log.entries))
         return both

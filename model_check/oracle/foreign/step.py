@@ -116,7 +116,11 @@ def can_occur(event: EnvironmentEvent, state: ObservedState) -> bool:
 
 
 def outcome_of(
-    before: ObservedState, event: ForeignEvent, learnt: ForeignStep, servers: int
+    before: ObservedState,
+    event: ForeignEvent,
+    learnt: ForeignStep,
+    servers: int,
+    notes: tuple[str, ...] = (),
 ) -> ForeignOutcome:
     """The outcome of a step without failure, in a cluster of this many ``servers``.
 
@@ -149,7 +153,7 @@ def outcome_of(
             f"the event {event} was due, but has changed nothing: take it off state.due, or show "
             "its effect in the fingerprint"
         )
-    return Outcome(learnt.state, outputs, carried)
+    return Outcome(learnt.state, outputs, carried, None, notes)
 
 
 def _sends(learnt: ForeignStep, waited: tuple[ForeignMessage, ...]) -> list[ForeignSend]:

@@ -38,7 +38,12 @@ from model_check.oracle.describe import AnyMoment, AnyReplay
 from model_check.oracle.foreign.finding import monitored_steps
 from model_check.present.text.answer import AnswerCause, AnswerRow
 from model_check.present.text.causality import needs_crash, next_restart
-from model_check.present.text.crashes import brief_crash_line, crash_line, harm_of_failure
+from model_check.present.text.crashes import (
+    brief_crash_line,
+    crash_line,
+    crash_rows,
+    harm_of_failure,
+)
 from model_check.present.text.severity import risk_of, rule_row
 from model_check.present.text.stalls import stall_rows
 from model_check.present.text.story import joined, story, with_names_of_reads
@@ -259,12 +264,22 @@ class ExplainedRun:
         if age := age_of(self.run.initial):
             yield "start", f"all servers begin in {age}"
         yield from (("also breaks", name) for name in rules[1:])
+        yield from self._notes()
         if violation.property == TOTALITY:
-            yield from (("output", line.strip()) for line in violation.explanation.splitlines()[1:])
+            yield from crash_rows(violation.explanation)
         if isinstance(violation, Stall):
             yield from stall_rows(self.run, violation)
         elif self._lesser_harm:
             yield "in this run", self._lesser_harm.reason
+
+    def _notes(self) -> list[AnswerRow]:
+        """Return the adapter's last notes on the blamed server, up to the blamed step."""
+        moments: Sequence[AnyMoment] = self.run.moments
+        moments = moments[: self.breach.action if self.breach else None]
+        for number, moment in reversed([*enumerate(moments, start=1)]):
+            if moment.node == moments[-1].node and moment.outcome and moment.outcome.notes:
+                return [(f"in step {number}", note) for note in moment.outcome.notes]
+        return []
 
     def _describe_conditions(self) -> str:
         """Return the circumstances that all runs of the cause share, such as "a restart"."""

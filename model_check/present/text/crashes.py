@@ -21,6 +21,11 @@ _PLACE = re.compile(
 """A source location: ``src/raft.rs:12``, or in Python ``"raft.py", line 12``."""
 _RUNTIME = re.compile(r"/src/runtime/|/rustc/|\bjava\.base/|/lib/python[\d.]+/(?!site-)")
 """A stack frame in the runtime or standard library of Go, Rust, Java or Python."""
+_PYTHON_FRAME = re.compile(r'File "(.+)", line (\d+), in (.+)(?:\n[ |]{4,}+(?!File ")(.+))?')
+_PYTHON_EXCEPTION = re.compile(
+    r'(?m)^([ |]*)  File ".+\n(?:\1  .*\n)*+\1(?:[\w<>]+\.)*(?P<text>\w.*)'
+)
+"""The line after the frames of a traceback, without the module of the exception's class."""
 _JAVA_PACKAGE = re.compile(r"(?<![\w.])(?:[a-z]\w*\.){2,}(?=[A-Z])")
 """The package before a Java class, such as ``java.lang.``."""
 
@@ -48,6 +53,23 @@ def crash_line(failure: str) -> str:
     found = next(filter(None, map(_PLACE.search, own_frames)), None)
     location = f"{found['file']}:{found['line']}" if found else ""
     return first if location in first[:40] else f"at {location}: {first}"
+
+
+def crash_rows(failure: str) -> list[tuple[str, str]]:
+    """Return the labelled rows that follow the `crash_line`.
+
+    A Python traceback has one row for each frame. The innermost is first, as in the row ``stack``.
+    """
+    lines = [line.strip() for line in failure.splitlines()]
+    frames = [
+        f"{file}:{line} in {function}{code and f': {code}'}"
+        for file, line, function, code in reversed(_PYTHON_FRAME.findall(failure))
+    ]
+    if not frames:
+        return [("output", line) for line in lines[1:]]
+    raised = dict.fromkeys(found["text"] for found in _PYTHON_EXCEPTION.finditer(failure))
+    others = [("exception", text) for text in raised if not lines[0].startswith(text)]
+    return [*others, *(("traceback", frame) for frame in dict.fromkeys(frames))]
 
 
 def brief_crash_line(failure: str) -> str:

@@ -83,6 +83,7 @@ def rows_of(run: AnyReplay, marked: Collection[int] = ()) -> Iterator[RunRow]:
         moment, changed, outputs = move.moment, [], []
         if moment.before is not None and moment.outcome is not None:
             changed = changes(moment.before, moment.outcome.state)
+            changed += [f"note: {abridged(note)}" for note in moment.outcome.notes]
             outputs = list(describe_outputs(moment.outcome))
             outputs += _describe_failure(moment.outcome.failure)
         if move.summary and outputs:
