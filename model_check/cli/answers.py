@@ -46,7 +46,7 @@ def show_answer(answer_of: Callable[[], ShortAnswer], show_all: Callable[[], Non
         return
     answer = answer_of()
     lines, is_cut = fitted_answer(answer)
-    if is_cut or answer.is_abridged or not answer.is_pass:
+    if is_cut or answer.is_abridged or answer.limit_runs or not answer.is_pass:
         with redirect_stdout(io.StringIO()) as details:
             show_all()
         lines = _with_files(answer, details.getvalue())
@@ -73,7 +73,7 @@ def _coloured(line: str) -> str:
 def _with_files(answer: ShortAnswer, verbose: str) -> list[str]:
     """Save the runs and the ``verbose`` text, and return the answer that names them."""
     try:
-        directory = saved_in_cache({DETAILS: verbose, **answer.runs})
+        directory = saved_in_cache({DETAILS: verbose, **answer.runs, **answer.limit_runs})
         replay, details = _replay_lines(answer, directory), [_shell_path(directory / DETAILS)]
         if len(names := [*answer.runs]) > 1:
             details.append(f"to replay another cause, use its number: {names[0]} to {names[-1]}")

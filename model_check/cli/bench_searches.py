@@ -139,6 +139,7 @@ def _trial(
         for rung in subject.plan("deep"):
             if trial.is_over:
                 break
-            if rung.steps and not rung.is_aged:  # an aged search follows stored runs
+            # These two kinds follow stored runs and fixed scenarios.
+            if rung.steps and not (rung.is_aged or rung.has_lasting_faults):
                 trial.take(subject.searches.random_search(rung, trial.check))
         return trial.result(subject.seed, simulates=simulates)

@@ -37,7 +37,7 @@ from model_check.cli.options.groups import (
 )
 from model_check.cli.options.project import chosen
 from model_check.cli.output import live_status, require_writable
-from model_check.cli.saving import save_findings
+from model_check.cli.saving import save_findings, save_limits
 from model_check.cli.verbose import verbose_option
 from model_check.ladder.baseline import entries_of_ladder
 from model_check.ladder.foreign import ForeignSubject, foreign_subject
@@ -154,6 +154,7 @@ def conform_command(options: _ConformOptions, /) -> int:
     if options.github:
         annotate(text, err=sinks.reserves_stdout)
     save_findings(setup, text.findings, options.schedule_path, text.costs)
+    save_limits(setup, text.availability_limits, options.schedule_path)
     is_broken = failure is not None and result.is_tolerated
     return EXIT_CODES["adapter-failed"] if is_broken else ladder_exit_code(result)
 

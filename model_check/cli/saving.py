@@ -11,6 +11,7 @@ import click
 
 from model_check.cli.adjustments import adjustments
 from model_check.cli.output import require_writable, usable
+from model_check.findings.availability import AvailabilityLimit
 from model_check.findings.cost import Cost
 from model_check.oracle.adapter.schedule import write_schedule
 from model_check.oracle.foreign.finding import Finding
@@ -51,6 +52,18 @@ def save_findings(
             path = Path(target, f"{number}-{findings[index].violation.property}.txt")
             _write(setup, findings[index], path)
             click.echo(f"saved: {shlex.join(replay_command(setup, str(path)))}", err=True)
+
+
+def save_limits(
+    setup: ForeignSetup, limits: Sequence[AvailabilityLimit], target: str | None
+) -> None:
+    """Write the runs of ``limits``, with their commands on stderr, if ``target`` is a directory."""
+    if target is None or not Path(target).is_dir():
+        return
+    for limit in limits:
+        with usable(path := Path(target, limit.file_name)):
+            path.write_text(limit.schedule, "utf-8")
+        click.echo(f"limit: {shlex.join(replay_command(setup, str(path)))}", err=True)
 
 
 def _write(setup: ForeignSetup, finding: Finding, path: Path) -> None:

@@ -17,7 +17,7 @@ from dataclasses import fields, replace
 from typing import Generic
 
 from model_check.drive.ages import distance, younger
-from model_check.drive.healing.phase import heal
+from model_check.drive.healing.phase import with_phase_of
 from model_check.drive.move_removal import kind_of_message, moves_before_healing
 from model_check.drive.run import Run, RunMove, SentMessage
 from model_check.drive.servers import MessageT
@@ -94,9 +94,7 @@ class AgeReduction(Generic[MessageT]):
         if has_prelude:
             take_moves(run, _prelude(run, old), limit=PRELUDE * len(run.nodes), take=take)
         take_moves(run, _shifted_moves(run, old, without), limit=2 * len(old.moves), take=take)
-        if old.stall is not None and run.violated is None:
-            down, workload = old.stall.down, old.stall.workload
-            run = heal(run, down, workload=workload, before_each=self._before_each).run
+        run = with_phase_of(old.stall, run, self._before_each)
         # `waste` is the time lost to crashed or hung servers, counted in steps.
         self._steps += len(run.moves) + servers.waste - waste
         return run if run.can_replace(old) else None

@@ -59,6 +59,7 @@ def heal_again(
         run,
         stall.down,
         workload=stall.workload,
+        fault=stall.fault,
         is_reported=(lambda _: True) if is_brief else None,
         trusts_fingerprints=is_brief,
         before_each=before_each,

@@ -223,6 +223,8 @@ class Run(Generic[MessageT]):
         that the user has listed as known."""
         if self.label != other.label or self.is_known():
             return False
+        if self.stall and self.stall.is_limit:  # as after a feature was turned off
+            return False
         return other.steps is None or not self.is_unconvincing or other.is_unconvincing
 
     def observer(self, kind: type[_Observer]) -> _Observer:

@@ -17,7 +17,7 @@ from types import MappingProxyType
 from typing import Generic, Literal, NamedTuple, Protocol, TypeVar
 
 from model_check.findings.base import BaseOfRun
-from model_check.findings.promises import OpenCall
+from model_check.findings.promises import LibraryPromise, OpenCall
 from model_check.findings.settings import SettingValue
 from model_check.findings.signature import Baseline
 from model_check.kernel.actions import Action
@@ -137,6 +137,10 @@ class Servers(ABC, Generic[MessageT]):
     """The classes of the events that the servers support."""
     custom_events: Mapping[str, EventDeclaration] = MappingProxyType({})
     """The events that an adapter declares itself, by name."""
+    promises: Mapping[str, LibraryPromise] = MappingProxyType({})
+    """The guarantees in the library's documentation, by name."""
+    are_alike = True
+    """Whether all servers have the same settings."""
     takes_any_event = False
     """Whether the servers also accept events that the adapter protocol rules out."""
     has_unique_ids = False

@@ -10,6 +10,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Literal, NamedTuple, TypeAlias
 
+from model_check.findings.lasting_fault import LastingFault
 from model_check.findings.promises import LibraryPromise
 from model_check.kernel.monitor import Violation
 from raft_ref import NodeId
@@ -108,6 +109,12 @@ class Stall(Violation):
     """The library's documented guarantee, if the missed goal is that a call ends."""
     other_symptom: str = ""
     """A less exact symptom that the run shows too, under which a baseline may have the stall."""
+    fault: LastingFault | None = None
+    """The fault that lasts during the phase, if one does."""
+    is_limit: bool = False
+    """Whether no progress is owed under that fault, so that the stall is no finding."""
+    cure: str = ""
+    """The feature or the change that would end a stall under that fault."""
 
     @property
     def label(self) -> str:

@@ -28,6 +28,7 @@ from model_check.kernel.stop_reason import limit_of
 from model_check.ladder.foreign_results import played_result, rung_finding, rung_result
 from model_check.ladder.guided import GuidedRung
 from model_check.ladder.large import smaller
+from model_check.ladder.lasting import lasting_fault_result
 from model_check.ladder.played import PlayedSearch
 from model_check.ladder.results import RungFinding, RungResult
 from model_check.ladder.rungs import Rung, SchedulesToPlay
@@ -80,6 +81,11 @@ class AdapterSearches:
         Raises:
             AdapterFailed: if the adapter is at fault.
         """
+        if rung.has_lasting_faults:
+            servers, _, remark = self._servers_for(rung, ignored, shortcuts=False)
+            with closing(servers):
+                result = lasting_fault_result(self.subject, rung, servers, deadline)
+            return replace(result, remark="; ".join(filter(None, (remark, result.remark))) or None)
         if rung.steps:
             guided = partial(self._take_guided_runs, rung, ignored, deadline, goes_on=goes_on)
             return guided(shortcuts=False) if self._is_exact(rung) else with_shortcuts(guided)

@@ -101,6 +101,8 @@ def _subject(kind: SubjectKind, rung: Rung, mutant: str | None) -> Iterator[Subj
 def is_worth_trying(rung: Rung, bug: str) -> bool:
     """Whether the features of ``rung`` fit ``bug``. An exhaustive search must need the same
     features as the bug; random and replayed runs use whatever features the mutant declares."""
+    if rung.has_lasting_faults:  # it checks no rule, and each known bug breaks one
+        return False
     bounds = MUTANTS[bug].bounds
     if rung.is_exploration and rung.bounds.needed_features != bounds.needed_features:
         return False

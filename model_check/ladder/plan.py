@@ -18,6 +18,7 @@ bugs in place of the explorations. The rungs come from these tables:
 - `AGED`: the runs of catalogued bugs, at terms and indexes that are about to overflow.
 - `guided`: random runs on one to seven servers.
 - `large`: runs that pass size limits, such as a batch of over 1,024 entries.
+- `LASTING` (adapters only): progress while links stay cut, or a disk or a clock is faulty.
 """
 
 from __future__ import annotations
@@ -37,7 +38,14 @@ from model_check.ladder.explorations import (
 )
 from model_check.ladder.large import large
 from model_check.ladder.rungs import DEPTHS, Depth, Rung, Stage, SubjectKind
-from model_check.ladder.runs import AGED, PLAYS, guided, is_replaced_by_simulations, simulations
+from model_check.ladder.runs import (
+    AGED,
+    LASTING,
+    PLAYS,
+    guided,
+    is_replaced_by_simulations,
+    simulations,
+)
 from model_check.raft.bounds import Bounds
 
 
@@ -128,6 +136,7 @@ RUNGS: Mapping[SubjectKind, tuple[Rung, ...]] = {
         *AGED,
         *guided("adapter"),
         *large("adapter"),
+        *LASTING,
     ),
 }
 """All rungs of both plans, in the order in which they are run."""
@@ -176,8 +185,9 @@ def with_servers(rungs: Sequence[Rung], servers: int) -> tuple[Rung, ...]:
     def can_resize(rung: Rung) -> bool:
         if rung.plan:
             return rung.bounds.servers == usual and rung.plan.kinds not in played
-        # A large run lets a follower fall behind while a majority goes on.
-        return not (rung.is_exploration or rung.is_aged or (rung.strata and servers < usual))
+        # These runs let a server fall behind while a majority goes on.
+        needs_three = rung.strata or rung.has_lasting_faults
+        return not (rung.is_exploration or rung.is_aged or (needs_three and servers < usual))
 
     def resized(rung: Rung) -> Rung:
         # If members can change, spare servers stay, and a tiny cluster gives the initial voters.

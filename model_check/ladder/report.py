@@ -24,6 +24,7 @@ import msgspec
 from msgspec import UNSET, UnsetType
 
 from model_check.drive.guided.extent import RunExtent
+from model_check.findings.availability import AvailabilityLimit
 from model_check.findings.cost import Cost, CostKind
 from model_check.findings.known import KnownMatch
 from model_check.kernel.explore import Exploration, Verdict
@@ -246,6 +247,7 @@ class ForeignLadderReport(LadderReport, frozen=True, kw_only=True):
     repeated on a fresh process."""
     causes: Sequence[ForeignCausePart] = ()
     """The presumed bugs, the worst first. Each finding belongs to exactly one cause."""
+    availability_limits: Sequence[AvailabilityLimit] = ()
     played: PlayedPart
     baseline: Sequence[KnownPart] = ()
     against: AgainstPart | None = None

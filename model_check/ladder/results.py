@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Generic, Self, TypeVar
 
 from model_check.drive.failures import is_known
 from model_check.drive.guided.search import SearchCoverage
+from model_check.findings.availability import AvailabilityLimit
 from model_check.findings.base import OldViolations
 from model_check.findings.cost import Cost, risks_no_data
 from model_check.findings.signature import RunSignatures
@@ -99,6 +100,9 @@ class RungResult(Generic[CounterexampleT]):
     """The violations that the subject's base shows too."""
     deferred: frozenset[str] = frozenset()
     """The labels of the violations that it has left to an earlier rung on another worker."""
+    availability_limits: tuple[AvailabilityLimit, ...] = ()
+    survived: Mapping[str, int] = field(default_factory=dict)
+    """The number of runs with progress under a lasting fault, by the kind of the fault."""
     seconds: float = 0.0
     source: CheckResult | Campaign | None = None
     """The origin of these figures: an exploration of Python code, or a batch of prepared runs."""

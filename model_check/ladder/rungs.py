@@ -69,6 +69,8 @@ class Rung:
     no more, and counts as done."""
     is_resized: bool = False
     """Whether it has another number of servers than when its detection of bugs was measured."""
+    has_lasting_faults: bool = False
+    """Whether its steps check progress while links stay cut, or a disk or a clock is faulty."""
 
     @property
     def is_exploration(self) -> bool:

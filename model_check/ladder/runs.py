@@ -96,6 +96,27 @@ AGED = tuple(
 )
 """The rungs that follow the runs of known bugs at terms and indexes that are about to overflow."""
 
+_LASTING: Sequence[tuple[str, Depth, int, int]] = (
+    ("lasting-faults", "quick", 3, 6_000),
+    ("lasting-faults-of-five", "standard", 5, 40_000),
+    ("more-lasting-faults", "deep", 3, 60_000),
+    ("lasting-faults-of-four", "deep", 4, 40_000),
+)
+LASTING = tuple(
+    Rung(
+        name,
+        "stalls while a fault lasts",
+        "guided",
+        Bounds(servers=servers),
+        steps=steps,
+        depth=depth,
+        has_lasting_faults=True,
+    )
+    for name, depth, servers, steps in _LASTING
+)
+"""The rungs in which a healthy majority must commit despite cut links, or a faulty disk or
+clock."""
+
 _SHAPES = (
     *((3, None), (5, 3), (2, None), (4, None), (1, None), (3, 2), (5, None), (3, None)),
     *((4, 3), (7, 5), (3, None), (3, 1), (5, None), (4, 2), (3, None), (6, None)),

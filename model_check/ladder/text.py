@@ -139,6 +139,8 @@ def _verbose_rows(result: PlanResult[CounterexampleT]) -> Iterator[tuple[str, st
     yield "healing", phases if healed.phases else ""
     for exemption, number in healed.undecided.items():
         yield "undecided", f"{count(number, 'healing phase')}: {exemption}"
+    survived = ", ".join(f"{kind} {runs:,}" for kind, runs in sorted(result.survived.items()))
+    yield "survived", survived and f"runs under a lasting fault: {survived}"
     yield "completed", _rung_names(search.rung for search in result.completed)
     for label, reason_of in (
         ("incomplete", attrgetter("incomplete")),
@@ -403,6 +405,7 @@ def text_of_foreign_ladder(result: PlanResult[Finding], subject: ForeignSubject)
         findings=findings,
         costs=tuple(finding.cost for finding in result.costed),
         hidden=subject.tested.hidden,
+        availability_limits=result.availability_limits,
         scope="only the self-test" if subject.why_unsearchable else scope,
         effort=_describe_effort(result),
         limits=tuple(_limit_caveats(result)),

@@ -23,6 +23,7 @@ from typing import Any, Generic, Literal
 from model_check.drive.guided.extent import RunExtent, greatest
 from model_check.drive.healing.exemptions import REMEDIES
 from model_check.drive.healing.healed import Healed
+from model_check.findings.availability import AvailabilityLimit, distinct_limits
 from model_check.findings.base import OldViolations
 from model_check.findings.cost import Cost
 from model_check.kernel.stop_reason import limit_of
@@ -93,6 +94,16 @@ class PlanResult(Generic[CounterexampleT]):
     def old(self) -> OldViolations:
         """The violations that the build before the user's change (``--against``) shows too."""
         return sum((result.old for result in self.results), Counter())
+
+    @property
+    def availability_limits(self) -> tuple[AvailabilityLimit, ...]:
+        """The stalls under lasting faults that are no findings, one for each mechanism."""
+        return distinct_limits(it for result in self.results for it in result.availability_limits)
+
+    @property
+    def survived(self) -> Counter[str]:
+        """The number of runs with progress under a lasting fault, by the kind of the fault."""
+        return sum((Counter(result.survived) for result in self.results), Counter[str]())
 
     @property
     def completed(self) -> tuple[RungResult[CounterexampleT], ...]:

@@ -6,6 +6,8 @@ from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, replace
 from typing import Literal, TypeAlias, cast
 
+from msgspec import UNSET
+
 from model_check.drive.against.comparison import BaseComparison
 from model_check.drive.configurations import voters_at_start
 from model_check.findings.signature import Baseline
@@ -149,7 +151,9 @@ def schedule_of(setup: ForeignSetup, run: ForeignReplay) -> Schedule:
         network=NetworkPart(name=space.network, max_in_flight=space.max_in_flight, loss=space.loss),
         finding="" if violation is None else f"{violation.property}: {violation.explanation}",
         actions=tuple(moment.action for moment in run.moments[: stall.begins if stall else None]),
-        heal=HealPart(without=tuple(sorted(stall.down)), workload=stall.workload)
+        heal=HealPart(
+            without=tuple(sorted(stall.down)), workload=stall.workload, despite=stall.fault or UNSET
+        )
         if stall
         else None,
     )

@@ -16,6 +16,7 @@ from model_check.pages.captions import alarms_of
 from model_check.pages.diagram import folded_diagram
 from model_check.pages.environment import environment
 from model_check.pages.states import describe_state
+from model_check.present.text.availability import limit_rows
 from model_check.present.text.causes import ExplainedRun
 from model_check.present.text.commands import explore_command, replay_command
 from model_check.present.text.conform_answer import explained_finding, marked_cause, worst_findings
@@ -43,6 +44,7 @@ def write_verdict(text: VerdictText, path: Path) -> None:
         text=text,
         rows=[row for row in text.all_rows if row[1]],
         location_rows=location_rows,
+        limit_rows=limit_rows,
         count=count,
         describe_undecidable=describe_undecidable,
         statement_of=statement_of,

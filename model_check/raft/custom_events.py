@@ -28,6 +28,13 @@ MOST_ARGUMENT = 2**53 - 1
 DeclaredName = Annotated[str, Meta(extra_json_schema={"pattern": f"^{NAME_PATTERN}$"})]
 EventArgument = Annotated[int, Meta(ge=0, le=MOST_ARGUMENT)]
 
+TICK = "raft.tick"
+"""The event by which a tenth of the minimum election timeout passes at a server."""
+DISK_FAILS = "raft.disk_fails"
+"""The event from which on every write of a server returns an error."""
+LASTING_EVENTS = {TICK: "number", DISK_FAILS: None}
+"""The events that only runs under lasting faults cause, each with its argument."""
+
 
 def require_name(what: str, name: str, **texts: str) -> None:
     """Check the ``name`` of an event or a promise, and the ``texts`` that reports show with it.
@@ -74,6 +81,11 @@ class EventDeclaration(Struct, frozen=True, kw_only=True, forbid_unknown_fields=
         start = f"the event {self.name}"
         if self.like is not None and self.like not in EVENT_KINDS:
             raise ValueError(f"{start} is like {self.like!r}: use one of {', '.join(EVENT_KINDS)}")
+        if self.name in LASTING_EVENTS:
+            argument = LASTING_EVENTS[self.name]
+            if (self.argument, self.like, self.listed_only) != (argument, None, True):
+                wanted = f"the argument {argument!r}" if argument else "no argument"
+                raise ValueError(f"{start} is reserved: give it {wanted}, listed_only and no like")
         if self.max and self.argument != "number":
             raise ValueError(f"{start} has a max: leave it out, or make its argument 'number'")
         if self.argument == "number" and not (self.max or self.listed_only):

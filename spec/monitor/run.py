@@ -35,6 +35,11 @@ StepVerdicts: TypeAlias = tuple[MonitorState, list[tuple[Rule, Mismatch | NotDec
 _REPORTABLE = frozenset({RequestVoteReply.__name__, AppendEntriesReply.__name__})
 
 
+class Ticked(NamedTuple):
+    """The first output of a step in which time passes, so that any timer may have fired. The rules
+    must know of each timeout, so none is checked from that step on."""
+
+
 class RuleViolation(NamedTuple):
     """A step of a run breaks a rule."""
 
@@ -52,6 +57,7 @@ class RunMonitor:
         """``initial`` are the states of the servers 1, 2, ..., which all have a vote."""
         members = Members.all_voting(range(1, len(initial) + 1))
         self._checker = checker
+        self._has_ticked = False
         self.undecided: dict[str, tuple[str, ...]] = {}
         """By the id of a rule that could not be decided: what was not observable, the first time.
         """
@@ -75,6 +81,9 @@ class RunMonitor:
 
     def observe(self, step: MonitoredStep) -> tuple[tuple[Rule, Mismatch], ...]:
         """The rules that the next step of the run breaks, in their order."""
+        if self._has_ticked or (step.outputs and isinstance(step.outputs[0], Ticked)):
+            self._has_ticked = True
+            return ()
         if step.outputs and not self._checker.reported >= _REPORTABLE:
             self._note_reported_kinds(step.outputs)
         self._servers[step.node], verdicts = self._checked(self._servers[step.node], step)

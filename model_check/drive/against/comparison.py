@@ -220,8 +220,13 @@ class BaseComparison:
             return "presumed" if self._presumes else None
         return "same run"
 
+    def servers_like(self, servers: Servers[Any]) -> Servers[Any] | None:
+        """Return servers of the base for a new run; see `Build.like`."""
+        self._live = None
+        return self._base.like(servers)
+
     def _replay(self, occurrence: Occurrence) -> TolerantReplay | None:
-        self._live, base = None, self._base.like(occurrence.servers)
+        base = self.servers_like(occurrence.servers)
         return None if base is None else TolerantReplay(occurrence, base, self.deadline.check)
 
     # --- one server ------------------------------------------------------------------------------

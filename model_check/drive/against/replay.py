@@ -161,6 +161,7 @@ class TolerantReplay:
                 self.run,
                 stall.down,
                 workload=stall.workload,
+                fault=stall.fault,
                 is_reported=self._stalls_alike if self.is_impatient else None,
                 before_each=self._before_each,
             ).run

@@ -43,7 +43,7 @@ from model_check.drive.situation_observer import SituationObserver
 from model_check.findings.promises import BrokenPromise
 from model_check.findings.stall import PROGRESS
 from model_check.kernel.explore import without_garbage_collection
-from model_check.raft.custom_events import custom_event_in
+from model_check.raft.custom_events import LASTING_EVENTS, custom_event_in
 from model_check.raft.situations import Detailed, Situation
 from raft_ref import (
     ChangeRefused,
@@ -189,7 +189,8 @@ class GuidedSearch(Generic[MessageT]):
             run = plan.environment.run
             since = len(run.moves)
             coverage.runs += 1
-            coverage.custom_events.update(dict.fromkeys(run.servers.custom_events, 0))
+            names = (name for name in run.servers.custom_events if name not in LASTING_EVENTS)
+            coverage.custom_events.update(dict.fromkeys(names, 0))
             self._go_on(*plan)
             coverage.undecided |= run.checker.rules.undecided
             coverage.extent = greatest([coverage.extent, extent_of(run, since)])

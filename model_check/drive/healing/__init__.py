@@ -6,4 +6,5 @@ of servers that run. `phase` takes the steps, and `timers` chooses its timeouts 
 `contacts`. `goals` has the list, with further goals for `reads`, membership `changes` and
 `transfers`. If a goal is still `unmet` at the phase's `limits`, and none of the `exemptions`
 applies, `finding` describes the stall by its `symptoms`. `replay` repeats a run with a stall.
+In the phases of `lasting`, one fault stays.
 """

@@ -26,8 +26,10 @@ from collections.abc import Callable
 from model_check.drive.healing import exemptions
 from model_check.drive.healing.goals import workloads
 from model_check.drive.healing.healer import Healing, PhaseHealer
+from model_check.drive.healing.lasting.phase import heal_despite
 from model_check.drive.run import Run
 from model_check.drive.servers import MessageT, Servers
+from model_check.findings.lasting_fault import LastingFault
 from model_check.findings.stall import HealingWorkload, Stall
 from raft_ref import (
     NodeId,
@@ -59,6 +61,7 @@ def heal(
     *,
     workload: HealingWorkload | None = None,
     first: HealingWorkload = "all",
+    fault: LastingFault | None = None,
     is_reported: Callable[[Run[MessageT]], bool] | None = None,
     trusts_fingerprints: bool = False,
     before_each: Callable[[], None] = lambda: None,
@@ -76,9 +79,13 @@ def heal(
     that was saved, and passes only if no workload stalls. The result is the first phase with a
     violation, or else a phase that cannot be judged, or else the first phase. A phase that heads
     for a stall which ``is_reported`` already ends early, with that stall unconfirmed.
+
+    With a ``fault`` that lasts, the phase is that of `heal_despite` instead.
     """
     if missing := lacking(run.servers):
         return Healing(run.copy(), 0, f"the adapter does not provide {', '.join(missing)}")
+    if fault is not None:
+        return heal_despite(run, fault, before_each)
     if first == "transfer" and first not in workloads(run):
         return Healing(run.copy(), 0, "the workload transfer needs the feature transfer")
     ends_at_cycle = trusts_fingerprints or run.servers.is_white_box
@@ -111,7 +118,9 @@ def with_phase_of(
     Without a stall, or if ``run`` already violates something, return it unchanged."""
     if stall is None or run.violated is not None:
         return run
-    return heal(run, stall.down, workload=stall.workload, before_each=before_each).run
+    return heal(
+        run, stall.down, workload=stall.workload, fault=stall.fault, before_each=before_each
+    ).run
 
 
 def stalled(run: Run[MessageT]) -> Run[MessageT] | None:

@@ -44,6 +44,19 @@ IN_A_ROW = 4
 Timeout: TypeAlias = tuple[NodeId, EnvironmentEvent]
 
 
+def request_timeouts(run: Run[MessageT], node: NodeId) -> Iterator[EnvironmentEvent]:
+    """Yield the request timeout of a server, and then the adapter's own events of that kind."""
+    servers = run.servers
+    if RequestTimeout not in servers.events:
+        return
+    yield RequestTimeout()
+    kinds = (kind for kind in servers.custom_events.values() if not kind.listed_only)
+    plain = [(kind, None) for kind in kinds if kind.argument is None]
+    for kind, argument in (*plain, *servers.offered(run.states[node - 1])):
+        if kind.like == "request_timeout":
+            yield kind.event(argument)
+
+
 class PhaseTimers(Generic[MessageT]):
     """The timers of the ``linked`` servers, which are those that are not down. Each timeout that a
     method yields must be taken, with all messages that follow from it, before the next is asked
@@ -90,12 +103,8 @@ class PhaseTimers(Generic[MessageT]):
             return
         spared = self._contacts.certain.union(goals.leaders()) if only_silent else set()
         for node in filterfalse(self.is_stopped, sorted(goals.up - spared)):
-            yield node, RequestTimeout()
-            kinds = (kind for kind in servers.custom_events.values() if not kind.listed_only)
-            plain = [(kind, None) for kind in kinds if kind.argument is None]
-            for kind, argument in (*plain, *servers.offered(goals.state(node))):
-                if kind.like == "request_timeout":
-                    yield node, kind.event(argument)
+            for event in request_timeouts(self._run, node):
+                yield node, event
 
     def retries(self) -> Iterator[Timeout]:
         """Yield enough request timeouts and heartbeats for a server to try each peer in turn, with

@@ -10,6 +10,7 @@ import (
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 	"go.etcd.io/raft/v3/tracker"
+	"raftref/kit"
 )
 
 // A customEvent is a declaration with its implementation.
@@ -92,6 +93,8 @@ var eventTable = []customEvent{
 		"change", untilPassed(withSeed((*server).checkSeparateCluster))},
 	{CustomEvent{Name: "Changer", Argument: "number", Max: 999, Weight: 0.5, Description: "a separate configuration gets random changes from this seed"},
 		"change", untilPassed(withSeed((*server).checkChanger))},
+
+	{kit.TickEvent, "", func(s *server, e Event) { s.realTick(int(e.Argument)) }},
 }
 
 // withSeed returns an event that runs a random check several times. Its argument is the seed.

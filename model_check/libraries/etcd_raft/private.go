@@ -18,6 +18,7 @@ import (
 var (
 	electionField   = kit.Field[int]("raft.electionElapsed")
 	heartbeatField  = kit.Field[int]("raft.heartbeatElapsed")
+	timeoutField    = kit.Field[int]("raft.randomizedElectionTimeout")
 	messagesField   = kit.Field[[]pbMessage]("raft.msgs")
 	responsesField  = kit.Field[[]pbMessage]("raft.msgsAfterAppend")
 	snapshotField   = kit.Field[*pb.Snapshot]("raft.raftLog.unstable.snapshot")

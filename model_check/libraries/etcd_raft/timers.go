@@ -33,6 +33,17 @@ func (s *server) electionTimeout() {
 // tick calls Tick, which is to have the effect of a local message of this kind.
 func (s *server) tick(kind pb.MessageType) { s.do(call{kind: kind, isTick: true}, s.node.Tick) }
 
+// realTick calls Tick with the counters as they are. random, from 0 to 999, replaces the library's
+// choice of the election timeout, which cannot be seeded.
+func (s *server) realTick(random int) {
+	*timeoutField(s.raw) = electionTicks + electionTicks*random/1000
+	s.node.Tick()
+	s.refreshView()
+	if s.leads() {
+		s.reportSnapshots()
+	}
+}
+
 // campaign calls Campaign. Like an election timeout, it also ends a follower's contact.
 func (s *server) campaign() {
 	s.observe(call{kind: pb.MsgHup}, s.node.Campaign)

@@ -12,6 +12,7 @@ from collections.abc import Collection, Iterable
 from difflib import get_close_matches
 from functools import lru_cache
 
+from model_check.findings.lasting_fault import FAULT_KINDS, SURVIVES
 from model_check.findings.promises import BrokenPromise, LibraryPromise, OpenCall
 from model_check.oracle.wire.decoding import AdapterProtocolError
 from model_check.oracle.wire.values import ProtocolPart
@@ -57,6 +58,9 @@ def check_declarations(
     for name, count in Counter(names).items():
         if count > 1:
             raise ValueError(f"init_ok declares the {name} twice: give each its own name")
+    for name in (promise.name for promise in promises if promise.name.startswith(SURVIVES)):
+        if name.removeprefix(SURVIVES) not in FAULT_KINDS:
+            raise ValueError(f"the promise {name} must end with one of {', '.join(FAULT_KINDS)}")
     for event in events:
         if event.like and ("disk" if event.like == "persist" else event.like) not in provided:
             raise ValueError(

@@ -13,6 +13,7 @@ import msgspec
 from msgspec import UNSET, Meta, Struct, UnsetType
 
 from model_check.drive.configurations import is_requestable
+from model_check.findings.lasting_fault import LastingFault
 from model_check.findings.stall import HealingWorkload
 from model_check.kernel.actions import Action, Deliver, Lose, Occur
 from model_check.oracle.adapter.observed import Arrival, ForeignEvent, foreign_message
@@ -126,6 +127,8 @@ class HealPart(ScheduleValue, frozen=True, kw_only=True):
     """The servers that stay down."""
     workload: HealingWorkload = "all"
     """The requests that are tried first."""
+    despite: LastingFault | UnsetType = UNSET
+    """The fault that lasts during the phase, which then has no `without` or `workload`."""
 
 
 class SchedulePart(ScheduleValue, frozen=True, kw_only=True):
@@ -299,6 +302,13 @@ def parse_schedule(text: bytes) -> Schedule:
     heal = None if part.heal is UNSET else part.heal
     for node in heal.without if heal else ():
         _require_server(node, part.servers)
+    if heal and heal.despite:
+        try:
+            heal.despite.check(part.servers)
+        except ValueError as error:
+            raise AdapterProtocolError(f"$.heal.despite: {error}") from None
+        if heal != HealPart(despite=heal.despite):
+            raise AdapterProtocolError("$.heal: with despite, leave out without and workload")
     age = None if part.age is UNSET else ClusterAge(term=part.age.term, index=part.age.index)
     return Schedule(
         part.servers, part.options, part.network, part.finding, actions, voters, heal, age

@@ -6,6 +6,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Mapping
 from dataclasses import dataclass
 
+from model_check.findings.availability import AvailabilityLimit
 from model_check.oracle.adapter.observed import ForeignReplay, leaving
 from model_check.oracle.foreign.determinism import NotDeterministic
 from model_check.oracle.foreign.finding import Finding, finding_in, verdict_on
@@ -75,6 +76,8 @@ class ReplayResult(ForeignResult):
     """Why the adapter lacks the custom event at which the run has stopped, if it has."""
     undecided_healing: str = ""
     """Why the healing phase cannot be judged, if it cannot."""
+    availability_limits: tuple[AvailabilityLimit, ...] = ()
+    """The stalls under lasting faults in the run that are no findings."""
 
     @classmethod
     def of(

@@ -24,7 +24,7 @@ from model_check.oracle.adapter.observed import (
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.wire.decoding import AdapterProtocolError
 from model_check.oracle.wire.messages import ForeignMessage, understood
-from model_check.raft.custom_events import as_custom
+from model_check.raft.custom_events import TICK, as_custom
 from raft_ref import (
     Apply,
     ApplyTurn,
@@ -44,7 +44,7 @@ from raft_ref import (
 from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import EnvironmentEvent
 from spec.extensions.disk.evidence import Released, disk_of
-from spec.monitor.run import MonitoredStep
+from spec.monitor.run import MonitoredStep, Ticked
 from spec.observation.answers import ClientAnswer
 from spec.observation.records import monitor_record
 from spec.property_forms import Step
@@ -201,6 +201,8 @@ def monitored_step(
     if disk_of(after) is not None:
         left = frozenset(filter(None, map(understood, leaving(outputs)))) if outputs else None
         seen.append(Released(left) if left else _NONE_RELEASED)
-    if as_custom(event):
+    if custom := as_custom(event):
         seen.append(cast("Output", event))
+        if custom.name == TICK:
+            seen.insert(0, cast("Output", Ticked()))
     return Step(node, before, observed_event(event, before), after, tuple(seen))

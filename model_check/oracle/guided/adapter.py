@@ -132,6 +132,8 @@ class AdapterServers(Servers[ForeignMessage]):
         )
         self.events = provided_events(reader.init)
         self.custom_events = reader.custom.events
+        self.promises = {promise.name: promise for promise in reader.init.promises}
+        self.are_alike = all(len({*setting.values}) == 1 for setting in reader.init.settings)
         self.has_unique_ids = UNIQUE_IDS in reader.init.requires
         self.is_white_box = self._adapter.command == core_adapter.COMMAND
         self.splits_writes = SPLIT_WRITES in reader.init.reports

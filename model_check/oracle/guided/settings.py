@@ -43,6 +43,18 @@ def draw_settings(declared: Sequence[SettingPart], chance: Random) -> list[Setti
     ]
 
 
+def uniform_settings(
+    declared: Sequence[SettingPart], chance: Random, preset: str = ""
+) -> list[SettingValue]:
+    """Return the same values for all servers: those of ``preset``, or else random values."""
+    return [
+        setting.in_force.everywhere(setting.presets.get(preset, setting.default))
+        if preset
+        else _drawn(setting, chance, may_differ=False)
+        for setting in declared
+    ]
+
+
 def _drawn(setting: SettingPart, chance: Random, *, may_differ: bool) -> SettingValue:
     values = setting.draw or [setting.default]
     if may_differ and setting.per_server and chance.random() < MIXED_SHARE:

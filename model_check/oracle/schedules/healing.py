@@ -11,12 +11,14 @@ from model_check.drive.healing.exemptions import NOT_OWED
 from model_check.drive.healing.healer import Healing
 from model_check.drive.healing.phase import heal
 from model_check.drive.run import Run
+from model_check.findings.lasting_fault import LastingFault
 from model_check.findings.stall import HealingWorkload
 from model_check.kernel.actions import Action
 from model_check.oracle.adapter.schedule import ForeignAction, Schedule
 from model_check.oracle.foreign.result import ReplayResult
 from model_check.oracle.guided.adapter import AdapterServers
 from model_check.oracle.learn.replay import replay_schedule
+from model_check.oracle.schedules.limits import limit_in
 from model_check.oracle.setup import ForeignSetup
 from model_check.oracle.wire.messages import ForeignMessage
 from raft_ref import NodeId
@@ -28,6 +30,7 @@ def foreign_healing(
     actions: Iterable[ForeignAction],
     down: Iterable[NodeId],
     workload: HealingWorkload = "all",
+    fault: LastingFault | None = None,
 ) -> Healing[ForeignMessage]:
     """The healing phase after ``actions``, which must be possible, on a new process. The phase
     with ``workload`` is tried first.
@@ -37,7 +40,7 @@ def foreign_healing(
     """
     taken = cast("Iterable[Action[EnvironmentEvent, ForeignMessage]]", actions)
     with closing(AdapterServers(setup)) as servers:
-        return heal(Run.of(servers, taken), frozenset(down), first=workload)
+        return heal(Run.of(servers, taken), frozenset(down), first=workload, fault=fault)
 
 
 def replay_healed_schedule(setup: ForeignSetup, schedule: Schedule) -> ReplayResult:
@@ -45,8 +48,12 @@ def replay_healed_schedule(setup: ForeignSetup, schedule: Schedule) -> ReplayRes
     without_rules = replace(setup, space=replace(setup.space, rules=False))
     if schedule.heal is None or replay_schedule(without_rules, schedule).verdict is not None:
         return replay_schedule(setup, schedule)
-    healed = foreign_healing(setup, schedule.actions, schedule.heal.without, schedule.heal.workload)
+    phase, fault = schedule.heal, schedule.heal.despite or None
+    healed = foreign_healing(setup, schedule.actions, phase.without, phase.workload, fault)
     actions = cast("tuple[ForeignAction, ...]", tuple(move.action for move in healed.run.moves))
+    if healed.stall and healed.stall.is_limit:
+        result = replay_schedule(setup, replace(schedule, actions=actions))
+        return replace(result, availability_limits=(limit_in(setup, result.uncut, healed.stall),))
     result = replay_schedule(setup, replace(schedule, actions=actions), healed.run.stall)
     if healed.undecided is None or healed.undecided in NOT_OWED:
         return result

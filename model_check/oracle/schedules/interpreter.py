@@ -17,7 +17,7 @@ from model_check.drive.goals import RunEnded
 from model_check.drive.polling import only_repeats
 from model_check.drive.run import RunMove, SentMessage, delivery_of, loss_of
 from model_check.drive.stabilize import Stabilized, never, take_moves
-from model_check.findings.stall import HealingWorkload, Stall
+from model_check.findings.stall import Stall
 from model_check.kernel.actions import Deliver, Lose
 from model_check.oracle.coverage import Coverage
 from model_check.oracle.describe import describe_message
@@ -28,6 +28,7 @@ from model_check.oracle.play.player import Player
 from model_check.oracle.play.recording import ForeignMove, RecordingDriver
 from model_check.oracle.play.translation import MOST_UNKNOWN
 from model_check.oracle.schedules.healing import foreign_healing
+from model_check.oracle.schedules.limits import limit_in
 from model_check.oracle.schedules.mailbox import Mailbox, link_of
 from model_check.oracle.schedules.steps import (
     APPLIES,
@@ -134,6 +135,8 @@ def play_on(
         interpreter.verdict,
     )
     replay = ReplayResult.of(setup, player.reader, run, played.breach, played.coverage.undecided)
+    limits = tuple(limit_in(setup, run, stall) for stall in interpreter.limits)
+    replay = replace(replay, availability_limits=limits)
     for finding in replay.findings:
         verdict = "failed-step" if finding.is_failure else "violates"
     return PlayedSchedule(
@@ -161,6 +164,7 @@ class _Interpreter:
         self.line: int | None = None
         self.reason, self.skipped = "", list[int]()
         self.stall: Stall | None = None
+        self.limits: list[Stall] = []
 
     @property
     def _mailbox(self) -> Mailbox:
@@ -210,8 +214,8 @@ class _Interpreter:
                     self._take_in_link_order(move_of(self._in_network(message)))
             case SettleStep(nodes):
                 self._settle(nodes)
-            case HealStep(down, workload):
-                self._heal(down, workload)
+            case HealStep():
+                self._heal(step)
             case ExpectStep(node, test):
                 field, observe = OBSERVATIONS[test.name]
                 if field in self._hidden:
@@ -314,17 +318,19 @@ class _Interpreter:
             self._driver.take(due)
         raise _EndOfRun("inconclusive", f"events are still due after {MOST_SETTLED:,} of them")
 
-    def _heal(self, down: frozenset[int], workload: HealingWorkload) -> None:
-        """Play a fault-free phase without the servers that are ``down``, and check for progress.
+    def _heal(self, step: HealStep) -> None:
+        """Play a healing phase, and check for progress.
         Another process finds its actions; here they are checked like any other."""
         before = [moment.action for moment in self._driver.moments]
-        healing = foreign_healing(self._setup, before, down, workload)
+        healing = foreign_healing(self._setup, before, step.down, step.workload, step.fault)
         for move in healing.run.moves[len(before) :]:
             if own := self._driver.move_of(move.action):
                 self._driver.take_alone(own)
         if healing.undecided is not None:
             raise _EndOfRun("inconclusive", healing.undecided)
-        if healing.stall is not None:
+        if healing.stall is not None and healing.stall.is_limit:
+            self.limits.append(healing.stall)
+        elif healing.stall is not None:
             self.stall = healing.stall
             raise RunEnded
         for message in () if self._mailbox.is_fifo else [*self._mailbox.pending]:

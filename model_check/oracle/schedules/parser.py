@@ -9,6 +9,7 @@ from functools import partial
 from typing import get_args
 
 from model_check.drive.configurations import is_requestable
+from model_check.findings.lasting_fault import LastingFault, ServerFault
 from model_check.findings.stall import HealingWorkload
 from model_check.oracle.adapter.schedule import NetworkPart
 from model_check.oracle.schedules.steps import (
@@ -71,6 +72,7 @@ def _form(kind: EventKind) -> str:
 
 
 _WORKLOADS: dict[str, HealingWorkload] = {name: name for name in get_args(HealingWorkload)}
+_SERVER_FAULTS: dict[str, ServerFault] = {name: name for name in get_args(ServerFault)}
 _FORMS = {
     **{word: _form(kind) for word, kind in EVENT_WORDS.items()},
     **dict.fromkeys(
@@ -78,7 +80,7 @@ _FORMS = {
     ),
     "custom": "SERVER NAME [ARGUMENT] [as EVENT ...]",
     "settle": "[SERVER]...",
-    "heal": f"[without SERVER...] [workload {'|'.join(_WORKLOADS)}]",
+    "heal": f"[without SERVER...] [workload {'|'.join(_WORKLOADS)}], or despite FAULT",
     "expect": "leader|candidate|pre_candidate|follower SERVER, or "
     "term|vote|commit|last|log|snapshot|reads|voters|outgoing|learners SERVER = VALUE",
     **_SETTINGS,
@@ -247,11 +249,31 @@ def _custom_step(words: list[str], servers: int) -> EventStep:
     return replace(like, event=custom_event(name, argument, like.event))
 
 
+def _lasting_fault(words: list[str], servers: int) -> LastingFault:
+    """The fault in the ``words`` after ``heal despite``."""
+    server, is_required = partial(_server, servers), words[-1:] == ["required"]
+    words = words[:-1] if is_required else words
+    if len(words) == 2 and words[0] in _SERVER_FAULTS:
+        faulty = _SERVER_FAULTS[words[0]], server(words[1])
+        return LastingFault(server=faulty, is_required=is_required)
+    if len(words) % 4 or {*words[::4]} != {"cut"} or {*words[2::4]} != {"->"}:
+        raise ValueError(
+            "after 'heal despite', write 'cut FROM -> TO' for each link, or "
+            f"'{'|'.join(_SERVER_FAULTS)} SERVER'; 'required' may follow"
+        )
+    cut = zip(map(server, words[1::4]), map(server, words[3::4]), strict=True)
+    fault = LastingFault(cut=tuple(cut), is_required=is_required)
+    fault.check(servers)
+    return fault
+
+
 def _step(words: list[str], servers: int) -> ScheduleStep:
     server = partial(_server, servers)
     match words:
         case ["settle", *nodes]:
             return SettleStep(frozenset(map(server, nodes) if nodes else range(1, servers + 1)))
+        case ["heal", "despite", *rest]:
+            return HealStep(frozenset(), fault=_lasting_fault(rest, servers))
         case ["heal", "workload", name] | ["heal", "without", _, *_, "workload", name]:
             if name in _WORKLOADS:
                 return HealStep(frozenset(map(server, words[2:-2])), _WORKLOADS[name])

@@ -9,6 +9,7 @@ from functools import partial
 from typing import Literal, NamedTuple, TypeAlias
 
 from model_check.drive.configurations import change_towards
+from model_check.findings.lasting_fault import LastingFault
 from model_check.findings.stall import HealingWorkload
 from model_check.oracle.adapter.observed import ObservedState
 from model_check.oracle.adapter.schedule import NetworkPart
@@ -181,6 +182,8 @@ class HealStep:
     down: frozenset[NodeId]
     workload: HealingWorkload = "all"
     """The requests that are tried first."""
+    fault: LastingFault | None = None
+    """The fault that lasts during the phase."""
 
 
 @dataclass(frozen=True)

@@ -101,7 +101,8 @@ def _text(space: Setup, settings: Iterable[str], run: RaftReplay | ForeignReplay
     if isinstance(stall := run.violation, Stall):
         down = ["without", *map(str, sorted(stall.down))] if stall.down else []
         workload = [] if stall.workload == "all" else ["workload", stall.workload]
-        steps[stall.begins :] = [" ".join(["heal", *down, *workload])]
+        fault = ["despite", stall.fault.words] if stall.fault else []
+        steps[stall.begins :] = [" ".join(["heal", *down, *workload, *fault])]
     # The rungs of a ladder differ in their servers.
     space = replace(
         space,

@@ -23,6 +23,7 @@ from typing import Annotated, Literal, TypeAlias
 import msgspec
 from msgspec import UNSET, Meta, UnsetType, structs
 
+from model_check.findings.availability import AvailabilityLimit
 from model_check.findings.promises import LibraryPromise, promise_of
 from model_check.findings.settings import SettingValue, changed_settings
 from model_check.findings.signature import Baseline
@@ -282,6 +283,7 @@ class ScheduleReport(Report, frozen=True, kw_only=True):
     """The action that could not happen. The verdict is then inconclusive."""
     undecided_healing: str = ""
     """Why the fault-free phase cannot be judged. That makes the verdict inconclusive, too."""
+    availability_limits: Sequence[AvailabilityLimit] = ()
     library: CheckedLibrary = None
     baseline: Sequence[KnownPart] = ()
     locations: Sequence[CauseLocation] = ()
@@ -380,6 +382,7 @@ def conform_replay_report(replay: ReplayResult) -> ScheduleReport:
         actions_taken=len(run.moments),
         not_enabled=None if run.not_enabled is None else encode_action(run.not_enabled),
         undecided_healing=replay.undecided_healing,
+        availability_limits=replay.availability_limits,
     )
 
 

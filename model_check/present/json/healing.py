@@ -8,6 +8,9 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from msgspec import UNSET, UnsetType
+
+from model_check.findings.lasting_fault import LastingFault
 from model_check.findings.stall import HealingWorkload, Stall
 from model_check.kernel.monitor import Violation
 from model_check.present.json.report import Count, Positive, ReportPart, part_from
@@ -36,10 +39,14 @@ class StallPart(ReportPart, frozen=True, kw_only=True):
     """The symptom in words."""
     workload: HealingWorkload = "all"
     """The requests that the cluster got during the phase."""
+    fault: LastingFault | UnsetType = UNSET
+    """The fault that lasts during the phase, if one does."""
 
 
 def stall_part(violation: Violation) -> StallPart | None:
     """Return the description of a stall; None for any other violation."""
     if not isinstance(violation, Stall):
         return None
-    return part_from(StallPart, violation, down=sorted(violation.down))
+    return part_from(
+        StallPart, violation, down=sorted(violation.down), fault=violation.fault or UNSET
+    )

@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Literal
 
+from model_check.findings.availability import AvailabilityLimit
 from model_check.libraries.locating.location import CauseLocation
 from model_check.oracle.schedules.interpreter import PlayedSchedule, ScheduleVerdict
 from model_check.present.json.conform import (
@@ -37,6 +38,7 @@ class PlayedScheduleReport(Report, frozen=True, kw_only=True):
     """The lines about writes or kinds of messages that the implementation does not have."""
     unjudged: Names
     """The properties and rules that could not be checked, and what was not observable."""
+    availability_limits: Sequence[AvailabilityLimit] = ()
     library: CheckedLibrary = None
     baseline: Sequence[KnownPart] = ()
     locations: Sequence[CauseLocation] = ()
@@ -50,6 +52,7 @@ def played_schedule_report(played: PlayedSchedule) -> PlayedScheduleReport:
         played,
         finding=replay.finding,
         library=replay.library,
+        availability_limits=replay.availability_limits,
         actions_taken=replay.actions_taken,
         unjudged=played.replay.unjudged,
     )

@@ -88,6 +88,8 @@ class ShortAnswer:
     `runs` is replaced by the path of the saved file."""
     runs: Mapping[str, str] = field(default_factory=dict)
     """The files to save, by name: the run of each cause."""
+    limit_runs: Mapping[str, str] = field(default_factory=dict)
+    """Further files to save, by name: the run of each limit of availability."""
 
 
 def rows_without(rows: Iterable[AnswerRow], labels: Collection[str]) -> list[AnswerRow]:

@@ -45,7 +45,7 @@ from model_check.present.text.crashes import (
     harm_of_failure,
 )
 from model_check.present.text.severity import risk_of, rule_row
-from model_check.present.text.stalls import stall_rows
+from model_check.present.text.stalls import narrower_statement, stall_rows
 from model_check.present.text.story import joined, story, with_names_of_reads
 from model_check.present.text.summary import count, statement_of
 from model_check.present.text.wording import plain, plain_mismatch
@@ -233,7 +233,9 @@ class ExplainedRun:
         if violation.property == TOTALITY:
             return crash_line(violation.explanation)
         if isinstance(violation, Stall) and violation.goal:
-            return f"even after the faults have ended, {self._describe_missed_goal(violation)}"
+            fault = violation.fault
+            when = f"while {fault}" if fault else "even after the faults have ended"
+            return f"{when}, {self._describe_missed_goal(violation)}"
         is_adapters_text = isinstance(violation, PromiseViolation)
         return violation.explanation if is_adapters_text else plain(violation.explanation)
 
@@ -255,8 +257,8 @@ class ExplainedRun:
         is_stall = isinstance(violation, Stall)
         if rules and not is_stall:
             yield rule_row(rules[0])
-        elif isinstance(violation, Stall) and violation.key == "leader-ignored":
-            yield "property", "A candidate follows the leader of its term (§5.2)."
+        elif isinstance(violation, Stall) and (statement := narrower_statement(violation)):
+            yield "property", statement
         elif violation.property != TOTALITY and not promise:
             yield "property", " ".join(statement_of(violation.property).split("\n\n")[0].split())
         if rules and is_stall:  # The run does not show that the stall needs this breach.
@@ -317,9 +319,9 @@ class ExplainedRun:
         """Return the remarks to print under the decisive steps, by the number of the action."""
         violation, breach, last = self._violation, self.breach, len(self.run.moments)
         if isinstance(violation, Stall):
-            first_fault_free = violation.begins + 1
+            since = violation.fault or "there are no new faults, only requests of clients"
             marks = {
-                first_fault_free: "from here on there are no new faults, only requests of clients",
+                violation.begins + 1: f"from here on {since}",
                 last: self._last_mark_of_stall(violation),
             }
         elif violation.property == TOTALITY:

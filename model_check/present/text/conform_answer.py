@@ -25,6 +25,7 @@ from model_check.oracle.schedules.writer import schedule_text
 from model_check.oracle.wire.messages import ForeignMessage, understood
 from model_check.present.text.allowed import allowed_by_rule, allowed_caveat
 from model_check.present.text.answer import AnswerCause, Caveat, ShortAnswer, word_without_findings
+from model_check.present.text.availability import availability_caveat
 from model_check.present.text.causes import ExplainedRun, decisive_breach, harmful_rules
 from model_check.present.text.commands import chosen_properties, replay_command
 from model_check.present.text.known import known_caveat, marked
@@ -78,6 +79,7 @@ def conform_answer(text: VerdictText) -> ShortAnswer:
         effort=text.effort,
         advice=_advice_on_findings(text) if worst else advice,
         replay=[*replay_command(setup, "1.txt")] if worst else (),
+        limit_runs={limit.file_name: limit.schedule for limit in text.availability_limits},
         runs={
             f"{number}.txt": schedule_text(setup, text.findings[index].run)
             for number, index in enumerate(worst, start=1)
@@ -150,6 +152,7 @@ def _commit_by_vote_hint(explained: ExplainedRun) -> Caveat:
 def _caveats(text: VerdictText) -> Iterator[Caveat]:
     """Yield the rows that weaken the verdict: limits, allowed deviations, and unchecked rules."""
     yield "coverage", str(text.code_coverage or "")
+    yield availability_caveat(text.availability_limits)
     yield from text.limits
     if not text.setup.space.rules:
         yield "not judged", "the rules (--no-rules)"

@@ -79,6 +79,8 @@ def rows_of(run: AnyReplay, marked: Collection[int] = ()) -> Iterator[RunRow]:
     notes = {stall.cycle: "cycle: ", stall.begins: "healing: "} if stall else {}
     if stall and stall.cycle == stall.begins:
         notes[stall.begins] = "healing, cycle: "
+    if stall and stall.fault:
+        notes[stall.begins] = "lasting fault: "
     for move in shown_moves(run, marked):
         moment, changed, outputs = move.moment, [], []
         if moment.before is not None and moment.outcome is not None:

@@ -43,6 +43,14 @@ _EVENTS = {
 """The events that are listed. The other timers fire in every stall."""
 
 
+def narrower_statement(stall: Stall) -> str:
+    """Return what ``stall`` violates, if the usual statement of progress does not say that."""
+    if stall.fault:
+        return "A healthy, connected majority keeps a leader and commits, even while a fault lasts."
+    is_ignored = stall.key == "leader-ignored"
+    return "A candidate follows the leader of its term (§5.2)." if is_ignored else ""
+
+
 def stall_rows(run: AnyReplay, stall: Stall) -> Iterator[AnswerRow]:
     """Yield the labelled rows that explain the stall of ``run``. Some may be empty."""
     yield "stuck", stall.obstacle

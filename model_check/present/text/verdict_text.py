@@ -27,6 +27,7 @@ from itertools import repeat
 
 import click
 
+from model_check.findings.availability import AvailabilityLimit
 from model_check.findings.cost import Cost
 from model_check.findings.known import known_text
 from model_check.findings.settings import SettingValue, settings_phrase
@@ -47,6 +48,7 @@ from model_check.oracle.setup import ForeignSetup, reported_rules
 from model_check.present.json.against import AgainstPart
 from model_check.present.pytest_file import Redoing, as_foreign_pytest
 from model_check.present.text.answer import Caveat, word_without_findings
+from model_check.present.text.availability import availability_lines
 from model_check.present.text.crashes import harm_of_failure
 from model_check.present.text.departures import describe_departures, notes_on_departures
 from model_check.present.text.locations import location_annotations, location_rows
@@ -96,6 +98,7 @@ class VerdictText:
     """The fields of a server's state that the adapter does not show."""
     known: frozenset[int] = frozenset()
     """The indexes of the entries of the baseline (the user's accepted findings) that were seen."""
+    availability_limits: tuple[AvailabilityLimit, ...] = ()
     code_coverage: CodeCoverage | None = None
     against: AgainstPart | None = None
     located: Mapping[int, CauseLocation] = field(default_factory=dict)
@@ -194,6 +197,8 @@ def show_verdict(text: VerdictText, rendering: Rendering) -> None:
 
 def show_findings(text: VerdictText, rendering: Rendering) -> None:
     """Print the run of each finding, after its description unless the headline has given that."""
+    for line in availability_lines(text.availability_limits):
+        click.echo(line, err=rendering != "table")
     for number, (finding, cost) in enumerate(text.costed):
         is_first = number == 0
         if not is_first:
@@ -365,6 +370,7 @@ def text_of_replay(replay: ReplayResult, *, shows_length: bool = True) -> Verdic
     )
     return replace(
         verdict_text(replay, reason, rows),
+        availability_limits=replay.availability_limits,
         scope=f"one run of {count(len(run.moments), 'action')} "
         f"on {count(len(run.initial), 'server')}",
         advice="raft-ref conform searches other runs",

@@ -64,6 +64,10 @@ func (s *setup[M, E]) builtInEvents() (events []customEvent[M, E]) {
 	add(s.features.StopsWhenRemoved,
 		declared{Name: "Shutdown", ListedOnly: true, Description: "the application stops the removed server"},
 		func(h *Host[M, E], _ protocol.Event) { h.shutDown() })
+	add(is[Clocked](node), TickEvent, func(h *Host[M, E], e protocol.Event) {
+		h.node.(Clocked).AdvanceClock(int(e.Argument))
+		h.reportSnapshots()
+	})
 	return events
 }
 

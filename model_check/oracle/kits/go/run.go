@@ -199,7 +199,7 @@ func (l Library[N, M, E]) verify() error {
 	for _, pointer := range []any{
 		new(Flusher), new(Batcher[M, E]), new(Continuer), new(Applier[E]), new(Restorer), new(Compactor),
 		new(SnapshotReporter), new(UnreachableReporter), new(Reader), new(Changer), new(JointChanger),
-		new(MembersReporter), new(BatchProposer), new(Transferrer), new(Campaigner),
+		new(MembersReporter), new(BatchProposer), new(Transferrer), new(Campaigner), new(Clocked),
 	} {
 		optional, hasAny, methods := reflect.TypeOf(pointer).Elem(), false, []string{}
 		for i := range optional.NumMethod() {

@@ -147,10 +147,15 @@ func (h *Host[M, E]) timeout(timer Timer) {
 	}
 	h.node.Timeout(timer)
 	if timer == HeartbeatTimer {
-		// Either report is valid, since a snapshot that was sent in full may still be lost.
-		for _, peer := range slices.Clone(h.snapshotsTo) {
-			h.reportSnapshot(peer, h.ID%2 == 0)
-		}
+		h.reportSnapshots()
+	}
+}
+
+// reportSnapshots ends the wait for all snapshots. Either report is valid, since a snapshot that
+// was sent in full may still be lost.
+func (h *Host[M, E]) reportSnapshots() {
+	for _, peer := range slices.Clone(h.snapshotsTo) {
+		h.reportSnapshot(peer, h.ID%2 == 0)
 	}
 }
 

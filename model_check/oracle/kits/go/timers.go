@@ -2,6 +2,8 @@
 
 package kit
 
+import "raftref/kit/protocol"
+
 // Timer names a timeout. The kit fires each timer only in the roles that have it.
 type Timer uint8
 
@@ -18,6 +20,18 @@ const (
 	// transfer. It comes only with those features.
 	LeaderTimer
 )
+
+// Clocked is a node whose own timers run while a fault lasts. For any other node, raft-ref keeps
+// the time, and calls Timeout.
+type Clocked interface {
+	// AdvanceClock lets a tenth of the shortest election timeout pass. So that runs repeat, first
+	// set the random timeout to min + (max-min)*random/1000.
+	AdvanceClock(random int)
+}
+
+// TickEvent declares the event by which raft-ref advances a server's clock.
+var TickEvent = protocol.CustomEvent{Name: "raft.tick", Argument: "number", ListedOnly: true,
+	Description: "a tenth of an election timeout passes"}
 
 // patience is the number of shortest election timeouts that a random timeout may take.
 const patience = 10

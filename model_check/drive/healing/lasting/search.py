@@ -1,0 +1,173 @@
+"""Searches for the lasting faults under which a cluster stalls.
+
+A stall is a violation if progress is owed (see `guarantees`), or if the *base*, the build before a
+change, makes progress. A harmless change may alter who wins a race between timers, so the builds
+are compared under many seeds. Any other stall is a limit of availability.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Iterable, Iterator
+from typing import Any, Generic
+
+from msgspec.structs import replace
+
+from model_check.drive.against.comparison import BaseComparison
+from model_check.drive.failures import MOST_WASTE, is_known
+from model_check.drive.healing.healer import Healing
+from model_check.drive.healing.lasting.phase import BRIEF_TIMEOUTS, TIMEOUTS, heal_despite
+from model_check.drive.healing.lasting.scenarios import Scenario
+from model_check.drive.run import Run
+from model_check.drive.servers import MessageT, Servers
+from model_check.findings.base import kind_of
+from model_check.findings.lasting_fault import isolating
+from model_check.findings.settings import changed_settings
+from model_check.findings.stall import Stall
+from model_check.raft.custom_events import LASTING_EVENTS, TICK
+
+SEEDS = 8
+"""The seeds under all of which a base must make progress and the change must stall."""
+SEEDS_IF_RARE = 32
+"""The seeds under which a base must make progress, if the change owes it and stalls under some."""
+LEAST_STEPS = 200
+"""The steps that a scenario counts as at least, since it resets the servers."""
+NO_START = "the cluster commits nothing even without a fault"
+MAJORITY_STALLS = "the healthy servers stall even by themselves"
+
+
+class LastingFaultSearch(Generic[MessageT]):
+    """Tries scenarios. ``before_each`` is called before each move, and may raise an exception."""
+
+    def __init__(self, before_each: Callable[[], None], base: BaseComparison | None = None) -> None:
+        self._before_each, self._base = before_each, base
+        self.steps = 0
+        """The work so far, without that of examining stalls."""
+        self.survived = Counter[str]()
+        """The number of scenarios with progress, by the kind of their fault."""
+        self.undecided = Counter[str]()
+        """The number of scenarios that could not be judged, by reason."""
+        self._seen: set[object] = set()
+
+    def runs(
+        self, trials: Iterable[tuple[Servers[MessageT], Scenario]], steps: int
+    ) -> Iterator[Run[MessageT]]:
+        """Try ``trials`` for this many ``steps``, and yield a run for each kind of stall or of
+        failed server. It ends early if failed servers waste too much time."""
+        for servers, scenario in trials:
+            healing = self._try(servers, scenario)
+            self.steps += max(healing.steps, LEAST_STEPS)
+            if healing.undecided:
+                self.undecided[healing.undecided] += 1
+            elif healing.stall:
+                yield from self._examined(servers, scenario, healing.stall)
+            elif not healing.run.violated:
+                self.survived[scenario.fault.kind] += 1
+            else:
+                yield from self._if_new_failure(healing.run)
+            if self.steps >= steps or servers.waste >= MOST_WASTE:
+                return
+
+    def _try(
+        self,
+        servers: Servers[Any],
+        scenario: Scenario,
+        timeouts: int = BRIEF_TIMEOUTS,
+        seed: int = 0,
+    ) -> Healing[Any]:
+        if (prepared := scenario.prepared(servers, self._before_each)) is None:
+            return Healing(Run(servers), 0, NO_START)
+        return heal_despite(*prepared, self._before_each, timeouts=timeouts, seed=seed)
+
+    def _if_new_failure(self, run: Run[MessageT]) -> Iterator[Run[MessageT]]:
+        if not run.failure or run.label in self._seen:
+            return
+        if base := run.checker.known.base:
+            base.is_thorough = True
+        if not (is_known(run.label, run.servers.setup.ignored) or run.is_known()):
+            self._seen.add(run.label)
+            yield run
+
+    def _examined(
+        self, servers: Servers[MessageT], scenario: Scenario, likely: Stall
+    ) -> Iterator[Run[MessageT]]:
+        """Yield the run of a ``likely`` stall, if it is of a new kind and lasts."""
+        if (likely.symptom, "violation") in self._seen and (self._base or not likely.is_limit):
+            return
+        is_new = self._base is not None and self._is_new(self._base, servers, scenario, likely)
+        is_old = self._base is not None and not (is_new or likely.is_limit)
+        verdict = "old" if is_old else "limit" if likely.is_limit and not is_new else "violation"
+        if (likely.symptom, verdict) in self._seen:
+            return
+        if is_new:
+            scenario = scenario._replace(fault=replace(scenario.fault, is_required=True))
+        whole = self._try(servers, scenario, TIMEOUTS)
+        if whole.stall is None:
+            self.undecided.update(filter(None, [whole.undecided]))
+            yield from self._if_new_failure(whole.run)
+            return
+        nodes = whole.run.nodes
+        alone = scenario._replace(fault=isolating(scenario.fault.healthy(nodes), nodes))
+        if without_fault := self._try(servers, alone, TIMEOUTS).stall:
+            # The fault is not to blame. Without real ticks, the scheduled timers may be, and
+            # fault-free phases decide that more carefully.
+            if TICK not in servers.custom_events:
+                self.undecided[MAJORITY_STALLS] += 1
+                return
+            if {*alone.fault.cut} != {*scenario.fault.cut}:
+                yield from self._examined(servers, alone, without_fault)
+                return
+        self._seen.add((whole.stall.symptom, verdict))
+        if self._base and is_old:
+            signature = whole.run.checker.known.of_stall(whole.stall)
+            self._base.old[kind_of(signature), "similar run"] += 1
+        else:
+            yield whole.run if is_new else self._simplified(whole.run, scenario)
+
+    def _is_new(
+        self, base: BaseComparison, servers: Servers[MessageT], scenario: Scenario, stall: Stall
+    ) -> bool:
+        """Whether the change, and not chance, makes ``scenario`` stall."""
+        old = base.servers_like(servers)
+        if old is None or _faults_of(old) != _faults_of(servers):
+            return not stall.is_limit
+
+        def base_survives(seeds: range) -> bool:
+            tried = (self._try(old, scenario, 2 * BRIEF_TIMEOUTS, seed) for seed in seeds)
+            return not any(healing.undecided or healing.run.violated for healing in tried)
+
+        if not base_survives(range(SEEDS)):
+            return False
+        if all(self._try(servers, scenario, TIMEOUTS, seed).stall for seed in range(SEEDS)):
+            return True
+        return not stall.is_limit and base_survives(range(SEEDS, SEEDS_IF_RARE))
+
+    def _simplified(self, run: Run[MessageT], scenario: Scenario) -> Run[MessageT]:
+        """Return the stalled ``run`` without the preparations and settings that it does not
+        need."""
+        servers, simplest = run.servers, scenario
+
+        def is_alike(healing: Healing[MessageT]) -> bool:
+            old, new = run.stall, healing.stall
+            return bool(old and new and (old.label, old.is_limit) == (new.label, new.is_limit))
+
+        plain = Scenario(scenario.fault)
+        if plain != scenario and is_alike(self._try(servers, plain)):
+            simplest = plain
+        groups = [changed] if (changed := changed_settings(servers.settings)) else []
+        while groups:  # halves, since a stall needs few of the settings
+            group = groups.pop()
+            other = servers.with_settings([it for it in servers.settings if it not in group])
+            if other and is_alike(self._try(other, simplest)):
+                servers = other
+            elif half := len(group) // 2:
+                groups += group[:half], group[half:]
+        if servers is run.servers and simplest is scenario:
+            return run
+        whole = self._try(servers, simplest, TIMEOUTS)
+        return whole.run if is_alike(whole) else run
+
+
+def _faults_of(servers: Servers[Any]) -> object:
+    """Return the declarations that decide how an adapter's clocks and disks are simulated."""
+    return servers.custom_events.keys() & LASTING_EVENTS

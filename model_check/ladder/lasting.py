@@ -1,0 +1,103 @@
+"""Runs a search of the plan, or *rung*, for stalls under lasting faults behind an adapter."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from random import Random
+
+from model_check.drive.failures import TOO_MANY
+from model_check.drive.healing.lasting.phase import why_impossible
+from model_check.drive.healing.lasting.scenarios import (
+    Scenario,
+    directed_scenarios,
+    random_scenario,
+)
+from model_check.drive.healing.lasting.search import LastingFaultSearch
+from model_check.drive.healing.phase import lacking
+from model_check.drive.run import Run
+from model_check.findings.availability import AvailabilityLimit
+from model_check.findings.stall import PROGRESS
+from model_check.kernel.deadline import Deadline
+from model_check.ladder.foreign_results import rung_finding
+from model_check.ladder.results import RungFinding, RungResult
+from model_check.ladder.rungs import Rung
+from model_check.ladder.subject import Subject
+from model_check.oracle.adapter.settings import DEFAULTS, free_settings, preset_names
+from model_check.oracle.foreign.finding import Finding
+from model_check.oracle.guided.adapter import MOST_REFUSED_SETTINGS, AdapterServers
+from model_check.oracle.guided.confirmation import confirmed
+from model_check.oracle.guided.settings import uniform_settings
+from model_check.oracle.schedules.limits import limit_in
+from model_check.oracle.wire.messages import ForeignMessage
+
+
+def lasting_fault_result(
+    subject: Subject[Finding], rung: Rung, servers: AdapterServers, deadline: Deadline
+) -> RungResult[Finding]:
+    """Return the findings and the limits of availability that ``rung`` shows on ``servers``."""
+    if missing := lacking(servers):
+        return RungResult(rung=rung, unjudged={PROGRESS: missing})
+    if len(servers.initial) < 3:
+        return RungResult.skipped(rung, "no majority remains under a fault")
+    search = LastingFaultSearch[ForeignMessage](deadline.check, subject.base)
+    chance = Random(rung.seed_from(subject.seed))  # noqa: S311 - no secret
+    findings, limits = list[RungFinding[Finding]](), list[AvailabilityLimit]()
+
+    def finding_of(run: Run[ForeignMessage]) -> RungFinding[Finding]:
+        with deadline.finishing():
+            return rung_finding(confirmed(servers.given, run))
+
+    try:
+        for run in search.runs(_trials(servers, chance), rung.steps):
+            if run.stall is None:
+                findings.append(subject.shortened_finding(run, deadline, finding_of))
+            elif run.stall.is_limit:
+                repeated = finding_of(run).counterexample.run
+                limits.append(limit_in(servers.given, repeated, run.stall))
+            else:
+                findings.append(finding_of(run))
+        stopped_by = TOO_MANY if search.steps < rung.steps else None
+    except KeyboardInterrupt as interrupt:
+        stopped_by = deadline.interrupted(interrupt)
+    undecided = "; ".join(search.undecided)
+    return RungResult(
+        rung=rung,
+        findings=tuple(findings),
+        availability_limits=tuple(limits),
+        survived=search.survived,
+        incomplete=stopped_by and f"stopped by {stopped_by}",
+        has_gone_on=True,
+        remark=f"some lasting faults were not judged: {undecided}" if undecided else None,
+        size=search.steps,
+    )
+
+
+def _trials(servers: AdapterServers, chance: Random) -> Iterator[tuple[AdapterServers, Scenario]]:
+    """Yield the directed scenarios with the defaults and each preset, and then random scenarios.
+
+    All servers of a cluster get the same settings, since a feature promises nothing otherwise.
+    """
+    free = free_settings(servers.reader.init.settings, dict(servers.given.adapter.options))
+    nodes = range(1, len(servers.initial) + 1)
+
+    def configured(scenario: Scenario, preset: str) -> Iterator[tuple[AdapterServers, Scenario]]:
+        """Yield the trial with ``preset``, or else with random settings that allow its fault."""
+        for attempt in range(MOST_REFUSED_SETTINGS):
+            settings = uniform_settings(free, chance, "" if attempt else preset)
+            other = servers.with_settings(settings) if free else servers
+            if other and not (why_impossible(other, scenario.fault) or lacking(other)):
+                yield other, scenario
+                return
+        if not why_impossible(servers, scenario.fault):
+            yield servers, scenario
+
+    presets = [DEFAULTS, *(preset_names(free) or [""])] if free else [""]
+    for scenario in directed_scenarios(nodes):
+        for preset in presets:
+            yield from configured(scenario, preset)
+    while True:
+        is_directed = free and chance.random() < 0.3
+        scenarios = (
+            [*directed_scenarios(nodes)] if is_directed else [random_scenario(nodes, chance)]
+        )
+        yield from configured(chance.choice(scenarios), "")
