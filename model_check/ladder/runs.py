@@ -97,7 +97,7 @@ AGED = tuple(
 """The rungs that follow the runs of known bugs at terms and indexes that are about to overflow."""
 
 _LASTING: Sequence[tuple[str, Depth, int, int]] = (
-    ("lasting-faults", "quick", 3, 6_000),
+    ("lasting-faults", "quick", 3, 5_000),
     ("lasting-faults-of-five", "standard", 5, 40_000),
     ("more-lasting-faults", "deep", 3, 60_000),
     ("lasting-faults-of-four", "deep", 4, 40_000),

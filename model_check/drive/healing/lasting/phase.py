@@ -30,12 +30,15 @@ from raft_ref.event_kinds import EnvironmentEvent
 from spec.describe import servers_text
 from spec.monitor.run import MonitoredStep
 
-TIMEOUTS = 40
+TIMEOUTS = 30
 """The minimum election timeouts after which the cluster has stalled."""
 BRIEF_TIMEOUTS = 10
 """The timeouts after which a stall is likely."""
 IDLE_TIMEOUTS = 3
 """The timeouts between the two commands. Every election timer that is not reset expires in them."""
+CONTESTED_TIMEOUTS = 3
+"""The further idle timeouts if terms have risen. A disruptive server may need several elections to
+pass the leader's term."""
 SHOWN_TIMEOUTS = 4
 """The timeouts that the run of a stall shows."""
 MOVES_PER_SERVER = 100
@@ -82,6 +85,8 @@ class _Commands:
     index: Index | None = None
     """The index that must be committed; None while no command waits."""
     committed: int = 0
+    terms: int | None = None
+    """The sum of all servers' terms when the cluster became idle, until it is compared."""
 
 
 class _Phase(Generic[MessageT]):
@@ -151,13 +156,17 @@ class _Phase(Generic[MessageT]):
         for leader in cluster.leaders():
             term = cluster.term(leader)
             commands = self._commands.setdefault((leader, term), _Commands(now))
+            terms = sum(map(cluster.term, self._run.nodes))
+            if now >= commands.due and commands.terms not in (None, terms):
+                commands.terms, commands.due = None, now + CONTESTED_TIMEOUTS * TIMEOUT_TICKS
             if now >= commands.due:
                 commands.index = commands.index or cluster.state(leader).log.last_index + 1
-                commands.due = now + TIMEOUT_TICKS
+                commands.terms, commands.due = None, now + TIMEOUT_TICKS
                 self._trigger(leader, NEW_COMMAND)
             if commands.index and self._is_committed(commands.index, term):
                 commands.index, commands.due = None, now + IDLE_TIMEOUTS * TIMEOUT_TICKS
                 commands.committed, self._last_commit = commands.committed + 1, now
+                commands.terms = terms
             if commands.committed == 2:
                 return True
         return False

@@ -57,14 +57,10 @@ class LastingFaultSearch(Generic[MessageT]):
         for servers, scenario in trials:
             healing = self._try(servers, scenario)
             self.steps += max(healing.steps, LEAST_STEPS)
-            if healing.undecided:
-                self.undecided[healing.undecided] += 1
-            elif healing.stall:
+            if healing.stall:
                 yield from self._examined(servers, scenario, healing.stall)
-            elif not healing.run.violated:
-                self.survived[scenario.fault.kind] += 1
             else:
-                yield from self._if_new_failure(healing.run)
+                yield from self._without_stall(healing, scenario)
             if self.steps >= steps or servers.waste >= MOST_WASTE:
                 return
 
@@ -79,7 +75,15 @@ class LastingFaultSearch(Generic[MessageT]):
             return Healing(Run(servers), 0, NO_START)
         return heal_despite(*prepared, self._before_each, timeouts=timeouts, seed=seed)
 
-    def _if_new_failure(self, run: Run[MessageT]) -> Iterator[Run[MessageT]]:
+    def _without_stall(
+        self, healing: Healing[MessageT], scenario: Scenario
+    ) -> Iterator[Run[MessageT]]:
+        """Count a phase that has not stalled, or yield its run if a server fails in a new way."""
+        run = healing.run
+        if healing.undecided:
+            self.undecided[healing.undecided] += 1
+        elif not run.violated:
+            self.survived[scenario.fault.kind] += 1
         if not run.failure or run.label in self._seen:
             return
         if base := run.checker.known.base:
@@ -103,8 +107,8 @@ class LastingFaultSearch(Generic[MessageT]):
             scenario = scenario._replace(fault=replace(scenario.fault, is_required=True))
         whole = self._try(servers, scenario, TIMEOUTS)
         if whole.stall is None:
-            self.undecided.update(filter(None, [whole.undecided]))
-            yield from self._if_new_failure(whole.run)
+            self.steps += whole.steps
+            yield from self._without_stall(whole, scenario)
             return
         nodes = whole.run.nodes
         alone = scenario._replace(fault=isolating(scenario.fault.healthy(nodes), nodes))
@@ -133,7 +137,7 @@ class LastingFaultSearch(Generic[MessageT]):
             return not stall.is_limit
 
         def base_survives(seeds: range) -> bool:
-            tried = (self._try(old, scenario, 2 * BRIEF_TIMEOUTS, seed) for seed in seeds)
+            tried = (self._try(old, scenario, TIMEOUTS // 2, seed) for seed in seeds)
             return not any(healing.undecided or healing.run.violated for healing in tried)
 
         if not base_survives(range(SEEDS)):
