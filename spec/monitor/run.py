@@ -22,7 +22,7 @@ from spec.extensions.pulling.messages import paper_type
 from spec.monitor.checker import STRICT, RuleChecker
 from spec.observation.changed import shallow_copy
 from spec.observation.events import ObservedEvent
-from spec.observation.evidence import Evidence, initial_evidence
+from spec.observation.evidence import UNREAD_EVIDENCE, Evidence, initial_evidence
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import observe
 from spec.property_forms import Step
@@ -61,7 +61,7 @@ class RunMonitor:
         self.undecided: dict[str, tuple[str, ...]] = {}
         """By the id of a rule that could not be decided: what was not observable, the first time.
         """
-        needed = checker.evidence
+        needed = checker.evidence | UNREAD_EVIDENCE
         self._servers = {
             node: MonitorState(
                 node, members, state, initial_evidence(state).recording(needed), disk_of(state)

@@ -86,7 +86,7 @@ from spec.most_general.reads import read_outputs
 from spec.most_general.scope import Scope
 from spec.observation.changed import changed
 from spec.observation.events import ObservedEvent
-from spec.observation.evidence import APPLY_EVIDENCE, MESSAGE_EVIDENCE, NO_EVIDENCE
+from spec.observation.evidence import APPLY_EVIDENCE, MESSAGE_EVIDENCE, NO_EVIDENCE, UNREAD_EVIDENCE
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import BARE_ROLES, ObservedStep, becomes_leader, observe
 from spec.rule_forms import Rule
@@ -132,7 +132,8 @@ class MostGeneralServer:
         self._of_redirects = [rule for rule in guards if "redirect" in rule.observes]
         # Only redirects depend on the known leaders.
         unused = frozenset() if scope.redirects else frozenset({"leaders"})
-        read = (rule.allowed_by - {"arrival"} for rule in guards)
+        # To read a reply later is the same as to receive it later, which the network allows.
+        read = (rule.allowed_by - {"arrival"} - UNREAD_EVIDENCE for rule in guards)
         on_apply = {"effective_index"} if scope.on_apply else ()
         self._evidence = MESSAGE_EVIDENCE.union(APPLY_EVIDENCE, on_apply, *read) - unused
         if "confirmed_index" in self._evidence:

@@ -151,6 +151,9 @@ class Evidence:
         ExpiringVariable(elections.NO_CANDIDACY, elections.candidacy)
     )
     """The last entry with which it has stood in this term. Only departures read it."""
+    unread_terms: frozenset[Term] | None = None
+    """The later terms of the replies that have arrived since its last start. A server that awaits
+    several replies reads them together. None for a step function, which reads each at once."""
 
     def only(self, names: frozenset[str]) -> Evidence:
         """The evidence with only these variables, the others as at first. Unknown messages are kept
@@ -166,7 +169,7 @@ class Evidence:
         lease = LeaseEvidence(is_unanswered=False if sees_answers else None)
         starts |= {"highest_commit": 0, "reads": ReadEvidence(), "lease": lease}
         starts |= {"reported_commit": 0, "deferred_commit": 0}
-        starts |= {"informed_terms": frozenset(), "begun_reads": ()}
+        starts |= {"informed_terms": frozenset(), "begun_reads": (), "unread_terms": frozenset()}
         starts |= {"effective_index": self.applied_unseen, "earlier_leaders": frozenset()}
         return replace(self, **{name: starts[name] for name in names & starts.keys()})
 
@@ -190,6 +193,7 @@ class Evidence:
             deferred_commit=self.deferred_commit,
             earlier_leaders=earlier,
             informed_terms=self.informed_terms,
+            unread_terms=self.unread_terms,
             begun_reads=self.begun_reads,
             reads=self.reads and self.reads.in_next_term(),
             lease=self.lease and self.lease.in_next_term(),
@@ -226,12 +230,9 @@ class Evidence:
         """Whether it allows a server at least what ``other`` allows."""
         if (self.lease, self.replaced_log) != (other.lease, other.replaced_log):
             return False
-        if not {*self.confirmed_earlier} >= {*other.confirmed_earlier}:
-            return False
-        if not {*(self.earlier_leaders or ())} >= {*(other.earlier_leaders or ())}:
-            return False
-        if not {*(self.informed_terms or ())} >= {*(other.informed_terms or ())}:
-            return False
+        for name in ("confirmed_earlier", "earlier_leaders", "informed_terms", "unread_terms"):
+            if (needed := getattr(other, name)) and not {*(getattr(self, name) or ())} >= {*needed}:
+                return False
         if (self.effective_index, self.begun_reads) != (other.effective_index, other.begun_reads):
             return False
         commits = "highest_commit", "reported_commit", "deferred_commit"
@@ -264,6 +265,8 @@ EXPIRING_EVIDENCE = frozenset(EXPIRING_VARIABLES)
 """The names of the variables that timers change."""
 READ_EVIDENCE = frozenset({"reads", "lease"})
 """The names of the evidence about reads and leases, which is recorded only on demand."""
+UNREAD_EVIDENCE = frozenset({"unread_terms"})
+"""The names of the evidence about replies that a server may read later; recorded on demand."""
 MESSAGE_EVIDENCE = frozenset(MESSAGE_VARIABLES)
 """The names of the variables that messages change."""
 APPLY_EVIDENCE = frozenset(APPLY_VARIABLES)

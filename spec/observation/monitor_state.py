@@ -21,6 +21,8 @@ from raft_ref.messages import (
     BasicMessage,
     InstallSnapshot,
     Message,
+    PreVoteReply,
+    ReadIndexReply,
     RequestVoteReply,
     as_append_entries,
 )
@@ -39,7 +41,7 @@ from spec.extensions.elections import evidence as elections
 from spec.extensions.pulling.messages import PullResponse
 from spec.extensions.reads.evidence import ReadStep
 from spec.observation.changed import changed
-from spec.observation.events import ObservedEvent, UnknownMessage
+from spec.observation.events import ObservedEvent, UnknownMessage, term_received
 from spec.observation.evidence import (
     MESSAGE_VARIABLES,
     NO_EVIDENCE,
@@ -53,6 +55,7 @@ from spec.observation.variables import (
 from spec.observation.writes import stages
 
 _KINDS = frozenset(each.__name__ for each in get_args(BasicMessage))
+_REPLIES = AppendEntriesReply, PreVoteReply, ReadIndexReply, RequestVoteReply
 _RESPONSES = frozenset(get_args(PullResponse))
 
 
@@ -234,6 +237,10 @@ def updated_evidence(
         evidence = changed(evidence, deferred_commit=_deferred_commit(before, event, after))
     if evidence.informed_terms is not None and not is_same_term:
         evidence = changed(evidence, informed_terms=_informed_terms(before, event, after, disk))
+    if (unread := evidence.unread_terms) is not None and (
+        unread or (term_received(event) or 0) > after.persistent.current_term
+    ):
+        evidence = changed(evidence, unread_terms=_unread_terms(unread, event, after))
     if isinstance(after.role, Leader) and before.id not in evidence.leaders:
         evidence = changed(evidence, leaders=evidence.leaders | {before.id})
     if before.disk is not None:
@@ -308,6 +315,17 @@ def _informed_terms(
     disk = disk or before.disk
     durable = after.current_term if disk is None else disk.durable.current_term
     return frozenset(each for each in terms if each >= durable)
+
+
+def _unread_terms(
+    earlier: frozenset[Term], event: ObservedEvent, after: NodeState
+) -> frozenset[Term]:
+    """`Evidence.unread_terms` after a step."""
+    if isinstance(event, Restart):
+        return frozenset()
+    is_request = isinstance(event, Receive) and not isinstance(event.message, _REPLIES)
+    arrived = 0 if is_request else term_received(event) or 0
+    return frozenset(term for term in (*earlier, arrived) if term > after.current_term)
 
 
 def _without_removed(evidence: Evidence, before: MonitorState, after: NodeState) -> Evidence:

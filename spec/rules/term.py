@@ -33,18 +33,20 @@ def term_monotonic(step: ObservedStep) -> Mismatch | None:
     "dissertation §3.10, §9.6",
     observes="current_term",
     concerns="current_term",
-    allowed_by="arrival",
+    allowed_by="arrival unread_terms",
     implemented_by=election.adopt_term,
 )
 def term_adopt(step: ObservedStep) -> Mismatch | None:
     """A server increases its current term only to start an election, on a timeout, a TimeoutNow or
-    a completed write; or to a term that it learns from a message that it has just received. A
-    server that alone is a majority may do so at any time."""
+    a completed write; or to a term that it learns from a message that it has just received, or from
+    an earlier reply. A server that alone is a majority may do so at any time."""
     # A granted pre-vote carries the term of the election that it starts.
     before, after = step.before.state.current_term, step.after.state.current_term
     if after <= before or isinstance(step.event, ElectionTimeout | WriteCompleted):
         return None
     if step.received(TimeoutNow) or step.after.members.is_quorum(frozenset({step.after.id})):
+        return None
+    if after in (step.before.evidence.unread_terms or ()) and not step.is_restart:
         return None
     if (term := term_received(step.event)) is not None:
         is_senders_term = step.received(PreVote) and after == term - 1

@@ -180,6 +180,7 @@ EVIDENCE_OF_ALL = Evidence(
     highest_commit=3,
     reported_commit=4,
     deferred_commit=2,
+    unread_terms=frozenset({9}),
     informed_terms=frozenset({1}),
     begun_reads=(BegunRead(1, 1, 0, 0, Members.all_voting((1, 2)), frozenset({1})),),
     earlier_leaders=frozenset({1}),
@@ -212,6 +213,7 @@ def test_evidence_is_kept_by_name() -> None:
             | APPLY_EVIDENCE
             | EXPIRING_EVIDENCE
             | READ_EVIDENCE
+            | {"unread_terms"}
             | {"reported_commit", "deferred_commit", "informed_terms", "begun_reads"}
             | {"highest_commit", "earlier_leaders", "effective_index", "confirmed_earlier"}
         )

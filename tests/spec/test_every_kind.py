@@ -155,6 +155,7 @@ def test_it_is_declared_which_message_brings_which_evidence() -> None:
         "deferred_commit",
         "earlier_leaders",
         "informed_terms",
+        "unread_terms",
         "begun_reads",
         "effective_index",
         "replaced_log",

@@ -58,6 +58,7 @@ BASE = Evidence(reads=ReadEvidence(), lease=LeaseEvidence())
         ({"reported_commit": 1}, True),
         ({"deferred_commit": 1}, True),
         ({"informed_terms": frozenset({1})}, True),
+        ({"unread_terms": frozenset({1})}, True),
         ({"begun_reads": ()}, False),
         ({"earlier_leaders": frozenset({2})}, True),
         ({"reads": ReadEvidence(received=1)}, True),

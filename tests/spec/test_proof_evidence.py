@@ -58,6 +58,7 @@ NOT_IN_PROOF = {
     "deferred_commit",
     "earlier_leaders",
     "informed_terms",
+    "unread_terms",
     "begun_reads",
     "unknown_messages",
     "leaders",

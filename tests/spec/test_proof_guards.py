@@ -199,7 +199,7 @@ class StepSpace:
 
     @classmethod
     def of(cls, rule: Rule, bounds: Bounds) -> StepSpace:
-        reads_evidence = rule.allowed_by - {"arrival"}
+        reads_evidence = rule.allowed_by - {"arrival", "unread_terms"}
         varied = tuple(islice(events(rule, bounds), 9 if reads_evidence else None))
         return cls(
             bounds,

@@ -118,7 +118,7 @@ def evidence(rule: Rule, bounds: Bounds) -> Iterator[Evidence]:
         for last, highest in product(bounds.indexes, repeat=2):
             yield Evidence(last_applied=last, highest_applied=highest)
     else:
-        yield from KNOWLEDGE if rule.allowed_by - {"arrival"} else KNOWLEDGE[:1]
+        yield from KNOWLEDGE if rule.allowed_by - {"arrival", "unread_terms"} else KNOWLEDGE[:1]
 
 
 def steps(rule: Rule, bounds: Bounds) -> Iterator[ObservedStep]:

@@ -21,7 +21,7 @@ from raft_ref import (
 from raft_ref.types import Members
 from spec.extensions.disk.evidence import ReportedState
 from spec.observation.events import UnknownMessage
-from spec.observation.evidence import NO_EVIDENCE, Evidence
+from spec.observation.evidence import NO_EVIDENCE, UNREAD_EVIDENCE, Evidence
 from spec.observation.observed_step import BARE_ROLES
 from spec.observation.shared_log import Chain, Chains, SharedLog
 
@@ -112,7 +112,7 @@ def recording(
 ) -> Belief:
     """A first belief whose evidence also has the variables ``names``. Before the trace, any of the
     ``servers`` may have granted a pre-vote, or have led a term."""
-    evidence = first.evidence.recording(names, sees_answers=sees_answers)
+    evidence = first.evidence.recording(names | UNREAD_EVIDENCE, sees_answers=sees_answers)
     if "pre_votes" in names and (evidence.unknown_messages or first.role == "pre_candidate"):
         evidence = replace(evidence, pre_votes=servers)
     if "earlier_leaders" in names and first.current_term > 0:
