@@ -175,17 +175,6 @@ func (s *server) otherLeader() uint64 {
 	return s.current.Lead
 }
 
-func check(err error) {
-	if err != nil {
-		panic(err)
-	}
-}
-
-func must[T any](value T, err error) T {
-	check(err)
-	return value
-}
-
 func choose[T any](condition bool, ifTrue, ifFalse T) T {
 	if condition {
 		return ifTrue

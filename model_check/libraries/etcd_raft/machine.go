@@ -99,7 +99,7 @@ func (s *server) compact(index uint64) {
 		return
 	}
 	s.storage.createSnapshot(s.machine)
-	check(s.storage.Compact(index))
+	kit.Check(s.storage.Compact(index))
 	s.written = diskImage{s.written.Compacted(kit.Snapshot{}, index), s.machine}
 	s.durable = s.written
 	s.readBack(0)

@@ -90,7 +90,7 @@ func (s *server) changeTo(wanted Members, context []byte) pb.ConfChangeI {
 
 func changeEntry(change pb.ConfChangeI) pbEntry {
 	kind, data, err := pb.MarshalConfChange(change)
-	check(err)
+	kit.Check(err)
 	return pass(&pb.Entry{Type: set(kind), Data: data})
 }
 
@@ -176,11 +176,11 @@ func changeIn(entry pbEntry) pb.ConfChangeI {
 	switch get(entry.Type) {
 	case pb.EntryConfChange:
 		change := &pb.ConfChange{}
-		check(unmarshal(entry.Data, change))
+		kit.Check(unmarshal(entry.Data, change))
 		return change
 	case pb.EntryConfChangeV2:
 		change := &pb.ConfChangeV2{}
-		check(unmarshal(entry.Data, change))
+		kit.Check(unmarshal(entry.Data, change))
 		return change
 	}
 	return nil

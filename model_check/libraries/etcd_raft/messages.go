@@ -83,7 +83,7 @@ func (s *server) encodeAll(messages []pbMessage, annotations []annotation) []Mes
 
 // encodePayload returns the round, followed by the library's own encoding.
 func encodePayload(m pbMessage, noted annotation) string {
-	return base64.StdEncoding.EncodeToString(append(binary.AppendUvarint(nil, noted.round), must(marshal(m))...))
+	return base64.StdEncoding.EncodeToString(append(binary.AppendUvarint(nil, noted.round), kit.Must(marshal(m))...))
 }
 
 // deliver decodes a payload, and passes the message to the node.

@@ -15,6 +15,7 @@ import (
 
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
+	"raftref/kit"
 )
 
 var (
@@ -175,7 +176,7 @@ func (n threadedNode) TransferLeader(target uint64) {
 }
 
 func (n threadedNode) ReadIndex(request []byte) {
-	n.do("ReadIndex", func() { check(n.inner.ReadIndex(context.Background(), request)) })
+	n.do("ReadIndex", func() { kit.Check(n.inner.ReadIndex(context.Background(), request)) })
 }
 
 func (n threadedNode) ReportUnreachable(id uint64) {

@@ -17,6 +17,7 @@ import (
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 	"go.etcd.io/raft/v3/tracker"
+	"raftref/kit"
 )
 
 var promises []Promise
@@ -201,7 +202,7 @@ func (s *server) observe(c call, work func() error) error {
 	if errors.Is(o.err, context.Canceled) {
 		return o.err
 	} else if !errors.Is(o.err, raft.ErrProposalDropped) && !errors.Is(o.err, raft.ErrStepPeerNotFound) {
-		check(o.err)
+		kit.Check(o.err)
 	}
 	o.after = s.current
 	o.sent = slices.Concat(from(s.unsent(), queued), from(s.unsentResponses(), responses))
@@ -230,7 +231,7 @@ func (s *server) refreshView() {
 
 // logBounds returns the first and the last index of the node's log.
 func (s *server) logBounds() (first, last uint64) {
-	first, last = must(s.storage.FirstIndex()), must(s.storage.LastIndex())
+	first, last = kit.Must(s.storage.FirstIndex()), kit.Must(s.storage.LastIndex())
 	unstable := s.unstable()
 	if !raft.IsEmptySnap(unstable.snapshot) {
 		last = lastIncluded(unstable.snapshot).Index

@@ -9,6 +9,7 @@ import (
 
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
+	"raftref/kit"
 )
 
 var storageErrors = promise("storage-errors", "storage.go, Storage",
@@ -71,15 +72,15 @@ func (s *server) checkStorageErrors() {
 		entries: []pbEntry{pass(&pb.Entry{Term: set[uint64](1), Index: set[uint64](2)})},
 	})
 	errDisk := errors.New("the disk has failed")
-	s.failEachCall(initialImage(nil, Position{}), "", errDisk, func(n separateNode) { check(n.Bootstrap([]raft.Peer{{ID: 1}})) })
+	s.failEachCall(initialImage(nil, Position{}), "", errDisk, func(n separateNode) { kit.Check(n.Bootstrap([]raft.Peer{{ID: 1}})) })
 	s.failEachCall(used, "", errDisk, func(n separateNode) {
 		n.elect()
 		needsSnapshot := newMessage(pb.MsgAppResp, 2, 2)
 		needsSnapshot.Index, needsSnapshot.Reject = set[uint64](2), set(true)
-		check(n.Step(needsSnapshot))
+		kit.Check(n.Step(needsSnapshot))
 	})
 	for _, err := range []error{raft.ErrUnavailable, raft.ErrCompacted} {
-		s.failEachCall(used, "Entries", err, func(n separateNode) { check(n.Campaign()); n.drain() })
+		s.failEachCall(used, "Entries", err, func(n separateNode) { kit.Check(n.Campaign()); n.drain() })
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
+	"raftref/kit"
 )
 
 var (
@@ -45,7 +46,7 @@ type separateNode struct {
 type writable interface{ save(update) }
 
 func newSeparate(config *raft.Config) separateNode {
-	return separateNode{must(raft.NewRawNode(config)), config.Storage.(writable)}
+	return separateNode{kit.Must(raft.NewRawNode(config)), config.Storage.(writable)}
 }
 
 // drain handles the node's work, and returns its messages, reads and committed entries.
@@ -67,12 +68,12 @@ func (n separateNode) drain() (all raft.Ready) {
 func (n separateNode) receive(kind pb.MessageType, index uint64) raft.Ready {
 	m := newMessage(kind, 2, get(n.BasicStatus().Term))
 	m.Index, m.Commit = set(index), set(index)
-	check(n.Step(m))
+	kit.Check(n.Step(m))
 	return n.drain()
 }
 
 func (n separateNode) elect() {
-	check(n.Campaign())
+	kit.Check(n.Campaign())
 	n.drain()
 	n.receive(pb.MsgVoteResp, 0)
 }
@@ -105,7 +106,7 @@ func (s *server) checkValidation() {
 		config := separateConfig(1, 1, 2)
 		config.CheckQuorum = false
 		if setField(config, field, value) {
-			s.require(validatesConfig, panics(func() { must(raft.NewRawNode(config)) }), "an invalid %s is accepted", field)
+			s.require(validatesConfig, panics(func() { kit.Must(raft.NewRawNode(config)) }), "an invalid %s is accepted", field)
 		}
 	}
 	refuses("ID", 0)
@@ -140,9 +141,9 @@ func (s *server) checkMisuse() {
 	}
 	proposal := func(entries ...pbEntry) func(separateNode) {
 		return func(n separateNode) {
-			check(n.Campaign())
+			kit.Check(n.Campaign())
 			n.drain()
-			check(n.Step(newProposal(1, entries)))
+			kit.Check(n.Step(newProposal(1, entries)))
 		}
 	}
 	refuses("a proposal without entries", false, proposal())
@@ -160,7 +161,7 @@ func (s *server) checkMisuse() {
 	})
 	if !isBefore36 {
 		refuses("Advance with AsyncStorageWrites", true, func(n separateNode) { n.Advance(n.Ready()) })
-		refuses("a second Ready before Advance", false, func(n separateNode) { check(n.Campaign()); n.Ready(); n.Ready() })
+		refuses("a second Ready before Advance", false, func(n separateNode) { kit.Check(n.Campaign()); n.Ready(); n.Ready() })
 	}
 }
 
@@ -179,7 +180,7 @@ func (s *server) checkBootstrap() {
 	s.require(bootstrap, n.Bootstrap(nil) != nil, "Bootstrap accepts an empty list of peers")
 	repeat(2*shortElection, n.Tick)
 	s.require(campaigns, !n.HasReady(), "a node without members has work")
-	check(n.Bootstrap(peers))
+	kit.Check(n.Bootstrap(peers))
 	s.require(bootstrap, len(n.Status().Config.Voters[0]) == len(peers), "the peers are not voters at once")
 	s.require(bootstrap, get(n.BasicStatus().Term) > 0, "the node is in term 0, behind its entries")
 	var added []raft.Peer
@@ -240,7 +241,7 @@ func (s *server) checkContact() {
 	n.ApplyConfChange(changeV1(pb.ConfChangeAddLearnerNode, 1, nil))
 	n.receive(pb.MsgHeartbeat, 0)
 	ticks := n.ticksUntil(func() bool {
-		check(n.Step(newMessage(pb.MsgVote, 3, 2)))
+		kit.Check(n.Step(newMessage(pb.MsgVote, 3, 2)))
 		return n.BasicStatus().Lead == raft.None
 	})
 	s.require(electionTick, ticks == shortElection, "a learner ignores candidates for %d ticks, not %d", ticks, shortElection)
@@ -256,7 +257,7 @@ func (s *server) checkSnapshotContent() {
 	first.Storage.(writable).save(update{hard: pass(&pb.HardState{Term: metadata.Term, Commit: metadata.Index}), snapshot: snapshot})
 	first.MaxSizePerMsg, second.ID = math.MaxUint64, 2
 	nodes := [2]separateNode{newSeparate(first), newSeparate(second)}
-	check(nodes[0].Campaign())
+	kit.Check(nodes[0].Campaign())
 	for turn := range 4 * patience * shortElection {
 		work := nodes[turn%2].drain()
 		if !raft.IsEmptySnap(work.Snapshot) {
@@ -292,7 +293,7 @@ func (s *server) checkLeases() {
 	config.ReadOnlyOption = raft.ReadOnlyLeaseBased
 	n := newSeparate(config)
 	if n.receive(pb.MsgHeartbeat, 0); hasForgetLeader {
-		check(any(n).(forgetter).ForgetLeader())
+		kit.Check(any(n).(forgetter).ForgetLeader())
 		s.require(leaseReads, n.BasicStatus().Lead == 2, "a follower forgets its leader")
 	}
 	s.require(readStates, len(n.receive(pb.MsgReadIndexResp, 1).ReadStates) == 0, "a reply without a context yields one")
@@ -303,7 +304,7 @@ func (s *server) checkLeases() {
 	n.ReadIndex([]byte("own"))
 	forwarded := newMessage(pb.MsgReadIndex, 2, 0)
 	forwarded.Entries = []pbEntry{commandEntry("forwarded")}
-	check(n.Step(forwarded))
+	kit.Check(n.Step(forwarded))
 	work := n.drain()
 	for _, read := range work.ReadStates {
 		s.require(leaseReads, read.Index == 2 && string(read.RequestCtx) == "own", "the read %s gets index %d", read.RequestCtx, read.Index)
@@ -326,7 +327,7 @@ func (s *server) checkMemory() {
 			}
 		}
 	}
-	check(nodes[0].Campaign())
+	kit.Check(nodes[0].Campaign())
 	exchange()
 	number := byte(0)
 	sizeAfter := func(requests int) int {

@@ -12,6 +12,7 @@ import (
 
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
+	"raftref/kit"
 )
 
 var (
@@ -89,7 +90,7 @@ func (m *storageModel) read(low, count, maxSize uint64) (entries []pbEntry) {
 		"Entries(%d, %d, %d) does not return the %d expected entries", low, low+count, maxSize, len(expected))
 	if next := low + uint64(len(entries)); count > 0 && next <= m.last() && !isBefore36 {
 		_ = append(entries, commandEntry(""))
-		m.require(ownedEntries, must(m.actual.Term(next)) == get(m.log[next].Term), "an append to the result overwrites entry %d", next)
+		m.require(ownedEntries, kit.Must(m.actual.Term(next)) == get(m.log[next].Term), "an append to the result overwrites entry %d", next)
 	}
 	return entries
 }
@@ -118,7 +119,7 @@ func (m *storageModel) applySnapshot(index, term uint64) {
 }
 
 func (m *storageModel) createSnapshot(index uint64) {
-	earlier := must(m.actual.Snapshot())
+	earlier := kit.Must(m.actual.Snapshot())
 	call := func() error {
 		_, err := m.actual.CreateSnapshot(index, &pb.ConfState{Voters: []uint64{index}}, []byte{byte(index)})
 		return err
@@ -138,7 +139,7 @@ func (m *storageModel) compact(index uint64) {
 
 // compare checks the bounds, the terms and the snapshot.
 func (m *storageModel) compare() {
-	first, last := must(m.actual.FirstIndex()), must(m.actual.LastIndex())
+	first, last := kit.Must(m.actual.FirstIndex()), kit.Must(m.actual.LastIndex())
 	m.require(memoryStorage, first == m.base+1 && last == m.last(), "the storage has the entries %d to %d, not %d to %d", first, last, m.base+1, m.last())
 	for index := max(m.base, 1) - 1; index <= m.last()+1; index++ {
 		term, outside := uint64(0), raft.ErrCompacted
@@ -150,7 +151,7 @@ func (m *storageModel) compare() {
 			m.require(memoryStorage, term == get(m.log[index].Term), "Term(%d) is %d, not %d", index, term, get(m.log[index].Term))
 		}
 	}
-	if snapshot := must(m.actual.Snapshot()); m.snapshot > 0 {
+	if snapshot := kit.Must(m.actual.Snapshot()); m.snapshot > 0 {
 		actual := []any{lastIncluded(snapshot), machineIn(snapshot).members.Voters, snapshot.Data}
 		expected := []any{Position{Index: m.snapshot, Term: get(m.log[m.snapshot].Term)}, []uint64{m.snapshot}, []byte{byte(m.snapshot)}}
 		m.require(memoryStorage, isSame(actual, expected), "the snapshot is %v, not %v", actual, expected)

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"go.etcd.io/raft/v3"
+	"raftref/kit"
 )
 
 // newServer returns a server of a new cluster, or of one that begins after a snapshot.
@@ -58,13 +59,13 @@ func (s *server) start(peers []raft.Peer) {
 	case s.usesNode:
 		// The Node makes its first Ready on its own goroutine, where a panic would end the process.
 		trial := config
-		rawNode{must(raft.NewRawNode(&trial))}.nextReady()
+		rawNode{kit.Must(raft.NewRawNode(&trial))}.nextReady()
 		s.adopt(raft.RestartNode(&config))
 	default:
-		s.raw = must(raft.NewRawNode(&config))
+		s.raw = kit.Must(raft.NewRawNode(&config))
 		s.node = rawNode{s.raw}
 		if peers != nil {
-			check(s.raw.Bootstrap(peers))
+			kit.Check(s.raw.Bootstrap(peers))
 		}
 	}
 	s.refreshView()

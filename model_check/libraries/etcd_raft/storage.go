@@ -108,15 +108,15 @@ func (s storage) InitialState() (pbHardState, pbConfState, error) {
 	return hard, conf, err
 }
 
-func (s storage) isCompacted() bool { return must(s.FirstIndex()) > 1 }
+func (s storage) isCompacted() bool { return kit.Must(s.FirstIndex()) > 1 }
 
 func (s storage) save(u update) {
 	if !raft.IsEmptySnap(u.snapshot) {
-		check(s.ApplySnapshot(u.snapshot))
+		kit.Check(s.ApplySnapshot(u.snapshot))
 	}
-	check(s.Append(u.entries))
+	kit.Check(s.Append(u.entries))
 	if !raft.IsEmptyHardState(u.hard) {
-		check(s.SetHardState(u.hard))
+		kit.Check(s.SetHardState(u.hard))
 	}
 }
 
@@ -124,22 +124,22 @@ func (s storage) save(u update) {
 // is at least as recent.
 func (s storage) createSnapshot(machine stateMachine) {
 	if _, err := s.CreateSnapshot(machine.applied, machine.conf, nil); !errors.Is(err, raft.ErrSnapOutOfDate) {
-		check(err)
+		kit.Check(err)
 	}
 }
 
 // readBack copies the entries after index from the MemoryStorage to s.stable, so that raft-ref sees
 // the log that the library has really stored.
 func (s *server) readBack(index uint64) {
-	base, last := must(s.storage.FirstIndex())-1, must(s.storage.LastIndex())
-	first := Position{Index: base, Term: must(s.storage.Term(base))}
+	base, last := kit.Must(s.storage.FirstIndex())-1, kit.Must(s.storage.LastIndex())
+	first := Position{Index: base, Term: kit.Must(s.storage.Term(base))}
 	if index <= base || first != s.stable.Base() {
 		written := s.written.View()
 		index, s.stable = base, written.WithSnapshot(kit.Snapshot{Index: base, Term: first.Term, Members: written.MembersAt(0)})
 	}
 	var entries []pbEntry
 	if index < last {
-		entries = must(s.storage.Entries(index+1, last+1, math.MaxUint64))
+		entries = kit.Must(s.storage.Entries(index+1, last+1, math.MaxUint64))
 	}
 	s.stable = s.stable.Truncated(min(index, last)).WithEntries(entries)
 }
