@@ -203,6 +203,15 @@ class AdapterServer(ABC):
         ``refused`` if it is never applied, or ``unknown``."""
         raise Unsupported("the adapter has no method write_answers")
 
+    def election_timer_was_reset(self) -> bool | None:
+        """Whether the election timer was reset since the last call; None if you cannot tell."""
+        raise Unsupported("the adapter has no method election_timer_was_reset")
+
+    def sample_election_timeouts(self) -> list[float]:
+        """The election timeouts that this server would have after each of at least 20 fresh starts,
+        with the randomness of production. The server itself must not change."""
+        return []
+
     def custom_events(self) -> list[Json]:
         """Events of your own, each with a ``name``, a ``description``, and the optional fields of
         the protocol. `state` may list them in ``due`` and ``offered``."""
@@ -289,6 +298,8 @@ class _AdapterHost:
         self._name, self._start, self._declared = name, start, settings
         self._in_force: list[Json] = []
         self._servers: dict[int, AdapterServer] = {}
+        self._started: set[int] = set()
+        """The servers that have had an event, if they report their timer."""
         self._settings: Json = {}
         """The request ``init``."""
         self._events: frozenset[str] = frozenset()
@@ -332,6 +343,7 @@ class _AdapterHost:
         of_features = _marked_events(type(server))
         self._events = frozenset({*_BASIC_EVENTS, "persist", *of_features})
         optional = ("applied", "redirect", "initial_snapshot", *of_features)
+        timeouts = [self._servers[node].sample_election_timeouts() for node in nodes]
         return {
             "name": self._name,
             "unobservable": [field for field in _STATE_FIELDS if field not in state],
@@ -339,6 +351,7 @@ class _AdapterHost:
             "reports": [
                 *(name for name in optional if _reports(server, name)),
                 *(["answers"] if _reports(server, "write_answers") else []),
+                *(["election_timer"] if _reports(server, "election_timer_was_reset") else []),
                 *(field for field in _OPTIONAL_FIELDS if field in state),
                 *(["sole_voter_waits"] if server.sole_voter_waits() else []),
                 *server.progress_capabilities(),
@@ -351,10 +364,12 @@ class _AdapterHost:
             **({"events": events} if (events := server.custom_events()) else {}),
             **({"promises": promises} if (promises := server.documented_promises()) else {}),
             **({"fixed_servers": size} if size else {}),
+            **({"election_timeouts": timeouts} if any(timeouts) else {}),
             "states": states,
         }
 
     def _new(self, node: int) -> AdapterServer:
+        self._started.discard(node)
         own = {setting["option"]: setting["values"][node - 1] for setting in self._in_force}
         server = self._start(node, [*self._settings["nodes"]], self._settings["options"] | own)
         if "voters" in self._settings:
@@ -364,6 +379,9 @@ class _AdapterHost:
     def _event(self, request: Json) -> Json:
         kind, node = request["type"], request["node"]
         server = self._servers[node]
+        if node not in self._started and _reports(server, "election_timer_was_reset"):
+            server.election_timer_was_reset()  # starting the timer is no part of the first event
+            self._started.add(node)
         match kind:
             case "crash":  # nothing happens to a server until its restart
                 return {}
@@ -446,6 +464,11 @@ def _outputs(server: AdapterServer, kind: str) -> Json:
         outputs["read_ready"] = server.read_ready()
     if _reports(server, "write_answers"):
         outputs["answers"] = server.write_answers()
+    if _reports(server, "election_timer_was_reset"):
+        was_reset = server.election_timer_was_reset()
+        outputs["election_timer"] = (
+            "unknown" if was_reset is None else "reset" if was_reset else "kept"
+        )
     if broken := server.broken_promises():
         outputs["broken"] = broken
     if notes := server.step_notes():

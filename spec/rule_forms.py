@@ -32,6 +32,7 @@ RuleGroup: TypeAlias = Literal[
     "prevote",
     "contact",
     "transfer",
+    "timer",
 ]
 CoreFunction: TypeAlias = Callable[..., object]
 
@@ -204,7 +205,7 @@ def rule(
             predicate=predicate,
             features=tuple(frozenset(each.split("|")) for each in features.split()),
             unless=frozenset(unless.split()),
-            serves_liveness=serves_liveness or group in ("prevote", "contact", "transfer"),
+            serves_liveness=serves_liveness or group in ("prevote", "contact", "transfer", "timer"),
             concerns=frozenset(concerns.split()) or ASPECTS,
         )
 

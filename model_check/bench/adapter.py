@@ -16,10 +16,11 @@ _KNOWN = {"applied", "redirect", "disk", "in_contact", "transferee", "members", 
 
 def for_any_release(reply: bytes) -> bytes:
     """``reply`` without what later releases have added."""
-    if b'"answers"' not in reply:  # ``init_ok`` has it among its reports
+    if b'"answers"' not in reply and b'"election_timer"' not in reply:  # ``init_ok`` has both
         return reply
     fields = msgspec.json.decode(reply)
     fields.pop("answers", None)
+    fields.pop("election_timer", None)
     if "reports" in fields:
         fields["reports"] = sorted(_KNOWN.intersection(fields["reports"]))
     return msgspec.json.encode(fields)

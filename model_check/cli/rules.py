@@ -194,6 +194,9 @@ def necessary_command(
     """
     require_writable(json_path)
     chosen, deadline = with_ids(ids, RULES_BY_ID, "rule", "rules"), deadline_of(max_seconds)
+    if ids and (timed := [each.id for each in chosen if each.group == "timer"]):
+        raise click.UsageError(f"no search shows the need for {timed[0]}: choose another rule")
+    chosen = [each for each in chosen if each.group != "timer"]
     bugs = {each.id: NEEDED_FOR_LIVENESS[each.id] for each in chosen if each.serves_liveness}
     of_safety = [each for each in chosen if not each.serves_liveness]
     runs = list(spreading.search_each(of_safety, "without {.id}", find_need, deadline))

@@ -126,8 +126,8 @@ class ExplorerPages:
         if name in ALL_MUTANTS:
             return self.address_of(ClusterAddress(mutant=name), kept_actions(name))
         if name in RULES_BY_ID and RULES_BY_ID[name].serves_liveness:  # no finite run shows why
-            mutant = next(each.id for each in ALL_MUTANTS.values() if each.breaks == name)
-            return RunAddress(cluster=ClusterAddress(mutant=mutant))
+            mutant = next((each.id for each in ALL_MUTANTS.values() if each.breaks == name), None)
+            return RunAddress(cluster=ClusterAddress(mutant=mutant) if mutant else ClusterAddress())
         if name in RULES_BY_ID:
             return self.address_of(ClusterAddress(without=name), kept_actions(name))
         if name not in finding_files():

@@ -75,6 +75,7 @@ from raft_ref.types import Members
 from spec.describe import base_text, members_text
 from spec.extensions.disk.evidence import Released, disk_of
 from spec.extensions.pulling.messages import IMPLIED_FIELDS
+from spec.extensions.timers.evidence import TimerUnobserved
 from spec.observation.answers import ClientAnswer
 
 _T = TypeVar("_T")
@@ -385,7 +386,7 @@ def describe_output(output: Output | ForeignOutput | Released) -> str:
             return f"refuses the change: {reason.replace('_', ' ')}"
         case ClientAnswer():
             return f"answers: {output}"
-        case BrokenPromise() | Appended() | ResetElectionTimer() | Released():
+        case BrokenPromise() | Appended() | ResetElectionTimer() | TimerUnobserved() | Released():
             return str(output) if isinstance(output, BrokenPromise) else ""
         case _:
             assert_never(output)

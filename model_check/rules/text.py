@@ -99,6 +99,8 @@ def run_lines(found: Explored, title: str) -> Iterator[str]:
 
 def describe_need(rule: Rule) -> str:
     """The known result of ``raft-ref rules necessary``, for a rule of any kind."""
+    if rule.group == "timer":
+        return "serves liveness; no search shows its need"
     if rule.id not in NEEDED_FOR_LIVENESS:
         return str(NECESSITY[rule.id])
     return f"needed for liveness: {NEEDED_FOR_LIVENESS[rule.id].expected}"

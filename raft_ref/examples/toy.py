@@ -26,6 +26,7 @@ class ToyRaft:
         self.votes: set[int] = set()
         self.match: dict[int, int] = {}
         self.outbox: list[Json] = []
+        self.timer = "kept"  # "reset" asks the caller to start the election timer again
         self.applied, self.machine = 0, list[Json]()
         if bug == "applies-uncommitted":  # after a restart, it treats its whole log as committed
             self.apply(len(self.log))
@@ -53,6 +54,7 @@ class ToyRaft:
         if self.role != "leader":
             self.term, self.vote = self.term + 1, self.id
             self.role, self.votes = "candidate", {self.id}
+            self.timer = "reset"
             self.win_if_elected()
             for peer in self.peers:
                 self.send(peer, "ask", last=self.last())
@@ -90,6 +92,7 @@ class ToyRaft:
         grant = not stale and free and ahead and self.role == "follower"
         if grant:
             self.vote = m["from"]
+            self.timer = "reset"
         self.send(m["from"], "answer", grant=grant)
 
     def on_answer(self, m: Json, stale: bool) -> None:
@@ -104,6 +107,7 @@ class ToyRaft:
         if self.role == "leader":
             raise RuntimeError(f"two leaders in term {self.term}")
         self.role = "follower"
+        self.timer = "reset"
         prev, entries = m["prev"], m["entries"]
         known = len(self.log) >= prev and (prev == 0 or self.log[prev - 1][0] == m["prev_term"])
         if not known:
@@ -130,7 +134,7 @@ class ToyRaft:
 
 # --- the adapter -----------------------------------------------------------------------------
 
-REPORTS = ["applied", "redirect", "answers"]
+REPORTS = ["applied", "redirect", "answers", "election_timer"]
 
 servers: dict[int, ToyRaft] = {}
 disks: dict[int, Json] = {}
@@ -172,12 +176,14 @@ def view(node: int) -> Json:
         messages.append({"from": m["from"], "to": m["to"], "kind": kind,
                          "fields": {"term": m["term"], **fields}, "payload": json.dumps(m)})  # fmt: skip
     applied, server.outbox, server.machine = server.machine, [], []
+    timer, server.timer = server.timer, "kept"
     everything = [server.role, sorted(server.votes), sorted(server.match.items()), server.commit,
                   server.applied]  # fmt: skip
     state = {"current_term": server.term, "voted_for": server.vote, "role": server.role,
              "log": in_words(server.log), "commit_index": server.commit}  # fmt: skip
     fingerprint = json.dumps([everything, server.vote, server.disk])
-    return {"messages": messages, "applied": applied, "state": state, "fingerprint": fingerprint}
+    return {"messages": messages, "applied": applied, "election_timer": timer, "state": state,
+            "fingerprint": fingerprint}  # fmt: skip
 
 
 def do(request: Json) -> Json:

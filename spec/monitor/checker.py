@@ -34,7 +34,7 @@ from spec.observation.aspects import aspects_of
 from spec.observation.evidence import EXPIRING_EVIDENCE, READ_EVIDENCE
 from spec.observation.observed_step import ObservedStep, ShutDown, observe
 from spec.rule_forms import Mismatch, NotDecidable, Rule
-from spec.rules import rules_of
+from spec.rules import TIMER_RULES, rules_of
 from spec.rules.append import append_truthful
 from spec.rules.message import message_well_formed, with_unknown_log
 
@@ -100,6 +100,8 @@ class RuleChecker:
     def _verdict(self, rule: Rule, steps: Iterable[ObservedStep]) -> Mismatch | NotDecidable | None:
         if rule is message_well_formed and "log" in self.unobserved:
             steps = map(with_unknown_log, steps)
+        elif rule.group == "timer":
+            steps = (_joined(*steps),)
         undecided = None
         for step in steps:
             if rule.serves_liveness and isinstance(step.after.state.role, ShutDown):
@@ -175,7 +177,7 @@ def _checked(
 ) -> list[tuple[Rule, bool]]:
     return [
         (rule, rule.id not in promised and unobserved.isdisjoint(rule.observes))
-        for rule in rules_of(features)
+        for rule in rules_of(features) + TIMER_RULES
         if rule.id not in ignored
     ]
 
@@ -183,6 +185,15 @@ def _checked(
 @lru_cache(maxsize=1 << 12)
 def _at_stake(promises: tuple[StepCondition, ...], aspects: frozenset[str]) -> list[StepCondition]:
     return [each for each in promises if each.may_apply(aspects)]
+
+
+def _joined(first: ObservedStep, *rest: ObservedStep) -> ObservedStep:
+    """Return the step with these `atomic_steps`. A reset of the timer belongs to no one part."""
+    if not rest:
+        return first
+    restart = next((part.event for part in rest if part.is_restart), None)
+    outputs = tuple(output for part in (first, *rest) for output in part.outputs)
+    return replace(first, event=restart or first.event, after=rest[-1].after, outputs=outputs)
 
 
 def _is_plainly_single(step: ObservedStep) -> bool:

@@ -8,7 +8,8 @@ aspect is one of these words:
 - the class of its event or of an output, such as ``Restart`` or ``Apply``;
 - ``receives_`` or ``sends_`` and the class of a message, such as ``sends_PreVote``;
 - ``candidate`` if the server is one after the step; ``members`` if it reports its members;
-  ``disk`` if it has an asynchronous disk, and that changes or a message may leave.
+  ``disk`` if it has an asynchronous disk, and that changes or a message may leave; ``timer`` if
+  it does not lead, and reports its election timer.
 """
 
 from __future__ import annotations
@@ -18,8 +19,8 @@ from typing import get_args
 
 from raft_ref.events import Event, Output, Receive, Send
 from raft_ref.messages import Message
-from raft_ref.types import Candidate, NodeState
-from spec.extensions.disk.evidence import reported_members
+from raft_ref.types import Candidate, Leader, NodeState
+from spec.extensions.disk.evidence import ReportedState, reported_members
 from spec.extensions.pulling.messages import FetchRefused
 from spec.observation.observed_step import ObservedStep
 
@@ -43,9 +44,9 @@ _SENT = _Names((*get_args(Message), FetchRefused), "sends_")
 
 _PERSISTENT = "current_term", "voted_for", "log"
 
-ASPECTS = frozenset({*_PERSISTENT, "role", "commit_index", "candidate", "disk", "members"}).union(
-    _CLASSES.words, _RECEIVED.words, _SENT.words
-)
+ASPECTS = frozenset(
+    {*_PERSISTENT, "role", "commit_index", "candidate", "disk", "members", "timer"}
+).union(_CLASSES.words, _RECEIVED.words, _SENT.words)
 """All aspects that a step can have."""
 
 
@@ -78,6 +79,12 @@ def _aspects(step: ObservedStep) -> list[str]:
         found.append("disk")
     if type(after) is not NodeState and reported_members(after) is not None:
         found.append("members")
+    if (
+        isinstance(before, ReportedState)
+        and (before.reports_timer or before.has_equal_timeouts)
+        and not isinstance(after.role, Leader)
+    ):
+        found.append("timer")
     return found
 
 

@@ -38,6 +38,7 @@ from raft_ref.types import (
 from spec.extensions.elections import evidence as elections
 from spec.extensions.reads.begun import BegunRead
 from spec.extensions.reads.evidence import LeaseEvidence, ReadEvidence
+from spec.extensions.timers.evidence import IDLE, TimerEvidence
 from spec.observation.events import UnknownMessage
 from spec.observation.records import monitor_record
 from spec.observation.variables import (
@@ -154,6 +155,8 @@ class Evidence:
     unread_terms: frozenset[Term] | None = None
     """The later terms of the replies that have arrived since its last start. A server that awaits
     several replies reads them together. None for a step function, which reads each at once."""
+    timer: TimerEvidence = IDLE
+    """The causes for a reset of its election timer, if it reports that timer."""
 
     def only(self, names: frozenset[str]) -> Evidence:
         """The evidence with only these variables, the others as at first. Unknown messages are kept
@@ -200,6 +203,7 @@ class Evidence:
             effective_index=self.effective_index,
             replaced_log=self.replaced_log,
             confirmed_earlier=self.confirmed_earlier,
+            timer=self.timer,
             **applied,
             **started,
         )
@@ -233,6 +237,8 @@ class Evidence:
         for name in ("confirmed_earlier", "earlier_leaders", "informed_terms", "unread_terms"):
             if (needed := getattr(other, name)) and not {*(getattr(self, name) or ())} >= {*needed}:
                 return False
+        if self.timer != other.timer:
+            return False
         if (self.effective_index, self.begun_reads) != (other.effective_index, other.begun_reads):
             return False
         commits = "highest_commit", "reported_commit", "deferred_commit"

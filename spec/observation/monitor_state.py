@@ -40,6 +40,7 @@ from spec.extensions.disk.evidence import after_crash, holds_base, last_common_i
 from spec.extensions.elections import evidence as elections
 from spec.extensions.pulling.messages import PullResponse
 from spec.extensions.reads.evidence import ReadStep
+from spec.extensions.timers.evidence import TimerStep, reporting_timer
 from spec.observation.changed import changed
 from spec.observation.events import ObservedEvent, UnknownMessage, term_received
 from spec.observation.evidence import (
@@ -254,6 +255,9 @@ def updated_evidence(
         later = members if keeps_members else _members(after, evidence, before.default_members)
         read_step = ReadStep(before.id, members, later, state, event, after, outputs, sent)
         evidence = with_reads(evidence, read_step)
+    if type(after) is not NodeState and (reported := reporting_timer(after)):
+        timer = evidence.timer.updated(TimerStep(state, event, reported, outputs))
+        evidence = evidence if timer == evidence.timer else changed(evidence, timer=timer)
     return _with_arrival(evidence, before, event, after, sent)
 
 

@@ -42,6 +42,7 @@ from spec.extensions.leases import rules as lease
 from spec.extensions.membership import rules as membership
 from spec.extensions.reads import rules as read
 from spec.extensions.snapshots import rules as snapshot
+from spec.extensions.timers import rules as timer
 from spec.rule_forms import Rule
 from spec.rules import append, apply, client, commit, election, log, message, restart, term, vote
 
@@ -59,7 +60,10 @@ RULES = _defined_in(
 FEATURE_RULES = _defined_in(read, lease, membership, prevote, contact, transfer)
 """The rules that bind only servers with certain features."""
 
-ALL_RULES = RULES + FEATURE_RULES
+TIMER_RULES = _defined_in(timer)
+"""The rules that bind only servers whose adapter reports their election timer."""
+
+ALL_RULES = RULES + FEATURE_RULES + TIMER_RULES
 
 SAFETY_RULES = tuple(each for each in ALL_RULES if not each.serves_liveness)
 
@@ -69,4 +73,4 @@ RULES_BY_ID = {each.id: each for each in ALL_RULES}
 @cache
 def rules_of(features: frozenset[str]) -> tuple[Rule, ...]:
     """The rules that bind a server with these features (`raft_ref.features`), in their order."""
-    return tuple(each for each in ALL_RULES if each.applies_with(features))
+    return tuple(each for each in RULES + FEATURE_RULES if each.applies_with(features))

@@ -33,7 +33,7 @@ from model_check.rules.necessity import NECESSITY
 from spec.milestones import DESCRIPTIONS
 from spec.properties import ALL_PROPERTIES
 from spec.rule_forms import Rule
-from spec.rules import FEATURE_RULES, SAFETY_RULES
+from spec.rules import FEATURE_RULES, SAFETY_RULES, TIMER_RULES
 from tests.detection import consequences
 from tests.regenerate import Files
 from tests.support.markdown import DOCS
@@ -81,6 +81,11 @@ def liveness_rules() -> Rows:
     for rule in (each for each in FEATURE_RULES if each.serves_liveness):
         features = "` and `".join("` or `".join(sorted(each)) for each in rule.features)
         yield rule.id, rule.statement, f"`{features}`"
+
+
+def timer_rules() -> Rows:
+    yield "rule", "statement"
+    yield from ((rule.id, rule.statement) for rule in TIMER_RULES)
 
 
 def milestones() -> Rows:
@@ -243,6 +248,7 @@ TABLES: Mapping[str, Callable[[], Rows]] = {
     "properties": properties,
     **{f"rules of {it}": partial(safety_rules, it) for it in map(_kind_of_rule, SAFETY_RULES)},
     "rules of liveness": liveness_rules,
+    "rules of timers": timer_rules,
     "milestones": milestones,
     "schemas": schemas,
     "rungs": rungs,

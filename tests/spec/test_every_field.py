@@ -47,6 +47,7 @@ from raft_ref.codec import (
 from raft_ref.schema import fields_of
 from spec.extensions.reads.begun import BegunRead
 from spec.extensions.reads.evidence import LeaseEvidence, ReadEvidence
+from spec.extensions.timers.evidence import TimerEvidence
 from spec.observation.events import UnknownMessage
 from spec.observation.evidence import (
     APPLY_EVIDENCE,
@@ -174,6 +175,7 @@ EVIDENCE_OF_ALL = Evidence(
     contact_expired=True,
     in_possible_contact=True,
     candidacy=(1, 1),
+    timer=TimerEvidence(required_by="vote"),
     silent_peers=frozenset({1}),
     sent_timeout_now=True,
     transfer_abandoned=True,
@@ -213,7 +215,7 @@ def test_evidence_is_kept_by_name() -> None:
             | APPLY_EVIDENCE
             | EXPIRING_EVIDENCE
             | READ_EVIDENCE
-            | {"unread_terms"}
+            | {"unread_terms", "timer"}
             | {"reported_commit", "deferred_commit", "informed_terms", "begun_reads"}
             | {"highest_commit", "earlier_leaders", "effective_index", "confirmed_earlier"}
         )

@@ -160,6 +160,7 @@ def test_it_is_declared_which_message_brings_which_evidence() -> None:
         "effective_index",
         "replaced_log",
         "confirmed_earlier",
+        "timer",
         "unknown_messages",
     } == {field.name for field in fields(Evidence)}
 

@@ -53,6 +53,7 @@ COMPARED_ALONG_RUNS = {"last_applied", "reads"}
 """See ``test_proof_history.py``."""
 # See `WITHOUT_GUARD`; and the proof begins with empty logs.
 NOT_IN_PROOF = {
+    "timer",
     "highest_commit",
     "reported_commit",
     "deferred_commit",

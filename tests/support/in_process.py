@@ -34,6 +34,7 @@ PROGRAMS = {
         "settings_adapter.py",
         "snapshot_adapter.py",
         "custom_adapter.py",
+        "timer_adapter.py",
     ),
 }
 """The adapters that need no process: they print one reply to each line that they read."""

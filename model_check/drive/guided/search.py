@@ -55,6 +55,7 @@ from raft_ref import (
     RequestVote,
 )
 from spec.extensions.disk.evidence import Released
+from spec.extensions.timers.evidence import TimerUnobserved
 from spec.milestones import RaftMilestone
 from spec.monitor.run import MonitoredStep
 from spec.properties import RaftStep
@@ -89,7 +90,7 @@ that is repeated without effect does not stay the rarest move."""
 LARGE_RUN_SCALE = 0.2
 """The factor on the rates of custom events in a large run, so that they last to its end."""
 
-_NO_EFFECT = ReadLost, NotLeader, ChangeRefused, Released, BrokenPromise
+_NO_EFFECT = ReadLost, NotLeader, ChangeRefused, Released, BrokenPromise, TimerUnobserved
 """The outputs that do not count as an effect of an event, such as refusals."""
 
 

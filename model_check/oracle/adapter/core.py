@@ -17,7 +17,7 @@ from typing import Any, NamedTuple, cast, get_type_hints
 import msgspec
 
 from model_check.kernel.network import Replayable
-from model_check.oracle.adapter.declarations import INITIAL_SNAPSHOT, REPEAT
+from model_check.oracle.adapter.declarations import ELECTION_TIMER, INITIAL_SNAPSHOT, REPEAT
 from model_check.oracle.wire.cache import BoundedCache
 from model_check.raft.age import ClusterAge
 from model_check.raft.bounds import OF_THE_CORE, Bounds
@@ -42,6 +42,7 @@ from raft_ref import (
     ReadReady,
     ReadRequest,
     Receive,
+    ResetElectionTimer,
     Restart,
     Restore,
     members,
@@ -111,7 +112,7 @@ class _Servers:
         self._node = with_disks(core, Replayable[Message]())
         self._configs = {node: bounds.config(node) for node in range(1, count + 1)}
         reports = {"applied", "redirect", "answers", "in_contact", "transferee", INITIAL_SNAPSHOT}
-        reports |= {REPEAT, *all_events_of(bounds.features)}
+        reports |= {REPEAT, ELECTION_TIMER, *all_events_of(bounds.features)}
         reports |= {"disk"} if bounds.disk == "async" else set()
         reports |= {"members"} if bounds.membership != "none" else set()
         declared = {*mutant.declares} if mutant else set()
@@ -169,6 +170,8 @@ class _Servers:
         for each in outcome.outputs:
             if isinstance(each, Restore):
                 reply["restored"] = {"index": each.index, "term": each.term}
+            elif isinstance(each, ResetElectionTimer):
+                reply[ELECTION_TIMER] = "reset"
         reply["applied"] = [
             {"index": each.index, **_encoded(each.entry)}
             for each in outcome.outputs

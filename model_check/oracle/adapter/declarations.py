@@ -59,8 +59,13 @@ NO_UNKNOWN_FETCHES = "no_unknown_fetches"
 """In `InitOk.reports`: no message of the adapter's own kinds is a follower's fetch."""
 PARTIAL_FINGERPRINTS = "partial_fingerprints"
 """In `InitOk.reports`: fingerprints omit state, so no state may be taken for another."""
+ELECTION_TIMER = "election_timer"
+"""In `InitOk.reports`: that field of a reply, which says whether the event has reset the timer."""
+HAS_EQUAL_TIMEOUTS = "election_timeouts=equal"
+"""In `InitOk.provided`: a majority of the servers shares one fixed election timeout."""
 CAPABILITIES = (
     *(SOLE_VOTER_WAITS, INITIAL_SNAPSHOT, REPEAT, WIDE_LIMITS, MEMBERS_ON_ARRIVAL, SPLIT_WRITES),
+    ELECTION_TIMER,
     *(RESENDS_SNAPSHOTS, ANSWERS_EVERY_READ, NO_UNKNOWN_FETCHES, PARTIAL_FINGERPRINTS),
 )
 DECLARED_AS = {"reads": "read", "backlog": "apply_turn"}

@@ -20,6 +20,8 @@ from model_check.kernel.counterexample import Moment, Replay
 from model_check.kernel.node import Outcome, T
 from model_check.oracle.adapter.custom import NO_DECLARATIONS, CustomDeclarations
 from model_check.oracle.adapter.declarations import (
+    ELECTION_TIMER,
+    HAS_EQUAL_TIMEOUTS,
     HAS_WIDE_LIMITS,
     MEMBERS_ON_ARRIVAL,
     SOLE_VOTER_WAITS,
@@ -41,6 +43,7 @@ from model_check.oracle.adapter.states import (
     StatePart,
 )
 from model_check.oracle.adapter.stored import durable_state, persistent_state
+from model_check.oracle.adapter.timers import TimerEffect, TimerOutput
 from model_check.oracle.wire.cache import BoundedCache
 from model_check.oracle.wire.decoding import AdapterProtocolError
 from model_check.oracle.wire.entries import entry_in
@@ -122,6 +125,11 @@ class ObservedState(ReportedState):
         return 0 if self.disk is None else len(self.disk.writes)
 
     @property
+    def has_pending_work(self) -> bool:
+        """Whether it has outstanding writes, due events, or a backlog."""
+        return bool(self.due or self.backlog or self.outstanding_writes)
+
+    @property
     def may_await_members(self) -> bool:
         """Whether the members of its snapshot may still wait for its disk or apply thread."""
         durable = self.disk.durable if self.disk else self.persistent
@@ -163,7 +171,15 @@ class ForeignSend:
 
 ForeignEvent: TypeAlias = EnvironmentEvent | Arrival
 ForeignOutput: TypeAlias = (
-    ForeignSend | Apply | NotLeader | Restore | ReadReady | ReadLost | ClientAnswer | BrokenPromise
+    ForeignSend
+    | Apply
+    | NotLeader
+    | Restore
+    | ReadReady
+    | ReadLost
+    | ClientAnswer
+    | BrokenPromise
+    | TimerOutput
 )
 ForeignOutcome: TypeAlias = Outcome[ObservedState, ForeignOutput, ForeignMessage]
 ForeignMoment: TypeAlias = Moment[ObservedState, ForeignEvent, ForeignOutput, ForeignMessage]
@@ -221,6 +237,8 @@ def _translated(
         members_on_arrival=MEMBERS_ON_ARRIVAL in provided,
         harmless_kinds=harmless_kinds,
         has_wide_limits=HAS_WIDE_LIMITS in provided,
+        reports_timer=provided >= {ELECTION_TIMER, "current_term", "role"},
+        has_equal_timeouts=HAS_EQUAL_TIMEOUTS in provided,
         disk=disk,
         waiting=waiting,
         due=custom.due(part.due) if part.due else (),
@@ -297,6 +315,21 @@ def reported_outputs(
             "the reply has the field 'answers', which init_ok does not list in reports"
         )
     return applied, redirect, restored, tuple(answers), tuple(map(_answer, reply.answers))
+
+
+def reported_timer(reply: EventReply, provided: frozenset[str]) -> TimerEffect:
+    """What the event has done to the election timer. A leader has none.
+
+    Raises:
+        AdapterProtocolError: if ``reply`` reports the timer, and the adapter has not declared that.
+    """
+    if reply.election_timer == "kept" or isinstance(reply, (ResetOk, RepeatOk)):
+        return "kept"
+    if ELECTION_TIMER not in provided:
+        raise AdapterProtocolError(
+            f"the reply has the field {ELECTION_TIMER!r}, which init_ok does not list in reports"
+        )
+    return "kept" if reply.state.role == "leader" else reply.election_timer
 
 
 def _answer(part: AnswerPart) -> ClientAnswer:

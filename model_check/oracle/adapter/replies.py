@@ -23,6 +23,7 @@ from model_check.oracle.adapter.declarations import (
     BASIC_NAMES,
     CAPABILITIES,
     FEATURE_REPORTS,
+    HAS_EQUAL_TIMEOUTS,
     HAS_WIDE_LIMITS,
     OptionalName,
     StateField,
@@ -31,6 +32,7 @@ from model_check.oracle.adapter.declarations import (
 from model_check.oracle.adapter.settings import SettingPart, check_settings
 from model_check.oracle.adapter.simulation import ReturnedRun
 from model_check.oracle.adapter.states import StatePart
+from model_check.oracle.adapter.timers import TimerEffect, check_timeouts, majority_shares_timeout
 from model_check.oracle.wire.events import (
     published_stem,
     subtype,
@@ -147,6 +149,8 @@ class InitOk(AdapterReply, frozen=True, kw_only=True, tag="init_ok"):
     """About how many steps ``simulate`` takes in a second; 0 without that request."""
     fixed_servers: Annotated[int, Meta(ge=1)] | None = None
     """The only size of cluster that the implementation supports."""
+    election_timeouts: tuple[tuple[float, ...], ...] = ()
+    """For each server, its election timeouts after many fresh starts, in any unit."""
     states: list[InitialState]
 
     def __post_init__(self) -> None:
@@ -174,6 +178,7 @@ class InitOk(AdapterReply, frozen=True, kw_only=True, tag="init_ok"):
             )
         check_features(frozenset(self.features), self.provided)
         check_declarations(self.events, self.promises, self.provided)
+        check_timeouts(self.election_timeouts, len(self.states))
         check_settings(self.settings, len(self.states))
 
     @property
@@ -184,7 +189,9 @@ class InitOk(AdapterReply, frozen=True, kw_only=True, tag="init_ok"):
     @property
     def provided(self) -> frozenset[str]:
         """The names of all fields that the adapter gives and all events that it can cause."""
-        implied = () if MEMBERSHIP.isdisjoint(self.features) else ("snapshot_members",)
+        implied = [] if MEMBERSHIP.isdisjoint(self.features) else ["snapshot_members"]
+        if self.election_timeouts and majority_shares_timeout(self.election_timeouts):
+            implied.append(HAS_EQUAL_TIMEOUTS)
         return (BASIC_NAMES - {*self.unobservable, *self.unsupported}) | {*self.reports, *implied}
 
 
@@ -211,6 +218,7 @@ class EventReply(AdapterReply, frozen=True, kw_only=True):
     broken: tuple[BrokenPromisePart, ...] = ()
     notes: tuple[str, ...] = ()
     """Remarks on the step, for the reader of a run."""
+    election_timer: TimerEffect = "kept"
 
     def all_messages(self) -> list[MessagePart]:
         """The messages that have left the server, and those that wait for its disk."""

@@ -56,6 +56,7 @@ def _as_reply(step: ForeignStep) -> dict[str, object]:
         "broken": [
             {"promise": broken.promise.name, "details": broken.details} for broken in step.broken
         ],
+        "election_timer": step.timer,
         "fingerprint": step.state.fingerprint,
     }
 

@@ -19,6 +19,7 @@ from model_check.oracle.adapter.observed import (
     foreign_message,
     observed_state,
     reported_outputs,
+    reported_timer,
 )
 from model_check.oracle.adapter.replies import EventReply, InitOk
 from model_check.oracle.adapter.settings import ChosenSettings, RunSettings
@@ -121,7 +122,13 @@ class StepReader:
             state = known
         messages = self._interned([foreign_message(part, node) for part in reply.messages])
         broken = self.custom.broken(reply.broken) if reply.broken else ()
-        return ForeignStep(state, messages, *reported_outputs(reply, self._provided), broken=broken)
+        return ForeignStep(
+            state,
+            messages,
+            *reported_outputs(reply, self._provided),
+            broken=broken,
+            timer=reported_timer(reply, self._provided),
+        )
 
     def _interned(self, messages: list[ForeignMessage]) -> tuple[ForeignMessage, ...]:
         """None are kept here, since a long run has many large messages."""
@@ -200,6 +207,7 @@ def step_in(reply: EventReply, node: NodeId, cluster: Cluster) -> ForeignStep:
             tuple(foreign_message(part, node) for part in reply.messages),
             *reported_outputs(reply, provided),
             broken=cluster.init.custom.broken(reply.broken),
+            timer=reported_timer(reply, provided),
         )
     except AdapterProtocolError as error:
         raise cluster.failed(str(error), reply) from None

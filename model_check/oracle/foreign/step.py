@@ -22,6 +22,7 @@ from model_check.oracle.adapter.observed import (
     require_begun_rounds,
 )
 from model_check.oracle.adapter.process import AdapterFailed
+from model_check.oracle.adapter.timers import TIMER_OUTPUTS, TimerEffect, timer_effect
 from model_check.oracle.wire.decoding import AdapterProtocolError
 from model_check.oracle.wire.messages import ForeignMessage, understood
 from model_check.raft.custom_events import TICK, as_custom
@@ -65,6 +66,7 @@ class ForeignStep:
     failure: str | None = None
     """How the server failed, if it did. The step has no other effect then."""
     broken: tuple[BrokenPromise, ...] = ()
+    timer: TimerEffect = "kept"
 
 
 def without_fingerprint(step: ForeignStep) -> ForeignStep:
@@ -86,6 +88,7 @@ def step_in_outcome(outcome: ForeignOutcome) -> ForeignStep:
         tuple(output for output in outputs if isinstance(output, ClientAnswer)),
         outcome.failure,
         tuple(broken_promises(outputs)),
+        timer_effect(outputs),
     )
 
 
@@ -153,7 +156,7 @@ def outcome_of(
             f"the event {event} was due, but has changed nothing: take it off state.due, or show "
             "its effect in the fingerprint"
         )
-    return Outcome(learnt.state, outputs, carried, None, notes)
+    return Outcome(learnt.state, outputs + TIMER_OUTPUTS[learnt.timer], carried, None, notes)
 
 
 def _sends(learnt: ForeignStep, waited: tuple[ForeignMessage, ...]) -> list[ForeignSend]:

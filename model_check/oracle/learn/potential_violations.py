@@ -39,6 +39,7 @@ from spec.monitor.checker import RuleChecker
 from spec.observation.evidence import Evidence
 from spec.property_forms import Step
 from spec.rule_forms import Mismatch, NotDecidable, Rule
+from spec.rules import TIMER_RULES
 
 SINGLE_PASS = 4
 """A pass with all evidence is given up after a quarter of the steps that separate passes need."""
@@ -103,7 +104,9 @@ def check_rules(
         OutOfTime: if the deadline passes first.
     """
     result, deadline = result or RuleCheck(), deadline or Deadline()
-    wanted = [rule for rule in checker.rules if rule.id not in checker.ignored]
+    first = node.initial(1)
+    binding = checker.rules + TIMER_RULES * (first.reports_timer or first.has_equal_timeouts)
+    wanted = [rule for rule in binding if rule.id not in checker.ignored]
     hidden = {rule.id: tuple(sorted(rule.observes & checker.unobserved)) for rule in wanted}
     result.undecided |= {rule: names for rule, names in hidden.items() if names}
     judged = [rule for rule in wanted if not hidden[rule.id]]
@@ -125,7 +128,7 @@ def check_rules(
             rules = groups.pop(names)
             own = _monitored_steps(node, table, checker, rules, deadline)
             _check(own, rules, StepChecker(node.count, checker), result, deadline)
-    result.violations.sort(key=lambda violation: checker.rules.index(violation.rule))
+    result.violations.sort(key=lambda violation: binding.index(violation.rule))
     return result
 
 

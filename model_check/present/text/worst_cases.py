@@ -25,6 +25,9 @@ WORST_CASES: Mapping[str, str] = {
     "REJOIN": "a server with a later term never rejoins",
     "TRANSFER-TARGET": "the transfer fails, and clients wait until the leader abandons it",
     "TRANSFER-STANDS": "the transfer fails, or causes a needless election",
+    "TIMER-RESET": _DISRUPTION,
+    "TIMER-KEEP": "the servers that could win never start an election",
+    "TIMER-VARIES": "split votes repeat, and no leader is elected",
 }
 """The worst effect of breaking a rule while all other rules hold, by the id of the rule."""
 

@@ -39,6 +39,15 @@ class ReportedState(NodeState):
     """The members that it says are in force; None if it does not say."""
     skips_pre_vote: bool = field(default=False, kw_only=True)
     """Whether it is configured to campaign without asking for pre-votes."""
+    reports_timer: bool = field(default=False, kw_only=True)
+    """Whether its outputs show the resets of its election timer."""
+    has_equal_timeouts: bool = field(default=False, kw_only=True)
+    """Whether a majority of its cluster shares one fixed election timeout."""
+
+    @property
+    def has_pending_work(self) -> bool:
+        """Whether it may still be handling an earlier event."""
+        return bool(self.disk and self.disk.writes)
 
     @property
     def may_await_members(self) -> bool:

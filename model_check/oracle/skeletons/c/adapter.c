@@ -15,8 +15,8 @@ enum { MAX_SERVERS = 15 };
 
 /* List the fields of the state and the events that you cannot provide. */
 static json_t *about(void) {
-    return json_pack("{ss s[] s[] s[s]}", "name", "example in C", "unobservable", "unsupported",
-                     "reports", "applied");
+    return json_pack("{ss s[] s[] s[ss]}", "name", "example in C", "unobservable", "unsupported",
+                     "reports", "applied", "election_timer");
 }
 
 static int number(json_t *o, const char *key) { return json_integer_value(json_object_get(o, key)); }
@@ -24,6 +24,10 @@ static const char *text(json_t *o, const char *key) { return json_string_value(j
 static bool is(const char *one, const char *other) { return strcmp(one, other) == 0; }
 
 static json_t *outbox; /* the messages of the current event */
+static const char *timer; /* what that event has done to the election timer */
+
+/* Call this when your server resets its election timer, or do not report election_timer. */
+static void reset_timer(void) { timer = "reset"; }
 
 struct server {
     int id, count, term, vote, commit, last_applied;
@@ -76,11 +80,13 @@ static void request_vote(struct server *s, int from, json_t *m) {
     if (lead == 0) lead = number(m, "last_log_index") - last_index(s);
     bool granted = lead >= 0 && (s->vote == 0 || s->vote == from);
     if (granted) s->vote = from;
+    if (granted) reset_timer();
     server_send(s, from, "RequestVoteReply", json_pack("{sb}", "vote_granted", granted));
 }
 
 static void append_entries(struct server *s, int from, json_t *m) {
     s->role = "follower";
+    reset_timer();
     int index = number(m, "prev_log_index");
     bool success = term_at(s, index) == number(m, "prev_log_term");
     if (success) {
@@ -138,6 +144,7 @@ static void server_election_timeout(struct server *s) {
     s->vote = s->id;
     s->role = "candidate";
     memset(s->votes, 0, sizeof s->votes);
+    reset_timer();
     count_vote(s, s->id);
     for (int peer = 1, last = last_index(s); peer <= s->count; peer++) {
         if (peer == s->id) continue;
@@ -235,6 +242,7 @@ static json_t *init(json_t *request) {
 static json_t *answer(const char *type, json_t *request) {
     int node = number(request, "node");
     struct server *s = &servers[node];
+    timer = "kept";
     if (is(type, "init")) return init(request);
     if (is(type, "crash")) return json_object(); /* nothing happens to a server until its restart */
     if (is(type, "reset")) server_reset(s, node, server_count, options);
@@ -244,7 +252,8 @@ static json_t *answer(const char *type, json_t *request) {
     else if (is(type, "propose")) server_propose(s, text(request, "command"));
     else if (is(type, "deliver")) server_deliver(s, number(request, "from"), text(request, "payload"));
     else return unsupported("no such request");
-    return with_view(s, json_pack("{sO so}", "messages", outbox, "applied", server_applied(s)));
+    return with_view(s, json_pack("{sO so ss}", "messages", outbox, "applied", server_applied(s),
+                                  "election_timer", timer));
 }
 
 int main(void) {

@@ -12,7 +12,11 @@
 
 %% List the fields of the state and the events that you cannot provide.
 about() ->
-    #{name => <<"example in Erlang">>, unobservable => [], unsupported => [], reports => [applied]}.
+    #{name => <<"example in Erlang">>, unobservable => [], unsupported => [],
+      reports => [applied, election_timer]}.
+
+%% Call this when your server resets its election timer, or do not report election_timer.
+reset_timer() -> put(election_timer, reset).
 
 %% A server with an empty disk. The options are the values of --option.
 new(Id, Nodes, _Options) -> #s{id = Id, peers = Nodes -- [Id]}.
@@ -22,6 +26,7 @@ restart(S) -> {[], S#s{role = follower, commit = 0, last_applied = 0, votes = []
 
 election_timeout(#s{role = leader} = S) -> {[], S};
 election_timeout(#s{id = Id, term = Term, log = Log} = S0) ->
+    reset_timer(),
     S = count_vote(Id, S0#s{term = Term + 1, vote = Id, role = candidate, votes = []}),
     Last = #{last_log_index => length(Log), last_log_term => term_at(length(Log), Log)},
     {[message(Peer, 'RequestVote', Last, S) || Peer <- S#s.peers], S}.
@@ -67,9 +72,10 @@ handle('RequestVote', From, #{last_log_term := Term, last_log_index := Index}, #
     Granted = lists:member(S#s.vote, [null, From])
         andalso {Term, Index} >= {term_at(length(Log), Log), length(Log)},
     {[message(From, 'RequestVoteReply', #{vote_granted => Granted}, S)],
-     if Granted -> S#s{vote = From}; true -> S end};
+     if Granted -> reset_timer(), S#s{vote = From}; true -> S end};
 handle('AppendEntries', From, #{prev_log_index := Prev, prev_log_term := Term, entries := Entries,
                                 leader_commit := Commit}, #s{log = Log} = S) ->
+    reset_timer(),
     case term_at(Prev, Log) of
         Term ->
             {Kept, Rest} = lists:split(Prev, Log),
@@ -141,6 +147,7 @@ answer(init, _, _) -> throw({unsupported, protocol_version});
 answer(crash, _, Cluster) -> {#{}, Cluster}; % nothing happens to a server until its restart
 answer(Type, #{<<"node">> := Node} = Request, #{start := Start} = Cluster) ->
     S0 = maps:get(Node, Cluster),
+    put(election_timer, kept),
     {Messages, S1} =
         case {Type, Request} of
             {reset, _} -> {[], Start(Node)};
@@ -152,7 +159,8 @@ answer(Type, #{<<"node">> := Node} = Request, #{start := Start} = Cluster) ->
             _ -> throw({unsupported, Type})
         end,
     {Applied, S} = applied(S1),
-    {with_view(S, #{messages => Messages, applied => Applied}), Cluster#{Node := S}}.
+    Reply = #{messages => Messages, applied => Applied, election_timer => get(election_timer)},
+    {with_view(S, Reply), Cluster#{Node := S}}.
 
 with_view(S, Reply) -> Reply#{state => state(S), fingerprint => fingerprint(S)}.
 

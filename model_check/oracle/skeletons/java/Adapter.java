@@ -18,6 +18,7 @@ final class Adapter implements Protocol.Server {
           new Protocol.Description("example in Java", (id, snapshot) -> new Adapter(id, cluster));
       // Also list what you cannot provide, in adapter.unobservable and adapter.unsupported.
       adapter.reports.add("applied");
+      adapter.reports.add("election_timer");
       return adapter;
     });
   }
@@ -73,6 +74,11 @@ final class Adapter implements Protocol.Server {
     out.messages.add(new Protocol.Message(id, to, kind, fields, kind + " " + GSON.toJson(fields)));
   }
 
+  /** Call this when your server resets its election timer, or do not report election_timer. */
+  private void resetTimer() {
+    out.electionTimer = "reset";
+  }
+
   // --- the example's Raft: replace it with calls of yours ---
 
   /** Keeps only what is on the disk. */
@@ -89,6 +95,7 @@ final class Adapter implements Protocol.Server {
     vote = id;
     role = "candidate";
     votes.clear();
+    resetTimer();
     countVote(id);
     for (int peer : peers) {
       send(peer, "RequestVote",
@@ -165,11 +172,13 @@ final class Adapter implements Protocol.Server {
     boolean granted = (vote == null || vote == from)
         && (m.last_log_term > own || m.last_log_term == own && m.last_log_index >= log.size());
     if (granted) vote = from;
+    if (granted) resetTimer();
     send(from, "RequestVoteReply", "vote_granted", granted);
   }
 
   private void appendEntries(int from, Message m) {
     role = "follower";
+    resetTimer();
     int index = m.prev_log_index;
     if (termAt(index) != m.prev_log_term) {
       send(from, "AppendEntriesReply", "success", false, "match_index", 0);

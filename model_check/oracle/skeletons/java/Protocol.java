@@ -118,6 +118,8 @@ final class Protocol {
     final List<String> features = new ArrayList<>();
     final List<String> requires = new ArrayList<>();
     final List<String> harmlessKinds = new ArrayList<>();
+    /** For each server, its election timeouts after at least 20 fresh starts. */
+    final List<List<Long>> electionTimeouts = new ArrayList<>();
     /** With settings, serve calls its start again whenever they change. */
     final List<Setting> settings = new ArrayList<>();
     final List<CustomEvent> events = new ArrayList<>();
@@ -192,6 +194,8 @@ final class Protocol {
     final List<BrokenPromise> broken = new ArrayList<>();
     Position restored;
     Integer redirect;
+    /** "reset", "unknown" or "kept". List election_timer in the reports. */
+    String electionTimer = "kept";
   }
 
   /** The reply to the client of a command: "accepted", "committed" or "refused". */
@@ -436,6 +440,7 @@ final class Protocol {
         "unsupported", adapter.unsupported, "reports", adapter.reports,
         "features", adapter.features, "requires", adapter.requires,
         "harmless_kinds", adapter.harmlessKinds).forEach(this::put);
+    putIfAny("election_timeouts", adapter.electionTimeouts);
     if (!adapter.settings.isEmpty()) {
       put("settings", adapter.settings.stream().map(each -> each.inForce(cluster)).toList());
     }
@@ -476,6 +481,7 @@ final class Protocol {
     putIfAny("read_ready", out.readReady);
     putIfAny("answers", out.answers);
     putIfAny("broken", out.broken);
+    if (!out.electionTimer.equals("kept")) put("election_timer", out.electionTimer);
   }
 
   private void putView(Server server) {

@@ -85,6 +85,9 @@ final class SimulationKinds extends SimulationHashes {
         bits(now.holds(before.last), before.holds(now.last)));
     observe(step, "term", trigger, ofTerm);
     observe(step, "log", trigger, ofLog);
+    if (!now.leads && run.sim.declares("election_timer")) {
+      observe(step, "answer", hash(trigger, ofTerm, answer), text(step.out.electionTimer));
+    }
     SimulationMessage m = step.move.message;
     if (m != null) observe(step, "answer", hash(trigger, before.fit(m)), hash(ofLog, answer));
     if (m != null && m.asksForVote && m.term > before.term) {

@@ -6,7 +6,16 @@
 import { createInterface } from "node:readline";
 
 // List the fields of the state and the events that you cannot provide.
-const ABOUT = { name: "example in JavaScript", unobservable: [], unsupported: [], reports: ["applied"] };
+const ABOUT = {
+  name: "example in JavaScript", unobservable: [], unsupported: [], reports: ["applied", "election_timer"],
+};
+
+let timer; // what the current event has done to the election timer
+
+// Call this when your server resets its election timer, or do not report election_timer.
+function resetTimer() {
+  timer = "reset";
+}
 
 class Server {
   // A server with an empty disk. `options` has the values of --option.
@@ -24,6 +33,7 @@ class Server {
   electionTimeout() {
     if (this.role === "leader") return;
     Object.assign(this, { term: this.term + 1, vote: this.id, role: "candidate", votes: {} });
+    resetTimer();
     this.#countVote(this.id);
     const last = { last_log_index: this.log.length, last_log_term: this.#termAt(this.log.length) };
     for (const peer of this.peers) this.send(peer, "RequestVote", last);
@@ -110,11 +120,13 @@ class Server {
     const lead = m.last_log_term - this.#termAt(this.log.length) || m.last_log_index - this.log.length;
     const granted = (this.vote ?? from) === from && lead >= 0;
     if (granted) this.vote = from;
+    if (granted) resetTimer();
     this.send(from, "RequestVoteReply", { vote_granted: granted });
   }
 
   #appendEntries(from, m) {
     this.role = "follower";
+    resetTimer();
     let index = m.prev_log_index;
     const success = this.#termAt(index) === m.prev_log_term;
     if (success) {
@@ -138,6 +150,7 @@ const error = (code, text) => ({ type: "error", code, text });
 
 async function answer(request) {
   let server = servers.get(request.node);
+  timer = "kept";
   switch (request.type) {
     case "init":
       if (request.protocol_version !== 1) return error(10, "unknown version of the protocol");
@@ -153,7 +166,7 @@ async function answer(request) {
     default: return error(10, `no request ${request.type}`);
   }
   await new Promise(setImmediate); // promises that the event has resolved run to their end
-  return { messages: server.outbox.splice(0), applied: server.applied(), ...view(server) };
+  return { messages: server.outbox.splice(0), applied: server.applied(), election_timer: timer, ...view(server) };
 }
 
 const writeReply = process.stdout.write.bind(process.stdout);

@@ -1,7 +1,7 @@
 """An adapter for raft-ref; `raft-ref adapter protocol` prints the protocol.
 
 ExampleServer is a small Raft. Replace the bodies of its public methods with calls of yours.
-Delete heartbeat_timeout, restart or applied if you cannot provide them.
+Delete heartbeat_timeout, restart, applied or election_timer_was_reset if you cannot provide them.
 """
 
 import json
@@ -23,6 +23,7 @@ class ExampleServer(AdapterServer):
         """Keep only what is on the disk."""
         self.role, self.commit, self.last_applied = "follower", 0, 0
         self.votes: list[int] = []
+        self.timer_was_reset = False
         self.match = dict.fromkeys(self.peers, 0)
         return []
 
@@ -31,6 +32,7 @@ class ExampleServer(AdapterServer):
         if self.role == "leader":
             return []
         self.term, self.vote, self.role, self.votes = self.term + 1, self.id, "candidate", []
+        self.timer_was_reset = True
         self._count_vote(self.id)
         last = {"last_log_index": len(self.log), "last_log_term": self._term_at(len(self.log))}
         return [self._message(peer, "RequestVote", **last) for peer in self.peers]
@@ -83,6 +85,11 @@ class ExampleServer(AdapterServer):
         first, self.last_applied = self.last_applied, self.commit
         return [{"index": at + 1, **self.log[at]} for at in range(first, self.commit)]
 
+    def election_timer_was_reset(self) -> bool | None:
+        """Whether your server has reset its election timer since the last call."""
+        was_reset, self.timer_was_reset = self.timer_was_reset, False
+        return was_reset
+
     def state(self) -> Json:
         """Leave out the fields that you cannot observe."""
         return {
@@ -123,10 +130,12 @@ class ExampleServer(AdapterServer):
         granted = self.vote in (None, source) and (m["last_log_term"], m["last_log_index"]) >= own
         if granted:
             self.vote = source
+            self.timer_was_reset = True
         return self._message(source, "RequestVoteReply", vote_granted=granted)
 
     def _append_entries(self, source: int, m: Json) -> Json:
         self.role, index = "follower", m["prev_log_index"]
+        self.timer_was_reset = True
         if index > len(self.log) or self._term_at(index) != m["prev_log_term"]:
             return self._message(source, "AppendEntriesReply", success=False, match_index=0)
         for entry in m["entries"]:

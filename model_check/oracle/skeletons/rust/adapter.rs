@@ -15,6 +15,7 @@ fn main() -> std::io::Result<()> {
 #[derive(Debug, Default)]
 struct Raft {
     outbox: Vec<Message>,
+    timer: &'static str,
     id: Id,
     peers: Vec<Id>,
     term: u64,
@@ -33,7 +34,8 @@ impl Server for Raft {
     /// List the fields and events that you cannot provide in `unobservable` and `unsupported`.
     /// `init.option` has the values of --option.
     fn configure(init: &mut Init) -> Result<(About, Self::Settings), String> {
-        let about = About { name: "example in Rust", reports: vec!["applied"], ..About::default() };
+        let reports = vec!["applied", "election_timer"];
+        let about = About { name: "example in Rust", reports, ..About::default() };
         Ok((about, init.nodes.clone()))
     }
 
@@ -53,7 +55,8 @@ impl Server for Raft {
             _ => {}
         }
         let messages = std::mem::take(&mut self.outbox);
-        Effects { messages, applied: self.apply(), ..Effects::default() }
+        let election_timer = std::mem::take(&mut self.timer);
+        Effects { messages, applied: self.apply(), election_timer, ..Effects::default() }
     }
 
     fn state(&self) -> State {
@@ -75,6 +78,11 @@ impl Raft {
         self.outbox.push(Message { from: self.id, to, term: self.term, body, payload });
     }
 
+    /// Call this when your server resets its election timer, or do not report election_timer.
+    fn reset_timer(&mut self) {
+        self.timer = "reset";
+    }
+
     // --- the rest of the example: delete it ---
 
     fn restart(&mut self) {
@@ -86,6 +94,7 @@ impl Raft {
     fn campaign(&mut self) {
         (self.term, self.vote, self.role) = (self.term + 1, Some(self.id), Role::Candidate);
         self.votes.clear();
+        self.reset_timer();
         self.count_vote(self.id);
         for peer in self.peers.clone() {
             let request = Body::RequestVote {
@@ -135,6 +144,7 @@ impl Raft {
                 prev_log_index, prev_log_term, entries, leader_commit, ..
             } => {
                 self.role = Role::Follower;
+                self.reset_timer();
                 let success = self.term_at(prev_log_index) == prev_log_term;
                 let match_index = if success { self.store(prev_log_index, entries) } else { 0 };
                 self.commit = self.commit.max(leader_commit.min(match_index));
@@ -191,6 +201,7 @@ impl Raft {
         let vote_granted = self.vote.unwrap_or(from) == from && last_entry >= own;
         if vote_granted {
             self.vote = Some(from);
+            self.reset_timer();
         }
         self.send(from, Body::RequestVoteReply { vote_granted, committed: None });
     }

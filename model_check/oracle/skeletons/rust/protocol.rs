@@ -171,6 +171,9 @@ pub struct About {
     /// Phrases for the faults and features that the adapter does not exercise.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub left_out: Vec<&'static str>,
+    /// For each server, its election timeouts after at least 20 fresh starts.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub election_timeouts: Vec<Vec<u64>>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub events: Vec<CustomEvent>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -293,6 +296,8 @@ pub struct Effects {
     pub read_ready: Vec<AnsweredRead>,
     pub answers: Vec<Answer>,
     pub broken: Vec<BrokenPromise>,
+    /// "reset", "unknown", or empty if it runs on. List `election_timer` in `reports`.
+    pub election_timer: &'static str,
 }
 
 /// The reply to the client of a command. Without one, the outcome is unknown.
@@ -677,6 +682,7 @@ impl Line {
         self.field_if(!it.read_ready.is_empty(), "read_ready", &it.read_ready);
         self.field_if(!it.answers.is_empty(), "answers", &it.answers);
         self.field_if(!it.broken.is_empty(), "broken", &it.broken);
+        self.field_if(!it.election_timer.is_empty(), "election_timer", &it.election_timer);
     }
 }
 

@@ -279,6 +279,10 @@ impl Run<'_> {
         ]);
         self.observe(step, "term", trigger, of_term);
         self.observe(step, "log", trigger, of_log);
+        if !now.leads && self.sim.declares("election_timer") {
+            let context = hash([trigger, of_term, answer.unwrap_or(0)]);
+            self.observe(step, "answer", context, text(step.out.election_timer));
+        }
         if let Some(message) = message {
             let context = hash([trigger, before.fit(message)]);
             self.observe(step, "answer", context, hash([of_log, answer.unwrap_or(0)]));

@@ -1,0 +1,108 @@
+"""Rules on the election timer (§5.2). They bind only servers that report it, and safety needs none
+of them."""
+
+from __future__ import annotations
+
+from raft_ref import election, replication
+from raft_ref.events import ElectionTimeout
+from raft_ref.messages import PreVote, RequestVote
+from raft_ref.types import Leader
+from spec.extensions.disk.evidence import ReportedState, reported_members
+from spec.extensions.timers.evidence import TimerStep, reporting_timer
+from spec.observation.observed_step import ObservedStep
+from spec.rule_forms import Mismatch, rule
+
+_AFTER = {
+    "append": "it has accepted an AppendEntries of its leader",
+    "vote": "it has granted its vote",
+    "election": "it has started an election",
+}
+
+
+def timer_step(step: ObservedStep) -> TimerStep | None:
+    """Return the step of a voter that reports its timer and does not lead, and otherwise None.
+
+    Other servers start no election, and may use the timer for something else. A change of the
+    members may start it.
+    """
+    before, after = step.before, step.after
+    state = reporting_timer(after.state)
+    if state is None or isinstance(state.role, Leader):
+        return None
+    if (before.members, reported_members(before.state)) != (after.members, state.members):
+        return None
+    if not (
+        after.members.is_voter(after.id) and (state.members or after.members).is_voter(after.id)
+    ):
+        return None
+    return TimerStep(before.state, step.event, state, step.outputs)
+
+
+@rule(
+    "timer",
+    cites="§5.2; Fig. 2, Followers and Candidates",
+    observes="election_timer",
+    concerns="timer",
+    allowed_by="timer",
+    implemented_by=replication.handle_append_entries,
+)
+def timer_reset(step: ObservedStep) -> Mismatch | None:
+    """A voter resets its election timer when it accepts an AppendEntries of its leader, grants a
+    new vote, or campaigns on a timeout; at the latest when its pending work is done."""
+    timed = timer_step(step)
+    if timed is None or timed.resets or timed.after.has_pending_work:
+        return None
+    evidence = step.before.evidence.timer.including(timed)
+    if evidence.may_have_reset or (cause := evidence.required_by) is None:
+        return None
+    where = f"the election timer after {_AFTER[cause]}"
+    return Mismatch(where, "a reset", "no reset", key=f"no-reset-after/{cause}")
+
+
+@rule(
+    "timer",
+    cites="§5.2; Fig. 2, Followers",
+    observes="election_timer",
+    concerns="timer",
+    allowed_by="timer leaders",
+    implemented_by=election.handle_request_vote,
+)
+def timer_keep(step: ObservedStep) -> Mismatch | None:
+    """A voter that keeps its term and role does not reset its election timer for a vote or pre-vote
+    that it does not grant, for a leader of an earlier term, or for a client."""
+    timed = timer_step(step)
+    if timed is None or not timed.resets:
+        return None
+    if step.before.evidence.timer.allows_reset or timed.allows_reset:
+        return None
+    message = timed.received
+    if message and message.source in step.before.evidence.leaders:
+        return None  # any message shows that the leader is alive
+    what = kind = type(message or step.event).__name__
+    if message and message.term < timed.after.current_term:
+        what += " of an earlier term"
+    elif isinstance(message, RequestVote | PreVote):
+        what += " that it does not grant"
+    where = f"the election timer after the {what}"
+    return Mismatch(where, "no reset", "a reset", key=f"reset-by/{kind}")
+
+
+@rule(
+    "timer",
+    cites="§5.2",
+    observes="election_timeouts",
+    concerns="timer",
+    implemented_by=election.start_election,
+)
+def timer_varies(step: ObservedStep) -> Mismatch | None:
+    """Election timeouts are random or differ between servers: no majority shares one fixed
+    timeout."""
+    state = step.before.state
+    if not (isinstance(state, ReportedState) and state.has_equal_timeouts):
+        return None
+    if not isinstance(step.event, ElectionTimeout) or isinstance(state.role, Leader):
+        return None
+    observed = "one fixed timeout at a majority of the servers"
+    return Mismatch(
+        "the sampled election timeouts", "different ones", observed, key="fixed-timeout"
+    )
