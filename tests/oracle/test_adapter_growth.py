@@ -71,7 +71,10 @@ def test_an_adapter_that_declares_nothing_is_checked_without_optional_fields(
 ) -> None:
     nothing = '"unobservable": [], "unsupported": [],'
     silent = (
-        ('"messages": messages, "applied": applied,', '"messages": messages,'),
+        (
+            '"messages": messages, "applied": applied, "election_timer": timer,',
+            '"messages": messages,',
+        ),
         ('{**view(node), "answers": [answer], "redirect": None}', "view(node)"),
     )
     report = tmp_path / "report.json"

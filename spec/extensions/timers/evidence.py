@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass
-from typing import Literal, NamedTuple, TypeAlias
+from typing import NamedTuple
 
 from raft_ref.disk import WriteCompleted
 from raft_ref.events import (
@@ -40,8 +40,6 @@ from raft_ref.types import Leader, NodeState
 from spec.extensions.disk.evidence import ExtendedState, ReportedState
 from spec.extensions.pulling.messages import FetchReply, PullRequest
 from spec.observation.events import ObservedEvent
-
-ResetCause: TypeAlias = Literal["append", "vote", "election"]
 
 _NO_CAUSE = ClientRequest, ReadRequest, ChangeRequest, TransferRequest, Compact, WriteCompleted
 """The events that say nothing about a leader or an election, and in which no time passes."""
@@ -118,7 +116,8 @@ class TimerEvidence:
 
     allows_reset: bool = False
     may_have_reset: bool = False
-    required_by: ResetCause | None = None
+    required_by: str | None = None
+    """``append``, ``vote`` or ``election``."""
     has_append: bool = False
     """Whether an AppendEntries of the current leader has arrived that matches the log."""
     has_vote_request: bool = False
