@@ -481,7 +481,7 @@ final class Protocol {
     putIfAny("read_ready", out.readReady);
     putIfAny("answers", out.answers);
     putIfAny("broken", out.broken);
-    if (!out.electionTimer.equals("kept")) put("election_timer", out.electionTimer);
+    if (!out.electionTimer.equals("kept")) putIfProvided("election_timer", out.electionTimer);
   }
 
   private void putView(Server server) {
