@@ -1,0 +1,17 @@
+"""Runs an unchanged asyncio Raft as an adapter: subclass `AsyncioServer`, and call `serve`.
+
+Importing this package patches nothing. From the top down:
+
+- `adapter` speaks the protocol. `calibration` and `election_timer` experiment on spare servers.
+- `machine` is one server across its restarts, and `timers` lets its time pass.
+- `process` is one start of a server. `steps` and `races` observe it between callbacks.
+- `network` carries its messages. `messages`, `states` and `values` translate them and its state.
+- `sandbox` replaces clocks, randomness and files, and refuses real sockets and threads.
+- `loop` is the event loop, and `server` the class that the user writes.
+"""
+
+from raft_ref.aio.errors import CallFailed
+from raft_ref.aio.server import AsyncioServer, State
+from raft_ref.aio.serving import install, serve
+
+__all__ = ["AsyncioServer", "CallFailed", "State", "install", "serve"]

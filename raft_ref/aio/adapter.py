@@ -1,0 +1,238 @@
+"""An `AsyncioServer` behind the adapter protocol."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from hashlib import blake2b
+from typing import Any
+
+from raft_ref.adapter import AdapterServer, Json, sent
+from raft_ref.aio import election_timer, timers
+from raft_ref.aio.machine import Machine, Setup, deliver, finish_job
+from raft_ref.aio.messages import APPEND_REPLY, OTHER, REQUESTS, VOTE, Message
+from raft_ref.aio.process import Process
+from raft_ref.aio.states import Snapshot
+from raft_ref.aio.steps import Step
+
+_CALL_TIMEOUT = {
+    "name": "CallTimeout",
+    "description": "its oldest open call to that server times out",
+    "like": "request_timeout",
+    "argument": "server",
+    "listed_only": True,
+    "weight": 2,
+}
+_EXECUTOR_DONE = {
+    "name": "ExecutorDone",
+    "description": "a call of to_thread or run_in_executor returns",
+    "argument": "number",
+    "max": 7,
+    "listed_only": True,
+}
+_NEXT_TASK = {"name": "NextTask", "description": "its next ready task runs", "listed_only": True}
+_POWER_LOSS = {
+    "name": "PowerLoss",
+    "description": "it restarts, and its files lose what had no fsync",
+    "like": "restart",
+}
+
+
+class AsyncioAdapter(AdapterServer):
+    """One server. If an event causes several steps, the due event ``NextTask`` shows the others."""
+
+    def __init__(self, setup: Setup, node: int) -> None:
+        self._setup, self._node, self._machine = setup, node, Machine(setup, node)
+        self._history: election_timer.History | None = ()
+        """The events so far, while they are few."""
+        self._digest = blake2b(digest_size=12)
+        self._begin()
+
+    def _begin(self) -> None:
+        self._process = self._machine.process
+        self._step = Step(self._process.state, self._process.state)
+        self._continues: Json | None = None
+        self._was_reset: bool | None = None
+        self._stored: Snapshot | None = self._process.state
+        """The state before the unfinished jobs; None once one of them has finished."""
+        self._promised: Snapshot | None = None
+
+    # --- events ----------------------------------------------------------------------------------
+
+    def election_timeout(self) -> list[Json]:
+        return self._timeout(timers.election_timeout)
+
+    def heartbeat_timeout(self) -> list[Json]:
+        return self._timeout(timers.heartbeat_timeout)
+
+    def request_timeout(self) -> list[Json]:
+        return self._timeout(timers.request_timeout)
+
+    def propose(self, command: str) -> list[Json]:
+        return self._run(Process.propose, command)
+
+    def deliver(self, source: int, payload: str) -> list[Json]:
+        history, process = self._history, self._process
+        is_idle = process.state.role == "follower" and not self._due()
+        messages = self._run(deliver, source, payload)
+        arrived = process.outbox.messages.arriving
+        is_request = arrived and arrived.kind in REQUESTS and not self._setup.traits.polled
+        if history is not None and is_idle and is_request and not process.network.open_calls():
+            given = self._setup, self._node, history, source, payload
+            self._was_reset = election_timer.is_reset(*given)
+        return messages
+
+    def restart(self, *, loses_power: bool = False) -> list[Json]:
+        self._machine.restart(loses_power=loses_power)
+        self._record("restart", loses_power)
+        self._history = None
+        self._begin()
+        return []
+
+    def custom_event(self, name: str, argument: int, like: Json | None) -> list[Json]:
+        if name == _POWER_LOSS["name"]:
+            return self.restart(loses_power=True)
+        if name == _CALL_TIMEOUT["name"]:
+            return self._timeout(timers.call_timeout, argument)
+        if name == _EXECUTOR_DONE["name"]:
+            self._stored = self._promised = None
+            return self._run(finish_job, argument)
+        self._record(name)
+        return self._show(is_next=True)
+
+    def close(self) -> None:
+        self._machine.close()
+
+    def _timeout(self, event: Callable[..., None], *args: Any) -> list[Json]:
+        steps = self._process.steps.finished
+        if any(step.before != step.after for step in steps):  # no time passes while tasks are ready
+            return self._show(is_next=False)
+        return self._run(event, *args)
+
+    def _run(self, event: Callable[..., None], *args: Any) -> list[Json]:
+        process = self._process
+        is_next, callbacks = not process.steps.finished, process.loop.callbacks
+        if not process.loop.jobs:
+            self._stored, self._promised = process.state, None
+        self._machine.run(event, *args)
+        if process.loop.callbacks > callbacks:
+            self._record(event.__name__, *args)
+            history = self._history
+            is_short = history is not None and len(history) < election_timer.LONGEST_HISTORY
+            self._history = (*(history or ()), (event, *args)) if is_short else None
+        return self._show(event, is_next=is_next)
+
+    def _record(self, *event: object) -> None:
+        self._digest.update(repr(event).encode())
+
+    def _show(self, event: object = None, *, is_next: bool) -> list[Json]:
+        """Report the next step as that of ``event``, or else an empty one."""
+        steps, state = self._process.steps.finished, self._step.after
+        self._step, self._continues, self._was_reset = Step(state, state), None, None
+        if not steps or not is_next:
+            return []
+        continues = self._earlier_cause(steps[0], event)
+        if continues and event in (deliver, Process.propose, timers.call_timeout):
+            return []  # the rules must see this event, too
+        step = self._step = steps.popleft()
+        self._continues = continues
+        stored = self._stored
+        if stored and any(_promises(each, stored, step.after) for each in step.messages):
+            self._promised = step.after
+        return [_reported(each) for each in sorted(step.messages, key=lambda each: each.peer)]
+
+    def _earlier_cause(self, step: Step, event: object) -> Json | None:
+        """The timeout or request that ``step`` handles, unless that is ``event`` itself."""
+        arriving = self._process.outbox.messages.arriving if event is deliver else None
+        if step.raises_term and step.new_vote == self._node:
+            is_on_request = arriving and arriving.kind in {*REQUESTS} - self._setup.traits.polled
+            is_direct = is_on_request or event is timers.election_timeout
+            return None if is_direct else {"type": "election_timeout"}
+        if (request := step.request) is None or request is arriving or request.peer == self._node:
+            return None
+        message = _reported(request) | {"from": request.peer, "to": self._node}
+        return {"type": "deliver", "message": message}
+
+    # --- reports ---------------------------------------------------------------------------------
+
+    def state(self) -> Json:
+        state = self._step.after._asdict()
+        if state["role"] == "pre_candidate":
+            state["role"] = "follower"
+        if due := self._due():
+            state["due"] = due
+            # During a write, memory and disk may differ, unless the server has said otherwise.
+            if self._process.steps.finished or self._process.state != self._promised:
+                state["busy"] = True
+        if peers := {peer for peer, _ in self._process.network.open_calls()}:
+            state["offered"] = [_listed(_CALL_TIMEOUT, peer) for peer in sorted(peers)]
+        return state
+
+    def _due(self) -> list[Json]:
+        if self._process.steps.finished:
+            return [_listed(_NEXT_TASK, 0)]
+        return [_listed(_EXECUTOR_DONE, each) for each in self._process.loop.started_jobs()]
+
+    def fingerprint(self) -> str:
+        """A digest of the events so far, since the state of a coroutine cannot be read."""
+        return self._digest.hexdigest()
+
+    def continues(self) -> Json | None:
+        return self._continues
+
+    def step_notes(self) -> list[str]:
+        return self._step.notes
+
+    def election_timer_was_reset(self) -> bool | None:
+        return self._was_reset
+
+    def sample_election_timeouts(self) -> list[float]:
+        return election_timer.sample_timeouts(self._setup, self._node)
+
+    # --- declarations ----------------------------------------------------------------------------
+
+    def provides(self, method: str) -> bool:
+        if method == "restart":
+            restarts = self._setup.server_type.restarts
+            return self._setup.traits.stores if restarts is None else restarts
+        return super().provides(method)
+
+    def custom_events(self) -> list[Json]:
+        return [_CALL_TIMEOUT, _EXECUTOR_DONE, _NEXT_TASK, *[_POWER_LOSS] * self._loses_power()]
+
+    def _loses_power(self) -> bool:
+        is_wanted = self._setup.server_type.power_loss and self.provides("restart")
+        return is_wanted and self._setup.traits.writes_files
+
+    def features(self) -> list[str]:
+        return ["noop"] if self._setup.traits.appends_noop else []
+
+    def progress_capabilities(self) -> list[str]:
+        return ["partial_fingerprints", "no_unknown_fetches"]
+
+    def harmless_kinds(self) -> list[str]:
+        return [OTHER]
+
+    def left_out(self) -> list[str]:
+        if not self.provides("restart"):
+            return []
+        return ["crashes during a write", *([] if self._loses_power() else ["a missing fsync"])]
+
+
+def _listed(event: Json, argument: int) -> Json:
+    return {"name": event["name"], "argument": argument}
+
+
+def _reported(message: Message) -> Json:
+    reported = sent(message.peer, message.kind, message.payload(), **message.fields)
+    return reported | {"late": True} if message.is_late else reported
+
+
+def _promises(message: Message, stored: Snapshot, state: Snapshot) -> bool:
+    """Whether ``message`` tells its receiver that all changes since ``stored`` are durable."""
+    if message.is_late or not (message.agrees or message.kind == VOTE):
+        return False
+    if message.kind != APPEND_REPLY:
+        return state.log == stored.log
+    has_no_new_vote = state.voted_for is None or state[:2] == stored[:2]
+    is_whole = state.log != stored.log and message.fields["match_index"] == len(state.log)
+    return has_no_new_vote and is_whole

@@ -1,0 +1,146 @@
+"""Learns the `Traits` of a Raft from one election and one command on spare servers."""
+
+from __future__ import annotations
+
+from collections import deque
+from contextlib import ExitStack, closing
+
+from raft_ref.adapter import Unsupported
+from raft_ref.aio import timers
+from raft_ref.aio.machine import Machine, Setup, deliver
+from raft_ref.aio.messages import APPEND, OTHER, REQUESTS, VOTE, VOTE_REPLY, Message
+from raft_ref.aio.process import Process
+from raft_ref.aio.sandbox.files import Files
+from raft_ref.aio.traits import Traits
+
+_LONGEST_TIMEOUT = 1000.0
+_ROUNDS, _MOST_DELIVERIES = 3, 200
+
+
+def calibrate(setup: Setup) -> None:
+    """Fill in ``setup.traits``.
+
+    Raises:
+        Unsupported: if the kit cannot run the Raft, or cannot read its messages.
+    """
+    hidden = -1
+    while hidden < len(Files.hidden):  # again if a server may have started from the user's data
+        hidden, setup.traits = len(Files.hidden), Traits()
+        try:
+            _measure_timeouts(setup)
+            _replicate(setup)
+        except Unsupported:
+            if hidden == len(Files.hidden):
+                raise
+        except Exception:  # noqa: S112 - the check meets it again, and reports it with a run
+            continue
+    setup.traits.is_learning = False
+
+
+def _measure_timeouts(setup: Setup) -> None:
+    traits, times = setup.traits, []
+    for node in setup.nodes:
+        with closing(Machine(setup, node)) as machine:
+            times.append(machine.run(_time_to_election))
+    traits.reads_clock = False
+    with closing(Machine(setup, setup.nodes[0])) as machine:
+        punctual = machine.run(_time_to_election)
+    traits.reads_clock = times[0] <= 1.25 * punctual
+    traits.election_timeout = max(min(punctual, *times), 0.01)
+
+
+def _time_to_election(process: Process) -> float:
+    start, writing_ticks = process.loop.now, 0
+    for _ in timers.ticks(process, _LONGEST_TIMEOUT):
+        process.traits.has_periodic_jobs |= writing_ticks > 0
+        writing_ticks += bool(process.loop.jobs)
+        process.finish_jobs()
+        has_campaigned = not process.server.peers and process.state.role != "follower"
+        if has_campaigned or any(each.kind in REQUESTS for each in process.sent):
+            process.traits.listens = process.network.is_listening()
+            return process.loop.now - start
+        if process.state.current_term > _ROUNDS:
+            break
+    if process.state.role != "follower":
+        _refuse_unreadable(process, VOTE)
+    return process.traits.election_timeout
+
+
+def _refuse_unreadable(process: Process, kind: str) -> None:
+    """Raise `Unsupported` if the server has sent something unknown in place of ``kind``."""
+    unknown = [each.fields["content"] for each in process.sent if each.kind == OTHER]
+    unknown += [f"{each.unsent!r:.200}" for each in process.network.streams.written]
+    if unknown:
+        error = process.network.decoder.error
+        raise Unsupported(
+            f"the kit recognizes no {kind} in {unknown[-1]}: name its fields in field_names, or "
+            f"return them from decode(){f', which raises {error!r}' if error else ''}"
+        )
+
+
+def _replicate(setup: Setup) -> None:
+    traits = setup.traits
+    with ExitStack() as stack:
+        cluster = {each: stack.enter_context(closing(Machine(setup, each))) for each in setup.nodes}
+        stack.callback(_note_storage, cluster, traits)
+        for machine in [*cluster.values()] * 2:  # the others may first have to time out, too
+            machine.run(timers.election_timeout)
+            _exchange(cluster, machine)
+            if machine.process.state.role == "candidate":
+                machine.run(timers.await_poll)
+                if machine.process.state.role == "leader":
+                    traits.polled.add(VOTE_REPLY)
+            if machine.process.state.role == "leader":
+                _commit(cluster, machine)
+                return
+
+
+def _commit(cluster: dict[int, Machine], leader: Machine) -> None:
+    log = leader.process.state.log
+    leader.setup.traits.appends_noop = bool(log) and log[-1]["command"] is None
+    for number in range(1 + _ROUNDS):
+        leader.run(timers.heartbeat_timeout)
+        if not any(each.kind == APPEND for each in leader.process.sent):
+            _refuse_unreadable(leader.process, APPEND)
+        _exchange(cluster, leader)
+        if number == 0:
+            try:
+                leader.run(Process.propose, "v1")
+            except ValueError as error:
+                raise Unsupported(f"at a leader, propose('v1') raises {error!r}") from error
+            _exchange(cluster, leader)
+
+
+def _exchange(cluster: dict[int, Machine], first: Machine) -> None:
+    """Deliver the messages of ``first``, and all that follow from them."""
+    in_flight = deque(_take_messages(first))
+    for _ in range(_MOST_DELIVERIES):
+        if not in_flight:
+            return
+        source, message = in_flight.popleft()
+        receiver = cluster[message.peer]
+        receiver.run(deliver, source, message.payload())
+        sent = _take_messages(receiver)
+        if message.kind in REQUESTS and not any(each.request for _, each in sent):
+            receiver.run(timers.await_poll)
+            sent += _take_messages(receiver)
+            if any(each.request for _, each in sent):
+                first.setup.traits.polled.add(message.kind)
+            elif message.kind != APPEND or message.fields["entries"]:
+                receiver.process.sent = [each for _, each in sent]
+                _refuse_unreadable(receiver.process, f"{message.kind}Reply")
+        in_flight += sent
+
+
+def _take_messages(machine: Machine) -> list[tuple[int, Message]]:
+    machine.run(Process.finish_jobs)
+    steps = machine.process.steps.finished
+    sent = [(machine.node, each) for step in steps for each in step.messages]
+    steps.clear()
+    return sent
+
+
+def _note_storage(cluster: dict[int, Machine], traits: Traits) -> None:
+    for machine in cluster.values():
+        traits.stores |= machine.files.has_stored or bool(machine.process.server.disk)
+        traits.writes_files |= bool(machine.files.durable)

@@ -1,0 +1,81 @@
+"""Observes a Raft's election timer from outside, by the time at which a spare server campaigns."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from contextlib import closing, suppress
+from functools import cache, lru_cache
+from itertools import islice
+from typing import Any, TypeAlias
+
+from raft_ref.aio import timers
+from raft_ref.aio.loop import INSTANT
+from raft_ref.aio.machine import Machine, Setup, deliver
+from raft_ref.aio.messages import REQUESTS
+from raft_ref.aio.process import Process
+from raft_ref.aio.states import Snapshot
+
+History: TypeAlias = tuple[tuple[Any, ...], ...]
+"""The arguments of each `Machine.run` since a server's first start."""
+
+LONGEST_HISTORY = 2
+"""Resets are measured only after so few events, since each measurement repeats them twice."""
+_SAMPLES, _PATIENCE = 20, 10
+
+
+@cache
+def sample_timeouts(setup: Setup, node: int) -> list[float]:
+    """The times from a start to the second campaign, with different seeds; none if one fails."""
+    samples = []
+    with suppress(Exception):
+        for seed in range(_SAMPLES):
+            with closing(Machine(setup, node, seed)) as machine:
+                start = machine.process.loop.now
+                for event in [timers.election_timeout, Process.finish_jobs] * 2:
+                    machine.run(event)
+                samples.append(round(machine.process.loop.now - start, 6))
+        return samples
+    return []
+
+
+@lru_cache(maxsize=1 << 12)
+def is_reset(setup: Setup, node: int, history: History, source: int, payload: str) -> bool | None:
+    """Whether a message, arriving just before the election, would put it off. None if unclear."""
+
+    def on_spare(experiment: Callable[..., Any], *args: Any) -> Any:
+        with closing(Machine(setup, node)) as machine:
+            for event in history:
+                machine.run(*event)
+            return machine.run(experiment, *args)
+
+    def receive(process: Process) -> tuple[Snapshot, list[object]]:
+        deliver(process, source, payload)
+        process.finish_jobs()
+        return process.state, [each.fields for each in process.sent]
+
+    def receive_late(process: Process, ticks: int, time: float) -> bool | None:
+        for _ in islice(timers.ticks(process, time - process.loop.now), ticks):
+            process.finish_jobs()
+        process.loop.now = max(process.loop.now, time - 2 * INSTANT)
+        if receive(process) != reaction:  # as a server's vote may depend on the time
+            return None
+        delay = _next_campaign(process)[1] - time
+        if delay > setup.traits.election_timeout / 3:
+            return True
+        return False if delay < 10 * INSTANT else None
+
+    with suppress(Exception):  # the check reports the Raft's exceptions, with a run
+        reaction = on_spare(receive)
+        verdict: bool | None = on_spare(receive_late, *on_spare(_next_campaign))
+        return verdict
+    return None
+
+
+def _next_campaign(process: Process) -> tuple[int, float]:
+    """The number of ticks before the server's next campaign, and the time of that."""
+    before, process.sent = process.state, []
+    for number, _ in enumerate(timers.ticks(process, _PATIENCE * process.traits.election_timeout)):
+        process.finish_jobs()
+        if process.state[:3] != before[:3] or any(each.kind in REQUESTS for each in process.sent):
+            return number, process.loop.now
+    raise TimeoutError

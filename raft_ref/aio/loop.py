@@ -1,0 +1,255 @@
+"""An event loop that runs only on request, in virtual time, and whose executors have no threads."""
+
+from __future__ import annotations
+
+import asyncio
+import heapq
+from collections import deque
+from collections.abc import Callable, Iterator
+from functools import partial
+from itertools import count
+from types import FrameType, ModuleType
+from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple, NoReturn
+
+from raft_ref.aio.errors import is_ours, refuse_here
+
+if TYPE_CHECKING:  # typeshed makes all of its 50 methods abstract
+    _AbstractLoop = Any
+else:
+    _AbstractLoop = asyncio.AbstractEventLoop
+
+INSTANT = 1e-6
+"""Timers fire this much late, so that a comparison with their deadline survives rounding."""
+_MOST_CALLBACKS = 50_000
+SOCKET_ADVICE = (
+    "Nothing was sent. Use asyncio's streams or datagrams, or replace the transport by self.call()"
+)
+
+
+class Task(asyncio.Task[Any]):
+    """A task whose place in a set, as in the result of `asyncio.wait`, is the same in every run."""
+
+    def __init__(self, coroutine: Any, loop: VirtualLoop, **options: Any) -> None:
+        self.number = next(loop.numbers)
+        self.peers: set[int] = set()
+        """The servers that the task or its children have contacted."""
+        self.parents_peers: set[int] = loop.task.peers if loop.task else set()
+        self.last_seen: Any = None
+        """The server's state when the task began to wait."""
+        super().__init__(coroutine, loop=loop, **options)
+
+    def __hash__(self) -> int:
+        return self.number
+
+    def frames(self) -> Iterator[FrameType]:
+        """The user's frames in which the task waits, the outermost first."""
+        awaited: Any = self.get_coro()
+        while frame := getattr(awaited, "cr_frame", None):
+            if not is_ours(frame.f_code.co_filename):
+                yield frame
+            awaited = awaited.cr_await
+
+
+class _Future(asyncio.Future[Any]):
+    number: int
+
+    def __hash__(self) -> int:
+        return self.number
+
+
+class Timer(NamedTuple):
+    """A scheduled callback, and the task that scheduled it."""
+
+    when: float
+    number: int
+    handle: asyncio.TimerHandle
+    owner: Task | None
+
+
+class _Job(NamedTuple):
+    executor: object
+    function: Callable[[], object]
+    future: asyncio.Future[Any]
+
+
+def _of_network(name: str) -> Any:
+    return property(lambda loop: getattr(loop.network, name))
+
+
+class VirtualLoop(_AbstractLoop):  # type: ignore[misc]
+    """The loop of one server. The methods without a docstring are those of asyncio."""
+
+    current: ClassVar[VirtualLoop | None] = None
+    """The loop of the server whose code runs. Without one, patched functions act as usual."""
+
+    def __init__(self, now: float) -> None:
+        self.now = now
+        self.network: Any = None
+        self.modules: dict[str, ModuleType] = {}
+        """The modules of which this server has its own copy."""
+        self.numbers = count()
+        self.tasks: list[Task] = []
+        self.task: Task | None = None
+        """The task that runs."""
+        self.jobs: list[_Job] = []
+        """The unfinished calls of executors."""
+        self.timers: list[Timer] = []
+        self.errors: list[BaseException] = []
+        self.callbacks = 0
+        self.sleeps = 0
+        """The calls of `time.sleep` in this callback."""
+        self._ready = deque[asyncio.Handle]()
+        self._executor: object = None
+
+    def run_ready(self, run: Callable[[asyncio.Handle], None]) -> None:
+        """Pass callbacks to ``run`` until every task waits."""
+        limit, last = self.callbacks + _MOST_CALLBACKS, None
+        while self._ready:
+            handle: Any = self._ready.popleft()
+            if handle._cancelled:
+                continue
+            owner = getattr(handle._callback, "__self__", None)
+            self.task = owner if isinstance(owner, Task) else None
+            self.callbacks, self.sleeps, last = self.callbacks + 1, 0, self.task or last
+            if self.callbacks > limit:
+                frames = [None, *(last.frames() if last else ())]
+                advice = "Sleep for a positive time, or wait for an event"
+                refuse_here("is in a loop that never lets time pass", advice, frames[-1])
+            run(handle)
+        self.task = None
+
+    def next_timer(self) -> Timer | None:
+        """The timer that fires next."""
+        while self.timers and self.timers[0].handle.cancelled():
+            heapq.heappop(self.timers)
+        return self.timers[0] if self.timers else None
+
+    def advance(self, time: float) -> None:
+        """Move the clock to ``time``, and make the timers up to then ready."""
+        self.now = max(self.now, time) + INSTANT
+        while self.timers and self.timers[0].when <= self.now:
+            self._ready.append(heapq.heappop(self.timers).handle)
+
+    def fire_early(self, is_chosen: Callable[[Timer], bool]) -> None:
+        """Make some timers ready, without moving the clock."""
+        timers, self.timers = sorted(self.timers), []
+        for timer in timers:
+            if is_chosen(timer):
+                self._ready.append(timer.handle)
+            else:
+                self.timers.append(timer)
+
+    def started_jobs(self) -> list[int]:
+        """The positions of the `jobs` that have a worker, and so can finish next."""
+        executors = [job.executor for job in self.jobs[:8]]
+        return [
+            position
+            for position, executor in enumerate(executors)
+            if executors[:position].count(executor) < getattr(executor, "_max_workers", 4)
+        ]
+
+    def finish_job(self, position: int) -> None:
+        """Make a job ready. It runs even if its future was cancelled, as a thread would."""
+        _, function, future = self.jobs.pop(position)
+
+        def work() -> None:
+            try:
+                report = partial(future.set_result, function())
+            except Exception as error:
+                report = partial(future.set_exception, error)
+            if not future.done():
+                report()
+
+        self.call_soon(work)
+
+    def take_errors(self) -> list[BaseException]:
+        """The exceptions of callbacks, and of tasks that nobody awaits, since the last call."""
+        errors, self.errors = self.errors, []
+        errors += filter(None, [task.exception() for task in self.tasks if task._log_traceback])
+        self.tasks = [task for task in self.tasks if not task.done()]
+        return errors
+
+    def time(self) -> float:
+        return self.now
+
+    def call_soon(self, callback: Any, *args: Any, context: Any = None) -> asyncio.Handle:
+        self._ready.append(handle := asyncio.Handle(callback, args, self, context))
+        return handle
+
+    call_soon_threadsafe = call_soon
+
+    def call_later(self, delay: float, *args: Any, context: Any = None) -> asyncio.TimerHandle:
+        return self.call_at(self.now + delay, *args, context=context)
+
+    def call_at(
+        self, when: float, callback: Any, *args: Any, context: Any = None
+    ) -> asyncio.TimerHandle:
+        handle = asyncio.TimerHandle(when, callback, args, self, context)
+        heapq.heappush(self.timers, Timer(when, next(self.numbers), handle, self.task))
+        return handle
+
+    def create_future(self) -> asyncio.Future[Any]:
+        future = _Future(loop=self)
+        future.number = next(self.numbers)
+        return future
+
+    def create_task(self, coro: Any, *, name: Any = None, context: Any = None, **_: Any) -> Task:
+        self.tasks.append(task := Task(coro, self, name=name, context=context))
+        return task
+
+    def run_in_executor(self, executor: object, func: Any, *args: Any) -> asyncio.Future[Any]:
+        future = self.create_future()
+        self.jobs.append(_Job(executor or self._executor, partial(func, *args), future))
+        return future
+
+    def set_default_executor(self, executor: object) -> None:
+        self._executor = executor
+
+    def call_exception_handler(self, context: dict[str, Any]) -> None:
+        if "handle" in context:  # the other reports come whenever garbage is collected
+            self.errors.append(context["exception"])
+
+    def is_running(self) -> bool:
+        return True
+
+    def is_closed(self) -> bool:
+        return False
+
+    def get_debug(self) -> bool:
+        return False
+
+    def __deepcopy__(self, memo: object) -> None:
+        """Detach a lock in `AsyncioServer.disk` from the loop that has crashed."""
+
+    def _ignore(self, *_: object) -> None:
+        pass
+
+    def _refuse_socket(self, *_: object, **__: object) -> NoReturn:
+        refuse_here("uses a real socket or pipe", SOCKET_ADVICE)
+
+    def _refuse_process(self, *_: object, **__: object) -> NoReturn:
+        refuse_here("starts a process", "Replace that part of the Raft in start()")
+
+    def _refuse_running(self, *_: object) -> NoReturn:
+        refuse_here("runs or stops the event loop", "Await the Raft's coroutine in start() instead")
+
+    _timer_handle_cancelled = set_debug = get_task_factory = _ignore
+    set_exception_handler = get_exception_handler = default_exception_handler = _ignore
+    add_signal_handler = remove_signal_handler = _ignore
+    add_reader = add_writer = connect_read_pipe = connect_write_pipe = _refuse_socket
+    sock_accept = sock_recv = sock_recv_into = sock_recvfrom = _refuse_socket
+    sock_sendall = sock_sendto = create_unix_connection = create_unix_server = _refuse_socket
+    subprocess_exec = subprocess_shell = _refuse_process
+    run_forever = run_until_complete = stop = close = _refuse_running
+    create_connection = _of_network("create_connection")
+    create_datagram_endpoint = _of_network("create_datagram_endpoint")
+    create_server = _of_network("create_server")
+    getaddrinfo = _of_network("getaddrinfo")
+    sock_connect = _of_network("sock_connect")
+
+
+def running() -> VirtualLoop:
+    """The loop of the server whose code runs."""
+    if VirtualLoop.current is None:
+        raise RuntimeError("no server is running: pass the class to serve() or assert_conforms()")
+    return VirtualLoop.current

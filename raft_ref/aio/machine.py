@@ -1,0 +1,95 @@
+"""One server across its restarts: its disk, its files and its current process."""
+
+from __future__ import annotations
+
+import copy
+from collections import Counter
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from typing import Any, TypeVar
+
+from raft_ref.adapter import Unsupported
+from raft_ref.aio import timers
+from raft_ref.aio.messages import VOTE, Message
+from raft_ref.aio.process import Process
+from raft_ref.aio.sandbox.files import Files
+from raft_ref.aio.sandbox.randomness import reseed
+from raft_ref.aio.server import AsyncioServer
+from raft_ref.aio.traits import Traits
+
+_Result = TypeVar("_Result")
+_UPTIME = 1000.0
+
+
+@dataclass(eq=False)
+class Setup:
+    """What all servers of a cluster share."""
+
+    server_type: type[AsyncioServer]
+    nodes: list[int]
+    options: dict[str, str]
+    traits: Traits = field(default_factory=Traits)
+
+
+class Machine:
+    """The server ``node``, started on an empty disk."""
+
+    def __init__(self, setup: Setup, node: int, seed: int = 0) -> None:
+        self.setup, self.node, self._seed = setup, node, seed
+        self.files, self._tokens = Files(), Counter[str]()
+        self._starts = 0
+        # The clocks differ, since a Raft may seed its generator with the time.
+        self._start({}, _UPTIME + 1.37 * node + 17.1 * seed)
+
+    def _start(self, disk: dict[Any, Any], now: float) -> None:
+        setup, server = self.setup, self.setup.server_type()
+        server.id, server.servers, server.options = self.node, [*setup.nodes], setup.options
+        server.peers, server.disk = [each for each in setup.nodes if each != self.node], disk
+        self._starts += 1
+        self.process = Process(server, self.files, setup.traits, self._tokens, now)
+        self.run(Process.start)
+
+    def run(self, event: Callable[..., _Result], *args: Any) -> _Result:
+        """Call ``event`` with the process and ``args``."""
+        process = self.process
+        process.sent, process.outbox.messages.arriving = [], None
+        reseed(f"{self._seed} {self.node} {self._starts} {process.loop.callbacks}")
+        with process.entered():
+            process.server.activate()
+            result = event(process, *args)
+            process.end_event()
+        process.asked |= {(m.fields["term"], m.peer) for m in process.sent if m.kind == VOTE}
+        return result
+
+    def restart(self, *, loses_power: bool = False) -> None:
+        """Crash, and start again."""
+        try:
+            disk = copy.deepcopy(self.process.server.disk)
+        except TypeError as error:
+            raise Unsupported(f"self.disk cannot be copied ({error}): keep only data") from None
+        self.process.crash()
+        if loses_power:
+            self.files.lose_power()
+        self._start(disk, self.process.loop.now + 1)
+
+    def close(self) -> None:
+        """Stop the server, and delete its files."""
+        self.process.crash()
+        self.files.remove()
+
+
+def deliver(process: Process, source: int, payload: str) -> None:
+    """The event that delivers a message."""
+    message, before = Message.parse(source, payload), process.state
+    process.deliver(message)
+    is_polled = message.kind in process.traits.polled and process.outbox.messages.arriving
+    is_unanswered = process.state is before or message in process.outbox.messages.unanswered
+    if is_polled and is_unanswered and not process.sent and not process.loop.jobs:
+        timers.await_poll(process)
+
+
+def finish_job(process: Process, position: int) -> None:
+    """The event that completes a call of an executor."""
+    if position in process.loop.started_jobs():
+        process.loop.finish_job(position)
+        process.settle()

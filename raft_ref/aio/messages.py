@@ -1,0 +1,285 @@
+"""Recognizes the messages of Figure 2 by the usual names of their types and fields."""
+
+from __future__ import annotations
+
+import enum
+import json
+import re
+from collections.abc import Hashable
+from contextlib import suppress
+from dataclasses import dataclass, field
+from itertools import product
+from typing import Any
+
+from raft_ref.adapter import Json
+from raft_ref.aio.errors import refuse
+from raft_ref.aio.states import StateReader
+from raft_ref.aio.traits import Traits
+from raft_ref.aio.values import SCALARS, as_json, fields_of, first, normalized
+
+VOTE, PRE_VOTE, APPEND, OTHER = "RequestVote", "raft.PreVote", "AppendEntries", "Other"
+REQUESTS = VOTE, PRE_VOTE, APPEND
+VOTE_REPLY, PRE_VOTE_REPLY, APPEND_REPLY = REPLIES = tuple(f"{kind}Reply" for kind in REQUESTS)
+
+
+def _names(*parts: str) -> tuple[str, ...]:
+    return tuple(map("".join, product(*(part.split("|") for part in parts))))
+
+
+_LAST = "lastlog|last|lastentry|log|candidatelastlog|candidatelog"
+_PREVIOUS = "prevlog|prev|previouslog|previous|preventry|prelog|prefix"
+_INDEX = "index|idx|ind|length|len"
+_FIELDS = {
+    "term": _names("|current|curr|cur|candidate|leader|sender|voter|follower", "term|termnumber"),
+    "last_log_index": _names(_LAST, _INDEX),
+    "last_log_term": _names(_LAST, "term"),
+    "prev_log_index": _names(_PREVIOUS, _INDEX),
+    "prev_log_term": _names(_PREVIOUS, "term"),
+    "entries": _names("entries|logentries|newentries|suffix|logs|entry|log"),
+    "leader_commit": _names("leadercommit|commit|committed", f"|{_INDEX}"),
+    "vote_granted": _names("votegranted|granted|grant|isgranted|grantvote|vote|voted"),
+    "success": _names("success|succeeded|successful|issuccess|accepted|ok|result|status"),
+    "match_index": _names("match|matched|ack|acked", f"{_INDEX}|"),
+    "pre_vote": _names("prevote|isprevote|pre"),
+    "tag": _names("correlation|request|req|rpc|call|msg|", "id"),
+}
+_MEANINGS = {
+    name: (meaning, rank) for meaning, names in _FIELDS.items() for rank, name in enumerate(names)
+}
+_TYPE_FIELDS = frozenset(_names("|msg|message|rpc", "|type|kind|method|name|action|op|cmd|class"))
+_IS_REPLY = re.compile(r"reply|resp|result|ack\b|res\b|answer")
+_MOST_UNANSWERED = 256
+
+
+@dataclass(eq=False)
+class Message:
+    """A message to or from ``peer``."""
+
+    peer: int
+    kind: str
+    fields: Json
+    tag: Any = None
+    """The Raft's own number for a call."""
+    packet: Json = field(default_factory=dict)
+    """What the receiver's transport needs."""
+    channel: Hashable = None
+    """The call or connection by which it arrived."""
+    request: Message | None = None
+    """The request that it answers."""
+    is_late: bool = False
+
+    @property
+    def agrees(self) -> bool:
+        """Whether it grants a real vote, or acknowledges entries."""
+        return self.kind != PRE_VOTE_REPLY and bool(first(self.fields, ("success", "vote_granted")))
+
+    @property
+    def last_index(self) -> int:
+        """The index at which the entries of an AppendEntries end."""
+        return int(self.fields["prev_log_index"]) + len(self.fields["entries"])
+
+    def payload(self) -> str:
+        """The message as a string."""
+        return json.dumps([self.kind, self.fields, self.tag, self.packet], separators=(",", ":"))
+
+    @staticmethod
+    def parse(source: int, payload: str) -> Message:
+        """The inverse of `payload`."""
+        return Message(source, *json.loads(payload))
+
+
+class _Content:
+    """The known fields of a message at any depth, and the names of its type and method."""
+
+    def __init__(self, body: Any, states: StateReader) -> None:
+        self.body, self._states = body, states
+        self.fields: Json = {}
+        self.label = ""
+        self._ranks: dict[str, int] = {}
+        self._collect(body, 6)
+
+    def _collect(self, value: Any, depth: int) -> None:
+        if isinstance(value, str | bytes) and value[:1] in ("{", b"{"):
+            with suppress(ValueError):
+                value = json.loads(value)
+        if type(value) in SCALARS or not depth:
+            return
+        if (fields := fields_of(value)) is not None:
+            if type(value) is not dict:
+                self.label += f" {normalized(type(value).__name__)}"
+            for name, each in fields.items():
+                self._collect_field(self._states.name(name), each, depth - 1)
+        elif isinstance(value, tuple | list):
+            if {*map(type, value[:2])} == {int, bool}:  # the results of Figure 2, without names
+                for each in value[:2]:
+                    self._collect_field("term" if type(each) is int else "success", each, 0)
+            for each in value:
+                self._collect_field("type", each, depth - 1)
+
+    def _collect_field(self, name: str, value: Any, depth: int) -> None:
+        meaning, rank = _MEANINGS.get(name, ("", 0))
+        is_scalar = type(value) in SCALARS
+        if meaning in ("entries", "tag") or (meaning and isinstance(value, int | None)):
+            if rank < self._ranks.get(meaning, len(_MEANINGS)):
+                self.fields[meaning], self._ranks[meaning] = value, rank
+            return
+        if name in _TYPE_FIELDS and isinstance(value, str | enum.Enum):
+            self.label += f" {normalized(getattr(value, 'name', value))}"
+        elif not is_scalar and ("vote" in name or "append" in name):
+            self.label += f" {name}"
+        self._collect(value, depth)
+
+    def has(self, *names: str) -> bool:
+        return first(self.fields, names) is not None
+
+    def require(self, kind: str, *names: str) -> None:
+        if missing := [name for name in names if name not in self.fields]:
+            refuse(
+                f"{self.body!r:.300} looks like {kind}, but has no {missing[0]}: name its field, "
+                f'as in field_names = {{"yours": "{missing[0]}"}}'
+            )
+
+    def family(self) -> str | None:
+        """The request that the message is or answers, if it shows that."""
+        if "prevote" in self.label or self.fields.get("pre_vote"):
+            return PRE_VOTE
+        if "vote" in self.label:
+            return VOTE
+        if "append" in self.label or "heartbeat" in self.label:
+            return APPEND
+        if self.has("entries", "prev_log_index", "match_index"):
+            return APPEND
+        is_vote = self.has("last_log_term") and not self.has("success")
+        return VOTE if is_vote or self.has("vote_granted") else None
+
+    def is_reply(self) -> bool:
+        """Whether it is a reply. One class may have the fields of all messages."""
+        if self.has("prev_log_term", "last_log_term") and self.label:
+            return _IS_REPLY.search(self.label) is not None
+        return self.has("success", "vote_granted") or _IS_REPLY.search(self.label) is not None
+
+
+class MessageReader:
+    """Describes the messages that one server sends."""
+
+    def __init__(self, states: StateReader, traits: Traits) -> None:
+        self._states, self._traits = states, traits
+        self.unanswered: list[Message] = []
+        self.arriving: Message | None = None
+        """The message that the current event delivers."""
+
+    def receive(self, message: Message, channel: Hashable = None) -> None:
+        """Note that a message has reached the Raft."""
+        message.channel, self.arriving = channel, message
+        if message.kind in REQUESTS:
+            self.unanswered = [*self.unanswered[-_MOST_UNANSWERED:], message]
+
+    def describe(self, to: int, body: Any, channel: Hashable = None) -> Message:
+        """The message with the content ``body``, which the server sends on ``channel``."""
+        content = _Content(body, self._states)
+        family, tag = content.family(), content.fields.get("tag")
+        tag = tag if isinstance(tag, int | str) else None
+        if "snapshot" in content.label and content.has("term"):
+            refuse("the Raft sends a snapshot, which the kit cannot check: turn compaction off")
+        if content.is_reply() or family is None or isinstance(body, bool):
+            request = self._request(to, content, channel)
+            is_direct = bool(request and channel is not None and request.channel == channel)
+            if isinstance(body, bool):
+                content.fields["success"] = body
+            has_verdict = content.has("success", "vote_granted")
+            if request and (family or content.has("term") or (is_direct and has_verdict)):
+                self.unanswered.remove(request)
+                fields = self._reply(request.kind, content, request, is_direct)
+                return Message(to, f"{request.kind}Reply", fields, request=request)
+            if family and content.has("term") and has_verdict:
+                return Message(to, f"{family}Reply", self._reply(family, content, None, False))
+        elif family != APPEND:
+            return Message(to, family, self._vote_request(content), tag)
+        elif content.has("term", "prev_log_index"):
+            return Message(to, family, self._append(content), tag)
+        fields = {"term": content.fields["term"]} if content.has("term") else {}
+        return Message(to, OTHER, fields | {"content": f"{json.dumps(body, default=as_json):.200}"})
+
+    def _request(self, peer: int, content: _Content, channel: Hashable) -> Message | None:
+        """The request that a reply most likely answers."""
+        family, tag = content.family(), content.fields.get("tag")
+        requests = [each for each in self.unanswered if each.peer == peer]
+        direct = [each for each in requests if channel is not None and each.channel == channel]
+        if direct or isinstance(channel, Message) or self._traits.replies_on_connection:
+            requests = direct
+        elif family:
+            requests = [each for each in requests if (each.kind == APPEND) == (family == APPEND)]
+        return min(
+            requests,
+            key=lambda each: (
+                tag is None or each.tag != tag,
+                each is not self.arriving,
+                not direct and each.fields["term"] != content.fields.get("term"),
+            ),
+            default=None,
+        )
+
+    def _index(self, content: _Content, name: str, *similar: str) -> int:
+        if (index := content.fields.get(name)) is None:
+            return 0
+        return max(0, int(index + first(self._traits.offsets, (name, *similar), 0)))
+
+    def _vote_request(self, content: _Content) -> Json:
+        content.require(VOTE, "term", "last_log_index", "last_log_term")
+        fields, state = content.fields, self._states.read()
+        if content.has("last_log_index"):
+            self._traits.learn_offset("last_log_index", len(state.log) - fields["last_log_index"])
+        index, term = self._index(content, "last_log_index"), fields["term"]
+        if content.family() == PRE_VOTE:
+            self._traits.learn_offset("pre_vote", state.current_term + 1 - term)
+            term += self._traits.offsets.get("pre_vote", 0)
+        last_term = max(fields["last_log_term"] or 0, 0) if index else 0
+        return {"term": term, "last_log_index": index, "last_log_term": last_term}
+
+    def _append(self, content: _Content) -> Json:
+        fields = content.fields
+        raw = fields.get("entries") or []
+        entries = self._states.entries([raw] if fields_of(raw) else raw)
+        content.require(APPEND, "term")
+        if entries:
+            content.require(APPEND, "prev_log_index", "prev_log_term", "leader_commit")
+        if self._traits.is_learning:
+            state, learn = self._states.read(), self._traits.learn_offset
+            if content.has("leader_commit"):
+                learn("leader_commit", state.commit_index - fields["leader_commit"])
+            if entries and entries[0] in state.log and content.has("prev_log_index"):
+                learn("prev_log_index", state.log.index(entries[0]) - fields["prev_log_index"])
+        index = self._index(content, "prev_log_index", "last_log_index")
+        if index:
+            content.require(APPEND, "prev_log_term")
+        return {
+            "term": fields["term"],
+            "prev_log_index": index,
+            "prev_log_term": max(fields["prev_log_term"] or 0, 0) if index else 0,
+            "entries": entries,
+            "leader_commit": self._index(content, "leader_commit"),
+        }
+
+    def _reply(
+        self, family: str, content: _Content, request: Message | None, is_direct: bool
+    ) -> Json:
+        fields = content.fields
+        names = ("success", "vote_granted") if family == APPEND else ("vote_granted", "success")
+        is_heartbeat = family == APPEND and request is not None and not request.last_index
+        if not content.has(*names) and not is_heartbeat:
+            content.require(f"{family}Reply", names[0])
+        agrees = bool(first(fields, names))
+        term = fields["term"] if content.has("term") else self._states.read().current_term
+        if request and agrees and (family == PRE_VOTE or not content.has("term")):
+            term = request.fields["term"]
+        elif request and is_direct and request is not self.arriving:
+            # If the term has risen while the handler waited, the caller must ignore the result.
+            agrees = agrees and term <= request.fields["term"]
+        if family != APPEND:
+            return {"term": term, "vote_granted": agrees}
+        match = request.last_index if request and agrees else 0
+        if agrees and type(fields.get("match_index")) is int:
+            if request and request.fields["entries"]:
+                self._traits.learn_offset("match_index", match - fields["match_index"])
+            match = self._index(content, "match_index", "prev_log_index")
+        return {"term": term, "success": agrees, "match_index": match}

@@ -1,0 +1,108 @@
+"""Awaited calls: the request and the result are two messages."""
+
+from __future__ import annotations
+
+import asyncio
+import inspect
+import io
+import pickle
+import sys
+from base64 import b64decode, b64encode
+from collections.abc import Awaitable, Callable, Iterator
+from contextlib import suppress
+from functools import partial
+from typing import Any
+
+from raft_ref.adapter import Json
+from raft_ref.aio.errors import CallFailed, is_mistake, refuse_here
+from raft_ref.aio.messages import OTHER, Message
+from raft_ref.aio.network.framing import Decoder
+from raft_ref.aio.network.outbox import Outbox
+
+_classes: dict[str, type] = {}
+"""The classes that pickle cannot import, such as those of many generated protocol buffers."""
+
+
+class Calls:
+    """The calls from and to one server."""
+
+    def __init__(self, outbox: Outbox, decoder: Decoder) -> None:
+        self._outbox, self._decoder = outbox, decoder
+        self._open: dict[str, tuple[int, asyncio.Future[Any]]] = {}
+        self.handle: Callable[..., Awaitable[Any]] = outbox.server.handle
+
+    def send(self, to: Any, method: str, args: tuple[Any, ...], kwargs: Json) -> Message:
+        """Send a request."""
+        body = [method, *map(self._decoded, args), kwargs]
+        if any(isinstance(each, int) for each in args):  # the handler's parameters name them
+            with suppress(AttributeError, TypeError):
+                handler = getattr(self._outbox.server.node, method)
+                body = [method, inspect.signature(handler).bind_partial(*args, **kwargs).arguments]
+        packet = {"call": None, "request": _pickled((method, args, kwargs))}
+        return self._outbox.send(self._outbox.resolve(to), body, packet)
+
+    def call(self, to: Any, method: str, args: tuple[Any, ...], kwargs: Json) -> Awaitable[Any]:
+        """Send a request, and return the future of its result."""
+        request, future = self.send(to, method, args, kwargs), self._outbox.loop.create_future()
+        request.packet["call"] = token = self._outbox.token(request)
+        self._open[token] = request.peer, future
+        return future
+
+    def deliver(self, message: Message) -> None:
+        """Start the handler of a request, or end a call."""
+        packet = message.packet
+        if "request" in packet:
+            self._outbox.messages.receive(message, message)
+            self._outbox.loop.create_task(self._answer(message))
+        elif (call := self._open.pop(packet["call"], None)) and not call[1].done():
+            self._outbox.messages.receive(message)
+            call[1].set_result(_unpickled(packet["result"]))
+
+    def open_calls(self) -> Iterator[tuple[int, Callable[[], None]]]:
+        """For each call that waits, the oldest first: its peer, and a function that fails it."""
+        self._open = {token: call for token, call in self._open.items() if not call[1].done()}
+        for peer, future in self._open.values():
+            yield peer, partial(future.set_exception, CallFailed)
+
+    async def _answer(self, request: Message) -> None:
+        method, args, kwargs = _unpickled(request.packet["request"])
+        try:
+            result = await self.handle(method, *args, **kwargs)
+        except Exception as error:
+            if request.kind == OTHER and not is_mistake(error):
+                return  # as when a forwarded command is refused; the call times out
+            raise
+        if token := request.packet["call"]:
+            packet = {"call": token, "result": _pickled(result)}
+            self._outbox.send(request.peer, self._decoded(result), packet, request)
+
+    def _decoded(self, value: Any) -> Any:
+        return self._decoder.whole(value) if isinstance(value, bytes) else value
+
+
+class _Pickler(pickle.Pickler):
+    def reducer_override(self, value: Any) -> Any:
+        if isinstance(value, type):
+            module, name = value.__module__, value.__qualname__
+            if module != "builtins" and getattr(sys.modules.get(module), name, None) is not value:
+                _classes[f"{module}.{name}"] = value
+                return _class, (f"{module}.{name}",)
+        return NotImplemented
+
+
+def _class(name: str) -> type:
+    return _classes[name]
+
+
+def _pickled(value: object) -> str:
+    pickler = _Pickler(data := io.BytesIO())
+    pickler.fast = True  # equal values give equal bytes, whichever objects they share
+    try:
+        pickler.dump(value)
+    except (pickle.PicklingError, AttributeError, TypeError, ValueError) as error:
+        refuse_here(f"sends a value that cannot be copied ({error})", "Send only data")
+    return b64encode(data.getvalue()).decode()
+
+
+def _unpickled(text: str) -> Any:
+    return pickle.loads(b64decode(text))  # noqa: S301 - a server of this adapter has made it

@@ -1,0 +1,84 @@
+"""All transports of one server, behind the event loop's methods for networking."""
+
+from __future__ import annotations
+
+import socket
+from collections.abc import Callable
+from typing import Any
+
+from raft_ref.aio.errors import refuse_here
+from raft_ref.aio.loop import SOCKET_ADVICE
+from raft_ref.aio.messages import Message
+from raft_ref.aio.network.asgi import serve_asgi
+from raft_ref.aio.network.calls import Calls
+from raft_ref.aio.network.datagrams import Endpoint
+from raft_ref.aio.network.framing import Decoder
+from raft_ref.aio.network.outbox import Outbox
+from raft_ref.aio.network.streams import Connection, Listener, Streams
+
+
+class Network:
+    """The network of one server. The methods without a docstring are those of asyncio's loop."""
+
+    serve_asgi = staticmethod(serve_asgi)
+
+    def __init__(self, outbox: Outbox) -> None:
+        self._outbox, self.decoder = outbox, Decoder(outbox.server)
+        self.calls, self.streams = Calls(outbox, self.decoder), Streams(outbox, self.decoder)
+        self._endpoints: dict[int, Endpoint] = {}
+        self._destinations: dict[socket.socket, Any] = {}
+
+    def deliver(self, message: Message) -> None:
+        """Pass a message to its transport."""
+        if "call" in message.packet:
+            self.calls.deliver(message)
+        elif "connection" in message.packet:
+            self.streams.deliver(message)
+        elif endpoint := self._endpoints.get(message.packet["ports"][1]):
+            endpoint.receive(message)
+
+    def open_calls(self) -> list[tuple[int, Callable[[], None]]]:
+        """For each call that waits, the oldest first: its peer, and a function that fails it."""
+        return [*self.calls.open_calls(), *self.streams.open_calls()]
+
+    def is_listening(self) -> bool:
+        """Whether the server has opened its port."""
+        port = int(self._outbox.server.address(self._outbox.server.id)[1])
+        return port in self.streams.listeners or port in self._endpoints
+
+    async def create_server(
+        self, protocol_factory: Any, host: Any = None, port: Any = None, **_: Any
+    ) -> Listener:
+        if port is None:
+            refuse_here("listens on a real socket", SOCKET_ADVICE)
+        self.streams.listeners[int(port)] = Listener(protocol_factory, (host, int(port)))
+        return self.streams.listeners[int(port)]
+
+    async def create_connection(
+        self, protocol_factory: Any, host: Any = None, port: Any = None, **options: Any
+    ) -> tuple[Connection, Any]:
+        if unconnected := options.get("sock"):
+            if unconnected not in self._destinations:
+                refuse_here("uses a real socket", SOCKET_ADVICE)
+            host, port = self._destinations.pop(unconnected)[:2]
+            unconnected.close()
+        peer, protocol = self._outbox.resolve((host, port)), protocol_factory()
+        return Connection(self.streams, peer, protocol, int(port)), protocol
+
+    async def sock_connect(self, sock: socket.socket, address: Any) -> None:
+        self._destinations[sock] = address  # aiohttp passes the socket to create_connection
+
+    async def getaddrinfo(self, host: str, port: int, **_: Any) -> list[Any]:
+        return [(socket.AF_INET, socket.SOCK_STREAM, 0, "", (host, port))]
+
+    async def create_datagram_endpoint(
+        self, protocol_factory: Any, local_addr: Any = None, remote_addr: Any = None, **options: Any
+    ) -> tuple[Endpoint, Any]:
+        if options.get("sock"):
+            refuse_here("uses a real socket", SOCKET_ADVICE)
+        outbox, protocol = self._outbox, protocol_factory()
+        if not (port := int(local_addr[1]) if local_addr else 0):
+            outbox.tokens["ports"] += 1
+            port = 32768 + outbox.tokens["ports"] * len(outbox.server.servers) + outbox.server.id
+        self._endpoints[port] = Endpoint(outbox, self.decoder, protocol, port, remote_addr)
+        return self._endpoints[port], protocol

@@ -1,0 +1,61 @@
+"""The part of a server's network that all transports share."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Hashable
+from typing import Any
+from zlib import crc32
+
+from raft_ref.adapter import Json
+from raft_ref.aio.errors import refuse_here
+from raft_ref.aio.loop import VirtualLoop
+from raft_ref.aio.messages import Message, MessageReader
+from raft_ref.aio.server import AsyncioServer
+from raft_ref.aio.states import StateReader
+from raft_ref.aio.traits import Traits
+
+
+class Outbox:
+    """Describes a server's messages, and passes them to ``on_send``. ``tokens`` outlives it."""
+
+    def __init__(
+        self,
+        server: AsyncioServer,
+        loop: VirtualLoop,
+        traits: Traits,
+        tokens: Counter[str],
+        on_send: Callable[[Message], None],
+    ) -> None:
+        self.server, self.loop, self.traits = server, loop, traits
+        self.states = StateReader(server, traits)
+        self.messages = MessageReader(self.states, traits)
+        self.tokens, self._on_send = tokens, on_send
+
+    def resolve(self, name: Any) -> int:
+        """The server with a name or address, which the running task is about to contact."""
+        if (peer := self.states.number(name)) is None:
+            advice = "Nothing was sent. Return the Raft's own from address() or node_id()"
+            refuse_here(f"contacts {name!r}, which is no server's address or name", advice)
+        self.note_contact(peer)
+        return peer
+
+    def note_contact(self, peer: int) -> None:
+        """Note that the running task works for ``peer``."""
+        if task := self.loop.task:
+            task.peers.add(peer)
+            task.parents_peers.add(peer)
+
+    def send(self, to: int, body: Any, packet: Json, channel: Hashable = None) -> Message:
+        """Send ``packet``, whose content is ``body``."""
+        message = self.messages.describe(to, body, channel)
+        message.packet = packet
+        self._on_send(message)
+        return message
+
+    def token(self, message: Message) -> str:
+        """A new name for the call or connection that ``message`` opens. Only equal messages share
+        a counter, so a run keeps its names when shortening removes other steps."""
+        key = f"{self.server.id}.{message.peer}.{crc32(repr(message.fields).encode()):x}"
+        self.tokens[key] += 1
+        return f"{key}.{self.tokens[key]}"

@@ -1,0 +1,234 @@
+"""TCP connections. Each frame is a message, however many writes it takes.
+
+Connecting always succeeds at once, and the other end accepts when the first frame arrives. As in
+TCP, no frame arrives twice, or after a later one of its connection. A lost frame stands for a
+broken connection: a caller that would otherwise read the wrong reply finds its connection reset.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import re
+from collections.abc import Callable, Iterator
+from functools import partial
+from typing import Any
+
+from raft_ref.aio.errors import CallFailed, refuse
+from raft_ref.aio.messages import OTHER, REPLIES, REQUESTS, Message
+from raft_ref.aio.network.framing import Decoder
+from raft_ref.aio.network.outbox import Outbox
+
+_LONGEST_TRAILER = 16
+_NO_GREETING = re.compile(r" HTTP/1\.|\bv[1-9]")
+"""Matches an HTTP request, or a forwarded command."""
+
+
+class SocketStandIn:
+    """The socket of a transport, for code that reads its address or sets options."""
+
+    family, type, proto = 2, 1, 0
+
+    def __init__(self, address: tuple[str, int]) -> None:
+        self._address = address
+
+    def getsockname(self) -> tuple[str, int]:
+        return self._address
+
+    def setsockopt(self, *_: object) -> None:
+        pass
+
+
+class Listener(asyncio.AbstractServer):
+    """The result of ``create_server``."""
+
+    def __init__(self, factory: Callable[[], Any], address: tuple[str, int]) -> None:
+        self.factory, self.sockets = factory, (SocketStandIn(address),)
+        self._closed = asyncio.Event()
+
+    def close(self) -> None:
+        self._closed.set()
+
+    def is_serving(self) -> bool:
+        return not self._closed.is_set()
+
+    def get_loop(self) -> asyncio.AbstractEventLoop:
+        return asyncio.get_running_loop()
+
+    async def start_serving(self) -> None:
+        pass
+
+    async def wait_closed(self) -> None:
+        await self._closed.wait()
+
+    serve_forever = wait_closed
+
+
+class Connection(asyncio.Transport):
+    """One end of a connection. The end that has connected has the ``port`` of the other."""
+
+    def __init__(self, streams: Streams, peer: int, protocol: Any, port: int | None) -> None:
+        self._streams, self._outbox, self._protocol = streams, streams.outbox, protocol
+        own, other = map(self._outbox.server.address, (self._outbox.server.id, peer))
+        other = other[0], port or 32768 + next(self._outbox.loop.numbers) % 32768
+        super().__init__({"sockname": own, "peername": other, "socket": SocketStandIn(own)})
+        self.peer, self._port = peer, port
+        self.token: str | None = None
+        self.unanswered = 0
+        self.unsent = b""
+        self._ends: list[int] = []
+        self._sent = self._received = 0
+        self._greeting: list[str] = []
+        """A first frame that is not Raft's. Later frames repeat it, so it is never lost."""
+        self._last: Message | None = None
+        """The last frame of this step, to which a trailer or the end of the stream is added."""
+        self._is_closed = self._has_ended = self._has_gap = False
+        protocol.connection_made(self)
+
+    def write(self, data: Any) -> None:
+        if data and not self._has_ended:
+            self._outbox.note_contact(self.peer)
+            self.unsent += data
+            self._ends.append(len(self.unsent))
+            self._streams.written[self] = None
+            while self.unsent and (frame := self._streams.decoder.first(self.unsent, self._ends)):
+                self._send(*frame)
+
+    def _take(self, length: int) -> str:
+        data, self.unsent = self.unsent[:length], self.unsent[length:]
+        self._ends = [end - length for end in self._ends if end > length]
+        return data.decode("latin-1")
+
+    def _send(self, length: int, body: Any) -> None:
+        if self._last and self._ends and not self.unsent[: self._ends[0]].strip(b"\r\n"):
+            length -= self._ends[0]  # the last frame's newline had a write of its own
+            self._append_to_last(self._ends[0])
+        data, self._sent = self._take(length), self._sent + 1
+        packet = {"data": data, "number": self._sent, "port": self._port, "gap": self._has_gap}
+        packet["greeting"] = [*self._greeting]
+        self._last = message = self._outbox.send(self.peer, body, packet, self)
+        if self.token is None:
+            self.token = self._outbox.token(message)
+            self._streams.connections[self.token, True] = self
+        packet["connection"] = self.token
+        is_first = self._port and self._sent == 1 and message.kind == OTHER
+        if is_first and not _NO_GREETING.search(data):
+            self._greeting.append(data)
+        elif message.kind not in REPLIES:
+            self.unanswered += 1
+        if message.request and message.request.channel is self and self._outbox.traits.is_learning:
+            self._outbox.traits.replies_on_connection = True
+
+    def _append_to_last(self, length: int) -> None:
+        assert self._last is not None
+        self._last.packet["data"] += self._take(length)
+        if self._greeting and self._sent == 1:
+            self._greeting = [self._last.packet["data"]]
+
+    def flush(self) -> None:
+        """End a step: send the bytes that are no frame, unless more of them may follow."""
+        if self._last and len(self.unsent) <= _LONGEST_TRAILER:
+            self._append_to_last(len(self.unsent))
+        elif self.unsent and (self._has_ended or self.unsent.endswith(b"\n")):
+            self._send(len(self.unsent), self.unsent)
+        if self._last and self._has_ended:
+            self._last.packet["end"] = True
+        self._last = None
+
+    def receive(self, message: Message) -> None:
+        """Pass a frame to the protocol."""
+        packet, call_soon = message.packet, self._outbox.loop.call_soon
+        greeting = [] if self._received else packet["greeting"]
+        self._has_gap |= packet["number"] != self._received + len(greeting) + 1
+        self._received = packet["number"]
+        if self._port and self.unanswered and message.kind not in REQUESTS:
+            if self._has_gap or packet["gap"]:
+                self.close(CallFailed())
+                return
+            self.unanswered -= 1
+        self._outbox.messages.receive(message, self)
+        for data in *greeting, packet["data"]:
+            call_soon(self._protocol.data_received, data.encode("latin-1"))
+        if "end" in packet:
+            self._streams.ended.append(self)
+
+    def receive_end(self) -> None:
+        """Tell the protocol that the other end has closed."""
+        if not self._is_closed and not self._protocol.eof_received():
+            self.close()
+
+    def close(self, error: Exception | None = None) -> None:
+        if not self._is_closed:
+            self._is_closed = self._has_ended = True
+            self._streams.connections.pop((self.token, self._port is not None), None)
+            self._outbox.loop.call_soon(self._protocol.connection_lost, error)
+
+    def abort(self) -> None:
+        self.close()
+
+    def write_eof(self) -> None:
+        self._has_ended = True
+
+    def can_write_eof(self) -> bool:
+        return True
+
+    def is_closing(self) -> bool:
+        return self._is_closed
+
+    def get_protocol(self) -> Any:
+        return self._protocol
+
+    def set_protocol(self, protocol: Any) -> None:
+        self._protocol = protocol
+
+    def get_write_buffer_size(self) -> int:
+        return 0
+
+    def _ignore(self, *_: Any, **__: Any) -> None:
+        pass
+
+    pause_reading = resume_reading = set_write_buffer_limits = _ignore
+
+
+class Streams:
+    """The listeners and connections of one server."""
+
+    def __init__(self, outbox: Outbox, decoder: Decoder) -> None:
+        self.outbox, self.decoder = outbox, decoder
+        self.listeners: dict[int, Listener] = {}
+        self.connections: dict[tuple[str | None, bool], Connection] = {}
+        """By their token, and by whether this end has connected."""
+        self.written: dict[Connection, None] = {}
+        self.ended: list[Connection] = []
+        """The connections whose end the protocol learns once it has read the last frame."""
+
+    def deliver(self, message: Message) -> None:
+        """Pass a frame to its connection, which is accepted if it is new."""
+        token, number, port = map(message.packet.__getitem__, ("connection", "number", "port"))
+        if number <= self.outbox.tokens[key := f"received {token} {port}"]:
+            return
+        self.outbox.tokens[key] = number
+        connection = self.connections.get((token, port is None))
+        if connection is None and port is not None:
+            if (listener := self.listeners.get(port)) is None:
+                refuse(
+                    f"server {self.outbox.server.id} does not listen on port {port}: start its "
+                    "listener in start(), at self.address(self.id)"
+                )
+            if listener.is_serving():
+                connection = Connection(self, message.peer, listener.factory(), None)
+                connection.token, self.connections[token, False] = token, connection
+        if connection:
+            connection.receive(message)
+
+    def flush(self) -> None:
+        """End a step."""
+        for connection in self.written:
+            connection.flush()
+        self.written = {each: None for each in self.written if each.unsent}
+
+    def open_calls(self) -> Iterator[tuple[int, Callable[[], None]]]:
+        """For each connection that waits for a reply: its peer, and a function that resets it."""
+        if self.outbox.traits.replies_on_connection:
+            for (_, has_connected), each in self.connections.items():
+                if has_connected and each.unanswered:
+                    yield each.peer, partial(each.close, CallFailed())

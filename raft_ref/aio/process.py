@@ -1,0 +1,211 @@
+"""One start of a server, from `AsyncioServer.start` to its crash."""
+
+from __future__ import annotations
+
+import asyncio
+import gc
+import inspect
+import sys
+from collections import Counter
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from itertools import count
+from typing import Any
+
+from raft_ref.adapter import Unsupported
+from raft_ref.aio.errors import is_mistake, is_network_error, raise_refusal, refuse
+from raft_ref.aio.loop import VirtualLoop
+from raft_ref.aio.messages import REQUESTS, Message
+from raft_ref.aio.network.interface import Network
+from raft_ref.aio.network.outbox import Outbox
+from raft_ref.aio.races import race_note
+from raft_ref.aio.sandbox.files import Files
+from raft_ref.aio.server import AsyncioServer
+from raft_ref.aio.states import Snapshot
+from raft_ref.aio.steps import StepRecorder
+from raft_ref.aio.traits import Traits
+
+_MOST_STARTUP_TURNS, _MOST_JOBS = 5000, 10_000
+_CRASHES_PER_COLLECTION = 32
+_crashes = count(1)
+
+
+class Process:
+    """Runs the code of ``server``, and records its steps. Use it inside `entered`."""
+
+    state: Snapshot
+    steps: StepRecorder
+
+    def __init__(
+        self, server: AsyncioServer, files: Files, traits: Traits, tokens: Counter[str], now: float
+    ) -> None:
+        self.server, self.files, self.traits = server, files, traits
+        self.loop = VirtualLoop(now)
+        self.outbox = Outbox(server, self.loop, traits, tokens, self._on_send)
+        self.network = self.loop.network = Network(self.outbox)
+        self.sent: list[Message] = []
+        """The messages of the current event."""
+        self.asked: set[tuple[int, int]] = set()
+        """The terms and receivers of the requests for votes so far."""
+        self._unobserved: list[Message] = []
+        self._has_started = self._is_on_timer = False
+
+    @contextmanager
+    def entered(self) -> Iterator[None]:
+        """Make this the running server.
+
+        Raises:
+            Unsupported: if the Raft does something that the kit cannot run.
+        """
+        VirtualLoop.current, Files.current = self.loop, self.files
+        asyncio._set_running_loop(self.loop)
+        sys.modules.update(self.loop.modules)
+        try:
+            yield
+        except SystemExit as error:
+            raise RuntimeError(f"the server exits with {error.code!r}") from error
+        finally:
+            VirtualLoop.current = Files.current = None
+            asyncio._set_running_loop(None)
+            for name in self.loop.modules:
+                sys.modules.pop(name, None)
+            raise_refusal()
+
+    def start(self) -> None:
+        """Run until the server has a state, and listens if it ever does."""
+        main = self.loop.create_task(_awaited(self.server.start))
+        problem = ""
+        for _ in range(_MOST_STARTUP_TURNS):
+            self.finish_jobs()
+            if main.done():
+                main.result()
+            try:
+                self.state = self.outbox.states.read()
+            except Exception as error:
+                problem = f"state() fails with {error!r}: it must return a State"
+            else:
+                if self.network.is_listening() or not self.traits.listens:
+                    self.steps = StepRecorder(self.server.id, self.state, self.outbox.messages)
+                    self._has_started = True
+                    return
+                problem = "the server does not listen at self.address(self.id)"
+            if (timer := self.loop.next_timer()) is None:
+                break
+            self.loop.advance(timer.when)
+        refuse(f"after {type(self.server).__name__}.start(), {problem}")
+
+    def propose(self, command: str) -> None:
+        """Submit a command. An exception is a refusal, unless it shows a mistake."""
+
+        async def submit() -> None:
+            try:
+                await _awaited(self.server.propose, command)
+            except Exception as error:
+                if is_mistake(error) or self.traits.is_learning:
+                    raise
+
+        self.loop.create_task(submit())
+        self.settle()
+
+    def deliver(self, message: Message) -> None:
+        """Deliver a message."""
+        self.network.deliver(message)
+        self.settle()
+
+    def settle(self, *, on_timer: bool = False) -> None:
+        """Run until every task waits, and raise any exception that nothing has caught."""
+        self._is_on_timer, streams = on_timer, self.network.streams
+        self.loop.run_ready(self._run)
+        while streams.ended:
+            self.loop.call_soon(streams.ended.pop().receive_end)
+            self.loop.run_ready(self._run)
+        if streams.written:
+            streams.flush()
+        for error in self.loop.take_errors():
+            if not is_network_error(error):
+                raise error
+
+    def finish_jobs(self) -> None:
+        """Let the executors finish all their work."""
+        for _ in range(_MOST_JOBS):
+            self.settle()
+            if not self.loop.jobs:
+                return
+            self.loop.finish_job(0)
+        refuse("the Raft calls an executor in a loop that never sleeps: replace it in start()")
+
+    def end_event(self) -> None:
+        """Finish the steps of an event."""
+        try:
+            state = self.outbox.states.read(thoroughly=True)
+        except Exception as error:
+            refuse(f"{type(self.server).__name__}.state() fails with {error!r}")
+        self._observe(state)
+        self.steps.end_event(is_writing=bool(self.loop.jobs))
+
+    def crash(self) -> None:
+        """Stop for good. Python runs the ``finally`` blocks of every coroutine that it frees, so
+        they run now, while files fail and messages go nowhere."""
+        self.files.crash()
+        self.files.is_down, self._has_started = True, False
+        with suppress(Unsupported), self.entered():
+            for task in [*self.loop.tasks]:
+                coroutine: Any = task.get_coro()
+                with suppress(BaseException):
+                    coroutine.close()
+            # The only collections are here, so that no destructor runs inside a living server.
+            if next(_crashes) % _CRASHES_PER_COLLECTION == 0:
+                gc.collect()
+        self.files.is_down = False
+
+    def _on_send(self, message: Message) -> None:
+        if message.peer == self.server.id:
+            self.loop.call_soon(self.network.deliver, message)
+            return
+        self.sent.append(message)
+        self._unobserved.append(message)
+        if self._has_started and message.request not in (None, self.outbox.messages.arriving):
+            self._observe(self._read())  # this callback may go on to the next request in a queue
+
+    def _run(self, handle: asyncio.Handle) -> None:
+        if not self._has_started:
+            handle._run()
+            return
+        task, before = self.loop.task, self.state
+        note = race_note(task, before) if task else None
+        sent = len(self.sent)
+        handle._run()
+        self._observe(self._read())
+        if task:
+            task.last_seen = self.state
+        if (
+            note
+            and self._matters(before, len(self.sent) > sent)
+            and note not in self.steps.open.notes
+        ):
+            self.steps.open.notes.append(note)
+
+    def _matters(self, before: Snapshot, has_sent: bool) -> bool:
+        """Whether a resumed task may have used old values. A loop that wakes for the next request,
+        election or heartbeat does not."""
+        arriving, state = self.outbox.messages.arriving, self.state
+        if not self._is_on_timer:
+            return arriving is None or arriving.kind not in REQUESTS
+        is_routine = state.role == "candidate" or state.role == before.role == "leader"
+        return (has_sent or state is not before) and not is_routine
+
+    def _read(self) -> Snapshot:
+        try:
+            return self.outbox.states.read()
+        except Exception:  # the Raft may be replacing a part of itself; `end_event` reads again
+            return self.state
+
+    def _observe(self, state: Snapshot) -> None:
+        if state is not self.state or self._unobserved:
+            messages, self._unobserved, self.state = self._unobserved, [], state
+            self.steps.observe(state, messages)
+
+
+async def _awaited(function: Callable[..., object], *args: object) -> None:
+    if inspect.isawaitable(result := function(*args)):
+        await result

@@ -1,0 +1,47 @@
+"""Names the ``await`` across which a server's state has changed under a task."""
+
+from __future__ import annotations
+
+import dis
+import re
+from functools import cache
+from types import CodeType
+
+from raft_ref.aio.errors import place, source_line
+from raft_ref.aio.loop import Task
+from raft_ref.aio.states import Snapshot
+
+_VARIABLE = re.compile(r"term(?!in)|vote|role|leader|(next|match|commit)_?index", re.IGNORECASE)
+
+
+def race_note(task: Task, now: Snapshot) -> str | None:
+    """A sentence on a task that is about to resume, if other code has changed the state since."""
+    then: Snapshot | None = task.last_seen
+    if then is None or then is now or then[:4] == now[:4]:
+        return None
+    # The stale values are in the code of the Raft, not in that of its transport or storage.
+    frames = [each for each in task.frames() if _uses_state(each.f_code)]
+    if not frames:
+        return None
+    changes = []
+    if then.current_term != now.current_term:
+        changes.append(f"the term changed from {then.current_term} to {now.current_term}")
+    elif then.voted_for != now.voted_for:
+        changes.append("the vote changed")
+    if then.role != now.role:
+        changes.append(f"the role changed from {then.role} to {now.role}")
+    if then.log != now.log:
+        changes.append(f"the log changed from {len(then.log)} to {len(now.log)} entries")
+    deciding = [each for each in frames if _decides(each.f_code)] or frames
+    return f"{place(deciding[-1])}: {' and '.join(changes)} across `{source_line(deciding[-1])}`"
+
+
+@cache
+def _uses_state(code: CodeType) -> bool:
+    return any(map(_VARIABLE.search, code.co_names))
+
+
+@cache
+def _decides(code: CodeType) -> bool:
+    """Whether a function compares or assigns, as one that only passes values on does not."""
+    return any(each.opname in ("COMPARE_OP", "STORE_ATTR") for each in dis.get_instructions(code))

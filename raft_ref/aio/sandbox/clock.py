@@ -1,0 +1,42 @@
+"""Makes `time` and `datetime` read the clock of the running server."""
+
+from __future__ import annotations
+
+import ctypes
+import gc
+import time
+from datetime import UTC, datetime, tzinfo
+
+from raft_ref.aio.errors import refuse_here
+from raft_ref.aio.loop import running
+from raft_ref.aio.sandbox.patching import replace_in_servers
+
+_EPOCH = 1_700_000_000
+_MOST_SLEEPS = 1000
+
+
+def install() -> None:
+    """Replace the clocks."""
+    for name, start in ("time", _EPOCH), ("monotonic", 0), ("perf_counter", 0):
+        replace_in_servers(time, name, lambda at=start: at + running().now)
+        replace_in_servers(time, f"{name}_ns", lambda at=start: int((at + running().now) * 1e9))
+    replace_in_servers(time, "sleep", _sleep)
+    # The type is immutable. A subclass in its place would break pickle, and miss earlier imports.
+    (methods,) = gc.get_referents(vars(datetime))
+    methods.update(now=classmethod(_now), utcnow=classmethod(_utcnow))
+    ctypes.pythonapi.PyType_Modified(ctypes.py_object(datetime))
+
+
+def _now(cls: type[datetime], /, tz: tzinfo | None = None) -> datetime:
+    return cls.fromtimestamp(time.time(), tz)
+
+
+def _utcnow(cls: type[datetime], /) -> datetime:
+    return _now(cls, UTC).replace(tzinfo=None)
+
+
+def _sleep(seconds: float) -> None:
+    loop = running()
+    loop.now, loop.sleeps = loop.now + seconds, loop.sleeps + 1
+    if loop.sleeps > _MOST_SLEEPS:
+        refuse_here("blocks the event loop", "Use `await asyncio.sleep()` in a loop")

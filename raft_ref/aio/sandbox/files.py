@@ -1,0 +1,137 @@
+"""A server's private files: every path that it writes is moved below a temporary directory.
+
+A path that it has not written is read from the real file system, as a configuration file must be.
+"""
+
+from __future__ import annotations
+
+import atexit
+import errno
+import fcntl
+import os
+import shutil
+import tempfile
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from functools import cache
+from itertools import count
+from pathlib import Path
+from typing import Any, ClassVar
+from weakref import WeakSet
+
+_numbers = count()
+_MEMORY = "/dev/shm"  # noqa: S108 - only the parent of a private directory
+
+
+@cache
+def _temporary_directory() -> str:
+    parent = _MEMORY if os.access(_MEMORY, os.W_OK) else tempfile.gettempdir()
+    for old in Path(parent).glob("raft-ref-files-*"):  # a killed adapter leaves its directory
+        with suppress(OSError), open(old / "lock", "rb") as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            shutil.rmtree(old)
+    path = tempfile.mkdtemp(prefix="raft-ref-files-", dir=parent)
+    fcntl.flock(os.open(f"{path}/new", os.O_CREAT, 0o600), fcntl.LOCK_EX)
+    os.rename(f"{path}/new", f"{path}/lock")
+    atexit.register(shutil.rmtree, path, ignore_errors=True)
+    return path
+
+
+class Files:
+    """The files of one server. Call the methods only while no files are `current`."""
+
+    current: ClassVar[Files | None] = None
+    """The files that the patched functions use."""
+    initial: ClassVar[Files | None] = None
+    """The files that were written while the Raft was imported. Each server starts with a copy."""
+    hidden: ClassVar[set[str]] = set()
+    """Real files that some server writes: the user's data, which no server may start from."""
+
+    def __init__(self) -> None:
+        self.root = f"{_temporary_directory()}/{next(_numbers)}"
+        self.is_down = False
+        self.has_stored = False
+        self.handles = WeakSet[Any]()
+        self.descriptors: set[int] = set()
+        self.databases: list[Any] = []
+        self.durable: dict[str, bytes | None] = {}
+        """For each file that needs ``fsync``, what a power loss leaves of it."""
+        self._written: set[str] = set()
+        self._is_used = False
+        if self.initial and self.initial._is_used:
+            self._is_used = True
+            shutil.copytree(self.initial.root, self.root)
+
+    def locate(self, path: str, *, writes: bool) -> str:
+        """The path to use in place of ``path``."""
+        real = os.path.abspath(path).removeprefix(self.root)
+        if real.startswith(("/dev/", "/proc/")) and not real.startswith(_MEMORY):
+            return path
+        if self.is_down:
+            raise OSError(errno.EIO, "the server has crashed", path)
+        private = self.root + real
+        if real in self._written:
+            return private
+        if not writes:
+            return private if real in self.hidden or os.path.lexists(private) else real
+        self._written.add(real)
+        self._is_used = True
+        if os.path.isfile(real):
+            self.hidden.add(real)
+        directory = real
+        while not os.path.isdir(directory):
+            directory = os.path.dirname(directory)
+        os.makedirs(self.root + directory, exist_ok=True)
+        return private
+
+    def sync(self, descriptor: int) -> None:
+        """Make the present content of an open file durable."""
+        status = os.fstat(descriptor)
+        for path in self.durable:
+            with suppress(FileNotFoundError):
+                if os.path.samestat(status, os.stat(path)):
+                    self.durable[path] = Path(path).read_bytes()
+
+    def renamed(self, source: str, target: str) -> None:
+        """Record a rename. It is durable at once if the file was synced."""
+        if source not in self.durable:
+            self.durable.pop(target, None)
+        elif (content := self.durable.pop(source)) is None:
+            self.durable.setdefault(target, None)
+        else:
+            self.durable[target] = content
+
+    def crash(self) -> None:
+        """Close everything, and lose Python's buffers and open transactions."""
+        for handle in [*self.handles]:
+            with suppress(OSError, ValueError), open(os.devnull, "r+b") as nowhere:
+                os.dup2(nowhere.fileno(), handle.fileno())
+                handle.close()
+        while self.descriptors:
+            with suppress(OSError):
+                os.close(self.descriptors.pop())
+        while self.databases:
+            self.databases.pop().close()
+
+    def lose_power(self) -> None:
+        """Return each file to its content at its last ``fsync``."""
+        for path, content in self.durable.items():
+            if content is None:
+                Path(path).unlink(missing_ok=True)
+            elif os.path.exists(path):
+                Path(path).write_bytes(content)
+
+    def remove(self) -> None:
+        """Delete all files."""
+        if self._is_used:
+            shutil.rmtree(self.root, ignore_errors=True)
+
+
+@contextmanager
+def using(files: Files | None) -> Iterator[None]:
+    """Make ``files`` current; with None, the real files."""
+    before, Files.current = Files.current, files
+    try:
+        yield
+    finally:
+        Files.current = before

@@ -1,0 +1,139 @@
+"""The class that tells the kit how to start a Raft, submit a command and read its state."""
+
+from __future__ import annotations
+
+import importlib
+import inspect
+import sys
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Coroutine, Mapping
+from functools import partial
+from types import ModuleType
+from typing import Any, ClassVar, NamedTuple
+
+from raft_ref.aio.errors import is_installed, is_ours, refuse
+from raft_ref.aio.loop import running
+
+
+class State(NamedTuple):
+    """The variables of Figure 2, as the Raft has them."""
+
+    current_term: int
+    voted_for: Any
+    """A server's number, `AsyncioServer.node_id` or address; or None."""
+    role: Any
+    """A string, enum or object whose name has ``follower``, ``candidate`` or ``leader`` in it."""
+    log: Any
+    """The entries, in a sequence or in a dict by index. A sentinel of term 0 may come first."""
+    commit_index: int
+
+
+class AsyncioServer(ABC):
+    """One start of one server. The kit makes a new instance for each restart."""
+
+    id: int
+    """This server's number, from 1."""
+    servers: list[int]
+    peers: list[int]
+    """The `servers` other than this one."""
+    disk: dict[Any, Any]
+    """Survives a crash, as files do."""
+    options: dict[str, str]
+    """The values of ``--option``."""
+    node: Any
+    """Set it in `start` to the object whose methods `call` reaches."""
+
+    fixed_servers: ClassVar[int | None] = None
+    """The size of the cluster, if the Raft supports only one."""
+    field_names: ClassVar[Mapping[str, str]] = {}
+    """Unusual fields of messages and entries, such as ``{"epoch": "term"}``."""
+    restarts: ClassVar[bool | None] = None
+    """Whether servers crash and restart. By default they do if the Raft stores anything."""
+    power_loss: ClassVar[bool] = True
+    """Whether some crashes lose what was written to files without ``fsync``."""
+
+    @abstractmethod
+    async def start(self) -> None:
+        """Create and start the Raft. This may return, or run for ever."""
+
+    @abstractmethod
+    async def propose(self, command: str) -> object:
+        """Submit a command, in any role. This may wait for the commit, or raise a refusal."""
+
+    @abstractmethod
+    def state(self) -> State:
+        """The current state. It is read after every callback, and must change nothing."""
+
+    # --- to override if needed -------------------------------------------------------------------
+
+    def address(self, server: int) -> tuple[str, int]:
+        """The host and port at which the others reach a server."""
+        return "127.0.0.1", 9000 + server
+
+    def node_id(self, server: int) -> Any:
+        """The Raft's own name for a server."""
+        return server
+
+    async def handle(self, method: str, /, *args: Any, **kwargs: Any) -> Any:
+        """Answer another server's `call` or `send`."""
+        if not hasattr(getattr(self, "node", None), method):
+            refuse(f"self.node has no method {method}: set self.node in start(), or write handle()")
+        result = getattr(self.node, method)(*args, **kwargs)
+        return await result if inspect.isawaitable(result) else result
+
+    def decode(self, data: bytes) -> Any:
+        """The message in one frame, datagram or HTTP body, as a dict or object. If the frame is
+        incomplete, return None or raise. JSON, pickle and MessagePack need no override."""
+        return NotImplemented
+
+    def entry(self, entry: Any) -> Any:
+        """An entry of a log or message as ``(term, command)``, if the kit cannot read it."""
+        return entry
+
+    def activate(self) -> None:  # noqa: B027 - most Rafts have no global settings
+        """Switch global settings to this server. Called before `start`, and before each event."""
+
+    # --- to use ----------------------------------------------------------------------------------
+
+    async def call(self, to: Any, method: str, /, *args: Any, **kwargs: Any) -> Any:
+        """Call `handle` at another server with a copy of the arguments, and return its result.
+
+        Raises:
+            CallFailed: if the call times out.
+        """
+        return await running().network.calls.call(to, method, args, kwargs)
+
+    def send(self, to: Any, method: str, /, *args: Any, **kwargs: Any) -> None:
+        """As `call`, without a reply."""
+        running().network.calls.send(to, method, args, kwargs)
+
+    def stub(self, to: Any) -> Any:
+        """An object on which every method is a `call` of that server."""
+        return _Stub(partial(self.call, to))
+
+    async def serve_asgi(self, app: Any) -> None:
+        """Start an ASGI application, such as FastAPI's, at this server's address."""
+        await running().network.serve_asgi(app, self.address(self.id)[1])
+
+    def import_fresh(self, name: str) -> ModuleType:
+        """Import a module that keeps the Raft in global variables. This server gets its own copy,
+        also of the project's modules that it is the first to import."""
+        if name in sys.modules and name not in running().modules:
+            refuse(f"{name} is imported already: import it only with import_fresh()")
+        known, package = set(sys.modules), name.partition(".")[0]
+        module = importlib.import_module(name)
+        for new in sys.modules.keys() - known:
+            file = getattr(sys.modules[new], "__file__", None) or "<built in>"
+            if new.partition(".")[0] == package or not (is_ours(file) or is_installed(file)):
+                running().modules[new] = sys.modules[new]
+        return module
+
+
+class _Stub:
+    def __init__(self, call: Callable[..., Coroutine[Any, Any, Any]]) -> None:
+        self._call = call
+
+    def __getattr__(self, method: str) -> Callable[..., Coroutine[Any, Any, Any]]:
+        if method.startswith("__"):
+            raise AttributeError(method)
+        return partial(self._call, method)

@@ -1,0 +1,80 @@
+"""Turns the current process into an adapter."""
+
+from __future__ import annotations
+
+import atexit
+import gc
+import logging
+import os
+import sys
+import tempfile
+import warnings
+from functools import cache
+
+from raft_ref import adapter
+from raft_ref.aio.adapter import AsyncioAdapter
+from raft_ref.aio.calibration import calibrate
+from raft_ref.aio.machine import Setup
+from raft_ref.aio.network import grpc, http
+from raft_ref.aio.sandbox import clock, file_functions, guards, patching, randomness, threads
+from raft_ref.aio.sandbox.files import Files
+from raft_ref.aio.server import AsyncioServer
+
+
+@cache
+def install() -> None:
+    """Patch this process for good. `serve` does so, too. Call it before importing a Raft whose
+    import already writes files or connects."""
+    tempfile.gettempdir()  # its first call writes a file
+    initial = Files()
+    for part in clock, randomness, guards, file_functions, threads, http, grpc:
+        part.install()
+    patching.rebind()
+    Files.current = Files.initial = initial
+    atexit.register(setattr, Files, "current", None)
+
+
+def serve(server_type: type[AsyncioServer]) -> None:
+    """Answer raft-ref's requests on standard input, in a process that does nothing else.
+
+    The Raft's prints and logging are dropped, unless ``--option output=FILE`` names a file.
+    """
+    if not (isinstance(server_type, type) and issubclass(server_type, AsyncioServer)):
+        raise TypeError(f"serve() takes a subclass of AsyncioServer, not {server_type!r}")
+    install()
+    Files.current = None
+    randomness.adopt_global_generators()
+    sys.dont_write_bytecode = True
+    # A crash leaves coroutines that were never awaited, and transports that were never closed.
+    warnings.simplefilter("ignore")
+    sys.unraisablehook = lambda _: None
+    gc.disable()  # see `Process.crash`
+    gc.freeze()
+    try:
+        with guards.Watchdog():
+            adapter.serve(server_type.__name__, _Starter(server_type))
+    finally:
+        gc.freeze()  # or the servers' `finally` blocks would run at the exit, on the real files
+
+
+class _Starter:
+    """Makes the servers of an adapter."""
+
+    def __init__(self, server_type: type[AsyncioServer]) -> None:
+        self._type, self.fixed_servers = server_type, server_type.fixed_servers
+        self._setups: dict[str, Setup] = {}
+
+    def __call__(self, node: int, nodes: list[int], options: dict[str, str]) -> AsyncioAdapter:
+        if (key := repr((nodes, options))) not in self._setups:
+            _direct_output(None)
+            calibrate(setup := Setup(self._type, nodes, options))
+            self._setups[key] = setup
+            _direct_output(options.get("output"))
+        return AsyncioAdapter(self._setups[key], node)
+
+
+def _direct_output(path: str | None) -> None:
+    sys.stdout = open(path or os.devnull, "a", 1 if path else -1, "utf-8")  # noqa: SIM115
+    logging.disable(logging.NOTSET if path else logging.CRITICAL)
+    if path:
+        logging.basicConfig(stream=sys.stdout, level=logging.DEBUG, force=True)

@@ -1,0 +1,163 @@
+"""Cuts what a server does into steps that the rules can check.
+
+The rules compare the states before and after one event. But a handler that awaits a write acts in
+later events, and one event may release a lock and so run several handlers. So each step holds the
+work of one handler, and names the request or timeout that it continues.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from dataclasses import dataclass, field
+
+from raft_ref.aio.messages import APPEND, APPEND_REPLY, VOTE, VOTE_REPLY, Message, MessageReader
+from raft_ref.aio.states import Snapshot
+
+
+@dataclass
+class Step:
+    """A change of one server's state, and the messages that it sent meanwhile."""
+
+    before: Snapshot
+    after: Snapshot
+    messages: list[Message] = field(default_factory=list)
+    notes: list[str] = field(default_factory=list)
+    request: Message | None = None
+    """The request that the step handles."""
+
+    @property
+    def raises_term(self) -> bool:
+        """Whether the server enters a later term."""
+        return self.after.current_term > self.before.current_term
+
+    @property
+    def new_vote(self) -> int | None:
+        """The server that gets a vote in this step."""
+        return self.after.voted_for if self.after[:2] != self.before[:2] else None
+
+    def is_halfway(self) -> bool:
+        """Whether the term is new, while the vote or the role may still be that of the old one."""
+        before, after = self.before, self.after
+        is_old = after.voted_for and after.voted_for == before.voted_for
+        return (
+            self.raises_term
+            and not self.messages
+            and after.log == before.log
+            and bool(
+                is_old or after.role == "pre_candidate" or after.role == before.role == "leader"
+            )
+        )
+
+    def excludes(self, state: Snapshot, messages: list[Message]) -> bool:
+        """Whether going on to ``state`` would hide the reason for what the step has done."""
+        before, after = self.before, self.after
+        agrees = any(each.agrees for each in self.messages)
+        if agrees and any(each.agrees for each in messages):
+            return True
+        if self.is_halfway() and state.current_term == after.current_term:
+            return state.log != after.log
+        leads = after.role == "leader"
+        has_acted = (
+            agrees
+            or self.new_vote
+            or before[3:] != after[3:]
+            or (leads and before.role != "leader")
+        )
+        moves_on = state.role != "leader" if leads else state.log != after.log
+        return bool(has_acted) and (moves_on or state[:2] != after[:2])
+
+
+class StepRecorder:
+    """Collects the steps of one start of the server ``node``."""
+
+    def __init__(self, node: int, state: Snapshot, messages: MessageReader) -> None:
+        self._node, self._messages = node, messages
+        self.open = Step(state, state)
+        self.finished = deque[Step]()
+        self._last_in_term = {state.current_term: state}
+        self._last_in_role: dict[tuple[int, str], Snapshot] = {}
+
+    def observe(self, state: Snapshot, messages: list[Message]) -> None:
+        """Add what a callback has done."""
+        last = self.open.after
+        if state.role == "candidate" and not any(each.kind == VOTE for each in messages):
+            # Many Rafts take the role before the election: for pre-votes, or until a task wakes.
+            goes_on = last.role == "candidate" and last.current_term == state.current_term
+            if not goes_on and (state.voted_for != self._node or state[:2] == last[:2]):
+                state = state._replace(role="pre_candidate")
+        if self.open.excludes(state, messages):
+            self._finish()
+        self.open.after = self._last_in_term[state.current_term] = state
+        self._last_in_role[state.current_term, state.role] = state
+        self.open.messages += messages
+
+    def end_event(self, *, is_writing: bool) -> None:
+        """Finish the open step, unless it is empty or a write has interrupted it halfway."""
+        step = self.open
+        is_empty = step.before == step.after and not step.messages and not step.notes
+        if not is_empty and not (is_writing and step.is_halfway()):
+            self._finish()
+
+    def _finish(self) -> None:
+        step, self.open = self.open, Step(self.open.after, self.open.after)
+        step.request = self._request(step)
+        for message in step.messages:
+            message.is_late = self._is_late(message, step.after)
+        self.finished.append(step)
+
+    def _request(self, step: Step) -> Message | None:
+        """The request that explains a step. Judging by the effect works for any handler, also for
+        one that takes its requests from a queue."""
+        before, after = step.before, step.after
+        answered = [each.request for each in step.messages if each.request and each.agrees]
+        requests = [
+            each
+            for each in (*answered, self._messages.arriving, *self._messages.unanswered)
+            if each and each.fields.get("term") == after.current_term
+        ]
+        if step.new_vote not in (None, self._node):
+            votes = (each for each in requests if each.kind == VOTE)
+            return next((each for each in votes if each.peer == step.new_vote), None)
+        if after.role != "leader" and before[3:] != after[3:]:
+            appends = (each for each in requests if each.kind == APPEND)
+            return max(appends, key=lambda each: _fit(each, step), default=None)
+        return next((each for each in answered if each in requests), None)
+
+    def _is_late(self, message: Message, now: Snapshot) -> bool:
+        """Whether the server has moved on from a state in which it could send ``message``. To the
+        others, that is only a delay in the network."""
+        fields, kind = message.fields, message.kind
+        term = fields.get("term", 0)
+        if role := {APPEND: "leader", VOTE: "candidate"}.get(kind):
+            then = self._last_in_role.get((term, role))
+            if then is None or (now.current_term, now.role) == (term, role):
+                return False
+            if kind == APPEND:
+                return _holds(then, message) and fields["leader_commit"] <= then.commit_index
+            return bool(then.term_at(fields["last_log_index"]) == fields["last_log_term"])
+        if (then := self._last_in_term.get(term)) is None or term == now.current_term:
+            return False
+        if kind == APPEND_REPLY and message.agrees and (request := message.request):
+            is_covered = fields["match_index"] <= request.last_index
+            return is_covered and request.fields["term"] == term and _holds(then, request)
+        return kind == VOTE_REPLY and message.agrees and then.voted_for == message.peer
+
+
+def _holds(state: Snapshot, append: Message) -> bool:
+    """Whether a log has the entries of an AppendEntries, and the one before them."""
+    start = append.fields["prev_log_index"]
+    found = state.term_at(start), state.log[start : append.last_index]
+    return found == (append.fields["prev_log_term"], append.fields["entries"])
+
+
+def _fit(append: Message, step: Step) -> tuple[bool, ...]:
+    """How well an AppendEntries explains the change of a follower's log and commit index."""
+    old, new, start = step.before, step.after, append.fields["prev_log_index"]
+    claimed = min(append.fields["leader_commit"], append.last_index)
+    return (
+        old.term_at(start) == append.fields["prev_log_term"],
+        old.log == new.log or (old.log[:start] == new.log[:start] and not _holds(old, append)),
+        old.log == new.log or append.last_index >= len(new.log),
+        _holds(new, append),
+        old.commit_index == new.commit_index or claimed >= new.commit_index,
+    )

@@ -1,0 +1,130 @@
+"""Turns the protocol's timeouts into time that passes at one server.
+
+The kit does not know which timer is which. It fires them in their order, until the server has done
+what the event stands for.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from raft_ref.aio.loop import Timer
+from raft_ref.aio.messages import APPEND, PRE_VOTE, VOTE
+from raft_ref.aio.process import Process
+
+_PUNCTUAL_TICKS = 4
+_PATIENCE, _HORIZON = 8, 200
+"""In election timeouts: the wait before open calls fail, and before an event does nothing."""
+_MOST_TICKS = 50_000
+
+
+def ticks(process: Process, duration: float) -> Iterator[None]:
+    """Fire the timers of the next ``duration`` seconds, and yield after each.
+
+    A task that keeps polling wakes up later and later, as it may on a busy machine.
+    """
+    loop, start = process.loop, process.loop.now
+    for number in range(_MOST_TICKS):
+        if (timer := loop.next_timer()) is None or timer.when > start + duration:
+            return
+        lateness = min((loop.now - start) / 6, 20 * (timer.when - loop.now))
+        is_late = number >= _PUNCTUAL_TICKS and process.traits.reads_clock
+        loop.advance(max(timer.when, loop.now + lateness * is_late))
+        process.settle(on_timer=True)
+        yield
+
+
+def _wait(process: Process) -> Iterator[None]:
+    """As `ticks`, for as long as a server may need to act. Ends if it begins to write."""
+    timeout, jobs = process.traits.election_timeout, process.loop.jobs
+    pending = len(jobs)
+    for duration in _PATIENCE, _HORIZON:
+        for _ in ticks(process, duration * timeout):
+            yield
+            if len(jobs) > pending:
+                if pending or not process.traits.has_periodic_jobs:
+                    return
+                process.finish_jobs()
+                yield
+        if pending:
+            return
+        fail_calls(process)
+        yield
+
+
+def election_timeout(process: Process) -> None:
+    """Let time pass until a non-leader asks for a vote anew, or leads."""
+    if process.state.role == "leader":
+        return
+    for _ in _wait(process):
+        if process.state.role == "leader" or any(
+            each.kind == PRE_VOTE
+            or (each.kind == VOTE and (each.fields["term"], each.peer) not in process.asked)
+            for each in process.sent
+        ):
+            return
+
+
+def heartbeat_timeout(process: Process) -> None:
+    """Let time pass until a leader sends, or steps down."""
+    before, loop, peers = process.state, process.loop, len(process.server.peers)
+    if before.role != "leader":
+        return
+    timeout, newest = process.traits.election_timeout, next(loop.numbers)
+    for _ in _wait(process) if peers else ticks(process, timeout):
+        if process.state.role != "leader" or (not peers and process.state is not before):
+            return
+        if _reached(process):
+            break
+        newest = next(loop.numbers)
+    # Each peer may have a timer of its own. But the new calls must not time out.
+    end = loop.now + timeout
+    while 0 < _reached(process) < peers and (timer := loop.next_timer()):
+        if timer.number > newest or timer.when > end or process.state.role != "leader":
+            return
+        loop.advance(timer.when)
+        process.settle(on_timer=True)
+
+
+def _reached(process: Process) -> int:
+    return len({each.peer for each in process.sent if each.kind == APPEND})
+
+
+def fail_calls(process: Process) -> None:
+    """Let all open calls fail."""
+    for _, fail in process.network.open_calls():
+        fail()
+    process.settle()
+
+
+def call_timeout(process: Process, peer: int) -> None:
+    """Let the oldest open call to ``peer`` fail."""
+    for to, fail in process.network.open_calls():
+        if to == peer:
+            fail()
+            process.settle()
+            return
+
+
+def request_timeout(process: Process) -> None:
+    """Let all open calls fail, and end the long waits of a leader's tasks for single peers. These
+    are backoffs, or timeouts of calls that the Raft matches by itself."""
+    fail_calls(process)
+    soon = process.loop.now + process.traits.election_timeout
+    contacted = {each.peer for each in process.sent}
+
+    def is_backoff(timer: Timer) -> bool:
+        peers = timer.owner.peers if timer.owner else set()
+        return timer.when > soon and len(peers) == 1 and peers.isdisjoint(contacted)
+
+    if process.state.role == "leader" and len(process.server.peers) > 1:
+        process.loop.fire_early(is_backoff)
+        process.settle()
+
+
+def await_poll(process: Process) -> None:
+    """Let a short time pass, until the server acts on a message that it has only queued."""
+    before = process.state
+    for _ in ticks(process, process.traits.election_timeout / 2):
+        if process.sent or process.state is not before or process.loop.jobs:
+            return

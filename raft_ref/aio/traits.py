@@ -1,0 +1,32 @@
+"""The traits of a Raft that `calibration` finds out, so that the user need not declare them."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+
+
+@dataclass
+class Traits:
+    """The traits of one Raft. They change only while `is_learning`."""
+
+    is_learning: bool = True
+    offsets: dict[str, int] = field(default_factory=dict)
+    """What to add to each kind of index, so that the first entry has index 1."""
+    election_timeout: float = 60.0
+    """The shortest time from a start to an election."""
+    reads_clock: bool = True
+    """False if it counts its wake-ups, so that late ones do not bring an election nearer."""
+    listens: bool = False
+    stores: bool = False
+    writes_files: bool = False
+    appends_noop: bool = False
+    has_periodic_jobs: bool = False
+    replies_on_connection: bool = False
+    """Whether a reply uses the connection of its request."""
+    polled: set[str] = field(default_factory=set)
+    """The kinds of messages that a server acts on only after a short sleep."""
+
+    def learn_offset(self, name: str, offset: int) -> None:
+        """Keep the first plausible offset of a kind of index."""
+        if self.is_learning and abs(offset) <= 1:
+            self.offsets.setdefault(name, offset)

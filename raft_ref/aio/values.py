@@ -1,0 +1,65 @@
+"""Reads the fields of a message or entry, whatever its class and its style of names."""
+
+from __future__ import annotations
+
+import dataclasses
+import enum
+from collections.abc import Iterable, Mapping
+from functools import lru_cache
+from typing import Any
+
+SCALARS = frozenset({int, bool, float, str, bytes, type(None)})
+
+
+@lru_cache(maxsize=4096)
+def normalized(name: object) -> str:
+    """A name in lower case, with only its letters and digits.
+
+    >>> normalized("prevLogIndex") == normalized("prev_log_index")
+    True
+    """
+    text = name.decode("latin-1") if isinstance(name, bytes) else str(name)
+    return "".join(filter(str.isalnum, text.lower()))
+
+
+def fields_of(value: Any) -> Mapping[Any, Any] | None:
+    """The fields of a dict, named tuple, protocol buffer or other record; None for the rest."""
+    kind = type(value)
+    if kind is dict:
+        return value  # type: ignore[no-any-return]
+    if kind in SCALARS or kind in (list, tuple) or isinstance(value, enum.Enum | type):
+        return None
+    if isinstance(value, Mapping):
+        return value
+    names: Iterable[str]
+    if hasattr(kind, "ListFields"):
+        fields = value.DESCRIPTOR.fields
+        names = [each.name for each in fields if not each.has_presence or value.HasField(each.name)]
+    elif dataclasses.is_dataclass(kind):
+        names = kind.__dataclass_fields__
+    elif hasattr(kind, "_fields"):
+        names = kind._fields
+    elif getattr(value, "__dict__", None):
+        return vars(value)
+    else:
+        names = [name for base in kind.__mro__ for name in vars(base).get("__slots__", ())]
+    return {name: getattr(value, name, None) for name in names if name[:2] != "__"} or None
+
+
+def as_json(value: Any) -> Any:
+    """The ``default`` of `json.dumps` for any value."""
+    if isinstance(value, bytes | bytearray):
+        return value.decode("latin-1")
+    if isinstance(value, enum.Enum):
+        return value.value
+    if (fields := fields_of(value)) is not None:
+        return dict(fields)
+    return [*value] if isinstance(value, Iterable) else str(value)
+
+
+def first(fields: Mapping[str, Any], names: Iterable[str], default: Any = None) -> Any:
+    """The value of the first of the ``names`` that has one."""
+    for name in names:
+        if (value := fields.get(name)) is not None:
+            return value
+    return default

@@ -1,0 +1,78 @@
+"""The ways in which the Raft stores its state. All servers use the same paths."""
+
+import asyncio
+import json
+import os
+import shelve
+import sqlite3
+from pathlib import Path
+
+
+class Memory:
+    is_slow = False
+
+    def __init__(self, disk):
+        self.disk = disk
+
+    def load(self):
+        return self.disk.get("state")
+
+    def write(self, state):
+        self.disk["state"] = state
+
+    async def save(self, state):
+        if self.is_slow:
+            await asyncio.to_thread(self.write, state)
+        else:
+            self.write(state)
+
+
+class Threaded(Memory):
+    is_slow = True
+
+
+class Nothing(Memory):
+    def write(self, state):
+        pass
+
+
+class File(Memory):
+    path, sync = Path("data/state.json").absolute(), os.fsync
+
+    def load(self):
+        self.path.parent.mkdir(parents=True, exist_ok=True)
+        return json.loads(self.path.read_text()) if self.path.exists() else None
+
+    def write(self, state):
+        with open("data/state.new", "w") as file:
+            json.dump(state, file)
+            file.flush()
+            self.sync(file.fileno())
+        os.replace("data/state.new", self.path)
+
+
+class Unsynced(File):
+    def sync(self, descriptor):
+        pass
+
+
+class Shelf(Memory):
+    def load(self):
+        self.disk = shelve.open("state")  # noqa: S301, SIM115
+        return super().load()
+
+    def write(self, state):
+        super().write(state)
+        self.disk.sync()
+
+
+class Sqlite(Threaded):
+    def load(self):
+        self.database = sqlite3.connect("state.db", check_same_thread=False)
+        self.database.execute("CREATE TABLE IF NOT EXISTS state (id PRIMARY KEY, value)")
+        row = self.database.execute("SELECT value FROM state").fetchone()
+        return row and json.loads(row[0])
+
+    def write(self, state):
+        with self.database:
+            self.database.execute("REPLACE INTO state VALUES (1, ?)", [json.dumps(state)])
