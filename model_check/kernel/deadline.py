@@ -161,8 +161,15 @@ def enforced(deadline: Deadline | None) -> Iterator[None]:
         yield
         return
 
+    is_winding_up = False
+
     def on_alarm(_signal: int, _frame: FrameType | None) -> None:
+        nonlocal is_winding_up
         signal.setitimer(signal.ITIMER_REAL, REPEAT)
+        if deadline.ended is not None and not is_winding_up:
+            # The work has noticed, and collects its results. An exception now would lose them.
+            is_winding_up = True
+            return
         deadline.check()
         signal.setitimer(signal.ITIMER_REAL, RECHECK)
 

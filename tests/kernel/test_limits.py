@@ -159,6 +159,15 @@ def test_the_signal_of_a_deadline_is_repeated_until_the_work_ends(monkeypatch):
     assert signal.getsignal(signal.SIGALRM) == before
 
 
+def test_work_that_has_noticed_the_deadline_gets_time_to_collect_its_results(monkeypatch):
+    monkeypatch.setattr(signal, "setitimer", lambda *_: None)
+    with enforced(limit := Deadline(0)):
+        limit.interrupted(OutOfTime("the budget"))
+        signal.raise_signal(signal.SIGALRM)
+        with pytest.raises(OutOfTime):
+            signal.raise_signal(signal.SIGALRM)
+
+
 def test_another_thread_leaves_the_signals_alone():
     seen = []
 

@@ -8,14 +8,15 @@ from model_check.kernel.deadline import Deadline
 def out_of_time_when(phase: str, *, times: int = 1, late: float = 0.5) -> Deadline:
     """The time runs out as soon as a phase has begun whose name begins with ``phase``, the
     ``times``-th of them, and it is ``late`` seconds after the deadline then."""
-    begun, now = 0, 0.0
+    long_before = -1e5  # so that no real alarm, which is set by the time left, comes at random
+    begun, now = 0, long_before
 
     def note(name: str) -> None:
         nonlocal begun, now
         begun += name.startswith(phase)
-        now = 0.0 if begun < times else 1.0 + late
+        now = long_before if begun < times else 1.0 + late
 
-    return Deadline(1.0, clock=lambda: now, on_phase=note)
+    return Deadline(1.0, started=0.0, clock=lambda: now, on_phase=note)
 
 
 def interrupted_when(phase: str) -> Deadline:
