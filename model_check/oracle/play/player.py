@@ -227,6 +227,7 @@ class Player:
             own = driver.coverage
             driver.coverage = Coverage(
                 steps=own.steps,
+                sent=own.sent,
                 contests=own.contests,
                 reached=own.reached,
                 undecided=own.undecided,
