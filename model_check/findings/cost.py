@@ -142,11 +142,13 @@ class Cost:
     check need show it."""
     promise: str = ""
     """The name of the library's promise, if the cause is that it is broken."""
+    together_with: tuple[str, ...] = ()
+    """The rules of other causes that the worst run breaks, too. Its harm may need them."""
 
     @property
     def order(self) -> tuple[int, int]:
         """A sort key that puts the worst cause first."""
-        is_safe = all(map(risks_no_data, self.rules))
+        is_safe = all(map(risks_no_data, self.rules)) and not self.promise
         return COST_KINDS.index(self.kind), rank(self.violated[0]) if self.violated else is_safe
 
     @property
@@ -179,6 +181,12 @@ class Cost:
         harm = "; ".join(self.recorded_harm)
         return harm and f"on record, not searched again: {harm}"
 
+    @property
+    def together_text(self) -> str:
+        """`together_with` in words; empty without any."""
+        rules = ", ".join(self.together_with)
+        return rules and f"together with {rules} of another cause"
+
     def including(self, milder: Cost) -> Cost:
         """Return this cost together with that of a ``milder`` cause, which is the same bug."""
         failing = self if TOTALITY in self.violated else milder
@@ -186,6 +194,7 @@ class Cost:
             self,
             rules=tuple(dict.fromkeys((*self.rules, *milder.rules))),
             violated=tuple(sorted({*self.violated, *milder.violated}, key=rank)),
+            together_with=tuple(rule for rule in self.together_with if rule not in milder.rules),
             steps=self.steps + milder.steps,
             stopped_by=self.stopped_by or milder.stopped_by,
             recorded_harm=self.recorded_harm or milder.recorded_harm,
@@ -201,6 +210,8 @@ class Cost:
     def __str__(self) -> str:
         """All consequences, and how far a worse one was looked for."""
         found = [*dict.fromkeys(map(self._words, self.violated))]
+        if found and self.together_with:
+            found[0] += f", {self.together_text}"
         is_final = bool(found) and self.violated[0] in DATA_DAMAGE
         is_searched = self.steps or self.stopped_by or not found
         if is_searched and not is_final:

@@ -11,15 +11,23 @@ from collections.abc import Collection, Sequence
 from typing import Literal, TypeAlias
 
 from model_check.findings.cost import SAFETY_VIOLATIONS, risks_no_data
-from model_check.findings.promises import PROGRESS_PROMISE
+from model_check.findings.promises import MINOR_PROMISE, PROGRESS_PROMISE
 from model_check.findings.stall import PROGRESS
 from model_check.kernel.monitor import TOTALITY
 
 Severity: TypeAlias = Literal[
-    "SAFETY BUG", "CRASH", "EXCEPTION", "PROGRESS BUG", "FAILED TEST", "BROKEN RULE", "minor"
+    "SAFETY BUG",
+    "CRASH",
+    "EXCEPTION",
+    "PROGRESS BUG",
+    "FAILED TEST",
+    "BROKEN RULE",
+    "BROKEN PROMISE",
+    "minor",
 ]
 """The label that says how bad a cause is. `BROKEN RULE`: a step breaks a rule of Raft, so harm is
-possible, but no run shows it. `minor`: the broken rule serves only liveness."""
+possible, but no run shows it. `BROKEN PROMISE`: a step contradicts the documentation, and nothing
+has searched for the harm. `minor`: the broken rule serves only liveness."""
 
 
 def severity_of(names: Sequence[str], harmful: Collection[str] = ()) -> Severity:
@@ -36,7 +44,9 @@ def severity_of(names: Sequence[str], harmful: Collection[str] = ()) -> Severity
     if PROGRESS in names or PROGRESS_PROMISE in names:
         return "PROGRESS BUG"
     is_safe = all(risks_no_data(name) and name not in harmful for name in names)
-    return "minor" if is_safe else "BROKEN RULE"
+    if not is_safe:
+        return "BROKEN RULE"
+    return "BROKEN PROMISE" if MINOR_PROMISE in names else "minor"
 
 
 def severity_class(name: str) -> int:

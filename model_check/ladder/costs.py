@@ -203,6 +203,9 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
             else (),
             promise=names[0].partition(": ")[2] if is_promise(names[0]) else "",
             lesser=tuple((name, harm.words) for name, harm in best.items() if harm),
+            together_with=violated_by(
+                name for name in self._groups.blame(worst).blamed_on if name not in names
+            ),
             hangs=any(map(has_hung, failures)),
             survives=bool(survived) and all(survived),
         )

@@ -162,9 +162,8 @@ class FindingGroups(Generic[CounterexampleT]):
         violates_property = (
             reported.names[0] in SAFETY_VIOLATIONS and reported.names[0] not in RULES_BY_ID
         )
-        follows_harm = (
-            not violates_property and earlier_harm(run.initial, steps, checker) is not None
-        )
+        earlier = earlier_harm(run.initial, steps, checker)
+        follows_harm = not violates_property and earlier is not None
         # A vote that is sent before it is on disk, say, has an effect only if the voter restarts.
         # The rule that the finding itself reports is a suspect in any case.
         effective = effective_breaches(breaches, steps)
@@ -176,6 +175,11 @@ class FindingGroups(Generic[CounterexampleT]):
         ]
         if violates_property and are_liveness_rules(breach.rule.id for breach in suspects):
             suspects = breaches  # liveness rules alone cannot explain a violation of safety
+        if violates_property and earlier:
+            # Under two leaders, say, correct servers break rules, too. The fault lies before that.
+            before = [breach for breach in suspects if breach.action <= earlier[0]]
+            if not are_liveness_rules(breach.rule.id for breach in before):
+                suspects = before
         is_explained = isinstance(stall := run.violation, Stall) and (
             follows_harm or any(breach.action <= stall.begins for breach in suspects)
         )

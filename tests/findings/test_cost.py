@@ -21,7 +21,8 @@ def cost(*violated, **fields):
         (["Progress"], "PROGRESS BUG"),
         (["ProgressPromise"], "PROGRESS BUG"),
         ([MINOR, "MEMBERS-LATEST"], "BROKEN RULE"),
-        ([MINOR, "MinorPromise"], "minor"),
+        ([MINOR, "MinorPromise"], "BROKEN PROMISE"),
+        ([MINOR], "minor"),
     ],
 )
 def test_the_worst_violation_decides_the_severity(names, severity):

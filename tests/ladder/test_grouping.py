@@ -47,6 +47,8 @@ def groups_of(*findings):
         (finding(HARM, ONCE, SELF), [], [ONCE, SELF]),
         (finding(HARM, ONCE, SELF), [ONCE], [ONCE]),
         (finding(HARM, ONCE, SELF, accepted=1), [], [SELF]),
+        (finding(HARM, ONCE, SELF, earlier=(1, HARM)), [SELF], [ONCE]),
+        (finding(HARM, MINOR, SELF, earlier=(1, HARM)), [], [SELF]),
         (finding(HARM, DURABLE, SELF), [], [SELF]),
         (finding(HARM, DURABLE, MINOR), [], [DURABLE]),
         (finding(HARM, MINOR, ONCE), [MINOR], [MINOR, ONCE]),

@@ -95,3 +95,16 @@ def test_joint_harm_merges_only_the_causes_that_it_needs():
         Blame("LogMatching", (ONCE, SELF)),
     ]
     assert [cause.positions for cause in causes.all_causes(blames)] == [[0, 1, 3], [2]]
+
+
+def test_distinct_bugs_stay_apart_although_they_do_harm_together():
+    rules = "RESTART-VOTE", "FOLLOWER-SPLICE-CONFLICT"
+    blames = [*(Blame(rule, (rule,)) for rule in rules), Blame("LogMatching", rules[::-1])]
+    assert [cause.positions for cause in causes.all_causes(blames)] == [[0], [1, 2]]
+
+
+@pytest.mark.parametrize(
+    ("routine", "blamed"), [([], (ONCE, SELF)), ([ONCE], (SELF,)), ([ONCE, SELF], (ONCE, SELF))]
+)
+def test_a_routine_rule_is_not_merged_with_another_rule_of_its_step(routine, blamed):
+    assert causes.rules_to_blame(SELF, [breach(ONCE), breach(SELF)], routine) == blamed

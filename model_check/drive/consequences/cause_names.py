@@ -43,6 +43,11 @@ def violated_by(cause_names: Iterable[str]) -> tuple[str, ...]:
     return tuple(dict.fromkeys(name.partition(_NUMBER_SEPARATOR)[0] for name in cause_names))
 
 
+def topics(cause_names: Iterable[str]) -> set[str]:
+    """Return the groups of the rules that these names stand for, such as ``restart``."""
+    return {*map(_group, violated_by(cause_names))}
+
+
 class CauseNames:
     """Names the causes of violations, given the ``signatures`` of the findings. The first cause
     that breaks a rule has the rule's id, and a further cause adds a number."""

@@ -21,6 +21,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import Any, NamedTuple
 
+from model_check.drive.consequences.cause_names import topics
 from model_check.drive.consequences.monitor import ConsequenceChecker
 from model_check.drive.goals import GoalDriver, RunEnded
 from model_check.drive.run import Run, RunMove
@@ -198,7 +199,9 @@ def _breaches_behind_rule(
         sources = [breach for breach in earlier if not breach.rule.serves_liveness]
     if sources:  # only one is taken, so that this finding cannot merge two causes
         return [sources[0], last]
-    return [breach for breach in breaches if breach.action == last.action]
+    # A routine rule is broken in the steps of many other bugs, and would merge them all.
+    same_step = (breach for breach in breaches if breach.action == last.action)
+    return [breach for breach in same_step if (breach.rule.id in routine) == (name in routine)]
 
 
 def earlier_liveness_rules(
@@ -294,8 +297,9 @@ def all_causes(blames: Sequence[Blame]) -> list[SharedCause]:
     """Return `single_causes`, with the findings that involve several causes assigned, too.
 
     Such a finding goes to a cause that does as much harm alone. If there is no such cause, the
-    causes do the harm together, and are merged. For example, a lost commit is blamed on A and B. If
-    A also loses a commit alone, the finding goes to A. If neither does, A and B become one cause.
+    causes do the harm together, and the finding goes to the cause that its run shows first. Only
+    causes of the same topic are merged with that cause. For example, a forgotten term and a
+    forgotten vote are probably one bug; a forgotten vote and a wrong truncation are two.
     """
 
     def worst_rank(positions: Iterable[int]) -> int:
@@ -308,7 +312,11 @@ def all_causes(blames: Sequence[Blame]) -> list[SharedCause]:
     for position in sorted(joint, key=lambda position: (worst_rank([position]), position)):
         involved = [cause for cause in causes if {*cause.names} & {*blames[position].blamed_on}]
         worst = min(involved, key=lambda cause: worst_rank(cause.positions))
-        involved = [worst] if worst_rank(worst.positions) <= worst_rank([position]) else involved
+        if worst_rank(worst.positions) <= worst_rank([position]):
+            involved = [worst]
+        else:
+            first = next(each for each in involved if blames[position].blamed_on[0] in each.names)
+            involved = [each for each in involved if topics(each.names) & topics(first.names)]
         names = tuple(name for cause in involved for name in cause.names)
         positions = sorted(
             [position, *(member for cause in involved for member in cause.positions)]

@@ -70,7 +70,9 @@ def harmful_rules(costs: Iterable[Cost | None]) -> frozenset[str]:
     """Return the rules that some run breaks on its way to harm. The output never labels these
     rules as minor."""
     harmful = (cost for cost in costs if cost and cost.violated)
-    return frozenset(name for cost in harmful for name in (*cost.tolerated, *cost.rules))
+    return frozenset(
+        name for cost in harmful for name in (*cost.tolerated, *cost.rules, *cost.together_with)
+    )
 
 
 def decisive_breach(
@@ -217,6 +219,8 @@ class ExplainedRun:
     def _details_of_harm(self) -> str:
         """Return what follows the harm in a summary: how it shows, and the broken rules."""
         breaks = f"breaks {', '.join(self._rules)}" if self._rules else ""
+        if breaks and self.cost and self.cost.together_with:
+            breaks += f", {self.cost.together_text}"
         if self._violation.property == TOTALITY:
             symptom = brief_crash_line(self._violation.explanation)
         elif isinstance(self._violation, Stall):
@@ -266,6 +270,7 @@ class ExplainedRun:
         if age := age_of(self.run.initial):
             yield "start", f"all servers begin in {age}"
         yield from (("also breaks", name) for name in rules[1:])
+        yield "harmful", self.cost.together_text if self.cost else ""
         yield from self._notes()
         if violation.property == TOTALITY:
             yield from crash_rows(violation.explanation)
@@ -301,7 +306,11 @@ class ExplainedRun:
             return cost.recorded_harm_text
         if cost.stopped_by is not None:
             return f"the search for harm did not finish: {cost.stopped_by}"
+        if cost.promise:
+            return "not searched for, so it may be worse than this run shows"
         found = "nothing worse" if self.harm else "no harm"
+        if not self.harm and any(rule in self.harmful for rule in cost.rules):
+            found += " of this cause alone"
         return f"{found} found in {cost.steps:,} steps" if cost.steps else ""
 
     def _last_mark_of_stall(self, stall: Stall) -> str:
