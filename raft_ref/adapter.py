@@ -231,6 +231,11 @@ class AdapterServer(ABC):
         """The promises broken since the last call, each with ``promise`` and ``details``."""
         return []
 
+    def continues(self) -> Json | None:
+        """The earlier event with which the last step went on, as a handler does after an
+        ``await``; see ``continues`` in the protocol."""
+        return None
+
     def step_notes(self) -> list[str]:
         """Remarks on the last event, such as a place in the source. A printed run shows them, and
         no rule reads them."""
@@ -471,6 +476,8 @@ def _outputs(server: AdapterServer, kind: str) -> Json:
         )
     if broken := server.broken_promises():
         outputs["broken"] = broken
+    if _reports(server, "continues") and (earlier := server.continues()):
+        outputs["continues"] = earlier
     if notes := server.step_notes():
         outputs["notes"] = notes
     return outputs

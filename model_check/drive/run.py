@@ -54,6 +54,8 @@ _CLOCKS, _IDS = BoundedClockDrift(), UniqueIds()
 """The assumptions that limit which events may occur: a lease expires before the timers of the
 followers that granted it, and (if the servers require it) a removed server is never added again."""
 
+MOST_DUE_EVENTS = 64
+"""The number of events after which a restart no longer waits for a busy server, and is omitted."""
 NEW_COMMAND = ClientRequest("v?")
 """A placeholder for a fresh command. `Run.moves_for` replaces it with the next of v1, v2, ..."""
 
@@ -284,6 +286,9 @@ class Run(Generic[MessageT]):
         possible = self._adapted(node, event) if type(event) in self.servers.events else None
         if possible is None:
             return
+        if isinstance(event, Restart):
+            yield from self._restart_moves(RunMove(node, event))
+            return
         if self._timers is not None and isinstance(event, ContactLost | ElectionTimeout):
             # A receipt is (follower, term, round) of a heartbeat on which a lease may rest.
             last_rounds = dict(
@@ -295,6 +300,16 @@ class Run(Generic[MessageT]):
             if any(receipt[0] == node for receipt in self._timers.received):
                 return
         yield RunMove(node, possible)
+
+    def _restart_moves(self, restart: RunMove[MessageT]) -> Iterator[RunMove[MessageT]]:
+        """Yield the due events of a server while it is busy, and then ``restart``."""
+        for _ in range(MOST_DUE_EVENTS):
+            if not self.servers.is_busy(state := self.states[restart.node - 1]):
+                yield restart
+                return
+            yield RunMove(restart.node, self.servers.due(state)[0])
+            if self.states[restart.node - 1] is state:  # the caller has not taken that move
+                return
 
     def _custom_moves(
         self, move: RunMove[MessageT], custom: CustomEvent

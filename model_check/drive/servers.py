@@ -202,6 +202,10 @@ class Servers(ABC, Generic[MessageT]):
         """The number of items that wait for a server's apply thread."""
         return 0
 
+    def is_busy(self, state: NodeState) -> bool:
+        """Whether a server must take its `due` events before it can crash."""
+        return False
+
     def due(self, state: NodeState) -> Sequence[EnvironmentEvent]:
         """The calls that a server awaits from its application, the most urgent first."""
         return ()

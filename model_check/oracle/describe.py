@@ -12,6 +12,7 @@ from model_check.kernel.counterexample import Moment
 from model_check.kernel.node import Outcome
 from model_check.oracle.adapter.observed import (
     Arrival,
+    Continued,
     ForeignEvent,
     ForeignMoment,
     ForeignOutput,
@@ -386,7 +387,14 @@ def describe_output(output: Output | ForeignOutput | Released) -> str:
             return f"refuses the change: {reason.replace('_', ' ')}"
         case ClientAnswer():
             return f"answers: {output}"
-        case BrokenPromise() | Appended() | ResetElectionTimer() | TimerUnobserved() | Released():
+        case (
+            BrokenPromise()
+            | Continued()
+            | Appended()
+            | ResetElectionTimer()
+            | TimerUnobserved()
+            | Released()
+        ):
             return str(output) if isinstance(output, BrokenPromise) else ""
         case _:
             assert_never(output)

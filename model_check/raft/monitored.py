@@ -105,9 +105,10 @@ class MonitoredNode(Node[NodeState, E, O, M]):
     def outcomes(
         self, node: NodeId, state: NodeState, event: E
     ) -> tuple[Outcome[NodeState, O, M], ...]:
-        known, observed = self._known(node, state), self._observe_event(event)
+        known = self._known(node, state)
 
         def kept(outcome: Outcome[NodeState, O, M]) -> Evidence:
+            observed = self._observe_event(self._handled_event(event, outcome.outputs))
             outputs = self._observed_outputs(outcome.outputs)
             return updated_evidence(known, observed, outcome.state, outputs).only(self._kept)
 
@@ -115,6 +116,10 @@ class MonitoredNode(Node[NodeState, E, O, M]):
             replace(outcome, state=monitored(outcome.state, kept(outcome)))
             for outcome in self._node.outcomes(node, server_of(state), event)
         )
+
+    def _handled_event(self, event: E, outputs: tuple[O, ...]) -> E:
+        """The event that a step handles; servers that go on with earlier events override this."""
+        return event
 
     def _observed_outputs(self, outputs: tuple[O, ...]) -> tuple[Output, ...]:
         """The outputs as the monitor sees them; servers with other outputs override this."""

@@ -18,6 +18,7 @@ from model_check.findings.promises import BrokenPromise, OpenCall
 from model_check.findings.settings import SettingValue
 from model_check.kernel.counterexample import Moment, Replay
 from model_check.kernel.node import Outcome, T
+from model_check.oracle.adapter.continuations import ContinuedDelivery
 from model_check.oracle.adapter.custom import NO_DECLARATIONS, CustomDeclarations
 from model_check.oracle.adapter.declarations import (
     ELECTION_TIMER,
@@ -60,6 +61,7 @@ from model_check.oracle.wire.values import optional_members
 from model_check.raft.custom_events import EventDeclaration, as_custom
 from raft_ref import (
     Apply,
+    ElectionTimeout,
     Follower,
     Leader,
     NodeId,
@@ -118,6 +120,8 @@ class ObservedState(ReportedState):
     open_calls: tuple[OpenCall, ...] = ()
     members_on_arrival: bool = False
     """Whether the adapter declares `MEMBERS_ON_ARRIVAL`."""
+    is_busy: bool = False
+    """Whether the server must take its `due` events before it can crash."""
 
     @property
     def outstanding_writes(self) -> int:
@@ -169,6 +173,13 @@ class ForeignSend:
     and waits for the disk. ``released``: it has waited, and left in this step."""
 
 
+@monitor_record
+class Continued:
+    """The step goes on with an earlier event, and the rules take it for that event."""
+
+    event: Arrival | ElectionTimeout
+
+
 ForeignEvent: TypeAlias = EnvironmentEvent | Arrival
 ForeignOutput: TypeAlias = (
     ForeignSend
@@ -180,6 +191,7 @@ ForeignOutput: TypeAlias = (
     | ClientAnswer
     | BrokenPromise
     | TimerOutput
+    | Continued
 )
 ForeignOutcome: TypeAlias = Outcome[ObservedState, ForeignOutput, ForeignMessage]
 ForeignMoment: TypeAlias = Moment[ObservedState, ForeignEvent, ForeignOutput, ForeignMessage]
@@ -222,6 +234,8 @@ def _translated(
     provided: frozenset[str],
     harmless_kinds: frozenset[str],
 ) -> ObservedState:
+    if part.busy and not part.due:
+        raise AdapterProtocolError("state.busy needs an event in state.due, which ends the wait")
     persistent = persistent_state("state", part, provided)
     disk, waiting = (None, ()) if isinstance(part.disk, UnsetType) else _disk(part.disk, provided)
     return ObservedState(
@@ -243,6 +257,7 @@ def _translated(
         waiting=waiting,
         due=custom.due(part.due) if part.due else (),
         offered=custom.offered(part.offered) if part.offered else (),
+        is_busy=part.busy,
         open_calls=custom.open_calls(part.open_calls) if part.open_calls else (),
     )
 
@@ -315,6 +330,26 @@ def reported_outputs(
             "the reply has the field 'answers', which init_ok does not list in reports"
         )
     return applied, redirect, restored, tuple(answers), tuple(map(_answer, reply.answers))
+
+
+def reported_continuation(reply: EventReply, node: NodeId) -> Continued | None:
+    """The earlier event with which the step of ``node`` goes on, if any.
+
+    Raises:
+        AdapterProtocolError: if that is a message to another server.
+    """
+    if not isinstance(reply.continues, ContinuedDelivery):
+        return None if reply.continues is None else Continued(ElectionTimeout())
+    if (part := reply.continues.message).destination != node:
+        raise AdapterProtocolError(
+            f"server {node} continues a message to server {part.destination}"
+        )
+    return Continued(Arrival(foreign_message(part, part.source)))
+
+
+def late_messages(reply: EventReply) -> tuple[ForeignMessage, ...]:
+    """The messages in ``reply`` that the server has created in an earlier state."""
+    return tuple([message_in(part) for part in reply.messages if part.late])
 
 
 def reported_timer(reply: EventReply, provided: frozenset[str]) -> TimerEffect:
@@ -432,6 +467,11 @@ def observed_event(event: ForeignEvent, state: NodeState | None = None) -> Obser
     if message.source == message.destination:  # its own read has begun already
         return HarmlessMessage(event.message.source, event.message.kind)
     return Receive(message)
+
+
+def handled_event(event: ForeignEvent, outputs: Sequence[ForeignOutput]) -> ForeignEvent:
+    """The event that a step with these outputs handles: ``event``, unless it is `Continued`."""
+    return outputs[0].event if outputs and isinstance(outputs[0], Continued) else event
 
 
 def leaving(outputs: Iterable[ForeignOutput]) -> tuple[ForeignMessage, ...]:

@@ -117,6 +117,7 @@ class AdapterProcess:
                     stderr=subprocess.PIPE,
                     bufsize=0,
                     process_group=0,
+                    env={"PYTHONHASHSEED": "0", **os.environ},  # it decides the order of sets
                 )
                 self._guard = _ProcessGuard(self._process)
         except OSError as error:

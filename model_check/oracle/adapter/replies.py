@@ -12,6 +12,7 @@ import msgspec
 from msgspec import UNSET, Meta, Struct, UnsetType
 
 from model_check.findings.promises import LibraryPromise
+from model_check.oracle.adapter.continuations import ContinuationPart
 from model_check.oracle.adapter.custom import (
     BrokenPromisePart,
     CustomDeclarations,
@@ -219,6 +220,7 @@ class EventReply(AdapterReply, frozen=True, kw_only=True):
     notes: tuple[str, ...] = ()
     """Remarks on the step, for the reader of a run."""
     election_timer: TimerEffect = "kept"
+    continues: ContinuationPart | None = None
 
     def all_messages(self) -> list[MessagePart]:
         """The messages that have left the server, and those that wait for its disk."""

@@ -102,3 +102,5 @@ class StatePart(StoredPart, frozen=True, kw_only=True):
     offered: tuple[ListedEventPart, ...] = ()
     """The custom events that matter in this state."""
     open_calls: tuple[OpenCallPart, ...] = ()
+    busy: bool = False
+    """Whether the server must take its due events before it can crash."""

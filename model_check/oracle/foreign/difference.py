@@ -57,6 +57,7 @@ def _as_reply(step: ForeignStep) -> dict[str, object]:
             {"promise": broken.promise.name, "details": broken.details} for broken in step.broken
         ],
         "election_timer": step.timer,
+        "continues": step.continues and repr(step.continues.event),
         "fingerprint": step.state.fingerprint,
     }
 

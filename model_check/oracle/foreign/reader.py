@@ -17,7 +17,9 @@ from model_check.oracle.adapter.observed import (
     ForeignOutcome,
     ObservedState,
     foreign_message,
+    late_messages,
     observed_state,
+    reported_continuation,
     reported_outputs,
     reported_timer,
 )
@@ -128,6 +130,8 @@ class StepReader:
             *reported_outputs(reply, self._provided),
             broken=broken,
             timer=reported_timer(reply, self._provided),
+            continues=reported_continuation(reply, node),
+            late=late_messages(reply),
         )
 
     def _interned(self, messages: list[ForeignMessage]) -> tuple[ForeignMessage, ...]:
@@ -208,6 +212,8 @@ def step_in(reply: EventReply, node: NodeId, cluster: Cluster) -> ForeignStep:
             *reported_outputs(reply, provided),
             broken=cluster.init.custom.broken(reply.broken),
             timer=reported_timer(reply, provided),
+            continues=reported_continuation(reply, node),
+            late=late_messages(reply),
         )
     except AdapterProtocolError as error:
         raise cluster.failed(str(error), reply) from None

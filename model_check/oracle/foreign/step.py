@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
+from dataclasses import field, replace
 from itertools import takewhile
 from typing import TypeVar, cast
 
 from model_check.findings.promises import BrokenPromise, broken_promises
 from model_check.kernel.node import Outcome
 from model_check.oracle.adapter.observed import (
+    Continued,
     ForeignEvent,
     ForeignOutcome,
     ForeignOutput,
@@ -16,6 +17,7 @@ from model_check.oracle.adapter.observed import (
     ObservedState,
     allows_sole_voter,
     as_core_output,
+    handled_event,
     leaving,
     lost_reads,
     observed_event,
@@ -31,6 +33,8 @@ from raft_ref import (
     ApplyTurn,
     ChangeRequest,
     Compact,
+    ElectionTimeout,
+    HeartbeatTimeout,
     Leader,
     LeaseExpired,
     NodeId,
@@ -39,6 +43,7 @@ from raft_ref import (
     Output,
     ReadReady,
     ReadRequest,
+    RequestTimeout,
     Restart,
     Restore,
 )
@@ -67,6 +72,9 @@ class ForeignStep:
     """How the server failed, if it did. The step has no other effect then."""
     broken: tuple[BrokenPromise, ...] = ()
     timer: TimerEffect = "kept"
+    continues: Continued | None = None
+    late: tuple[ForeignMessage, ...] = field(default=(), compare=False)
+    """The `messages` that were created in an earlier state."""
 
 
 def without_fingerprint(step: ForeignStep) -> ForeignStep:
@@ -89,6 +97,7 @@ def step_in_outcome(outcome: ForeignOutcome) -> ForeignStep:
         outcome.failure,
         tuple(broken_promises(outputs)),
         timer_effect(outputs),
+        next((output for output in outputs if isinstance(output, Continued)), None),
     )
 
 
@@ -100,10 +109,12 @@ def kind_of_failure(failure: str) -> str:
 def can_occur(event: EnvironmentEvent, state: ObservedState) -> bool:
     """Whether the protocol allows ``event``: only an outstanding write can be completed, only an
     entry of the log compacted, only a leader's lease expire, only a backlog be applied; and a read
-    needs a free number. For changes, see `allows_sole_voter`.
+    needs a free number. A busy server does not restart. For changes, see `allows_sole_voter`.
     """
     if isinstance(event, ChangeRequest):
         return len(event.members.voters) > 1 or allows_sole_voter(state)
+    if isinstance(event, Restart):
+        return not state.is_busy
     if isinstance(event, ApplyTurn):
         return state.backlog > 0
     if isinstance(event, Compact):
@@ -116,6 +127,10 @@ def can_occur(event: EnvironmentEvent, state: ObservedState) -> bool:
             and state.reads.expired < event.round <= state.reads.round
         )
     return state.outstanding_writes > 0 or not isinstance(event, WriteCompleted)
+
+
+_WITHOUT_CONTENT = ElectionTimeout, HeartbeatTimeout, RequestTimeout, WriteCompleted, ApplyTurn
+"""The events that bring a server nothing that the rules must know of."""
 
 
 def outcome_of(
@@ -139,10 +154,16 @@ def outcome_of(
         lost = lost_reads(before, event, learnt.state, learnt.answers)
     except AdapterProtocolError as error:
         raise AdapterFailed(str(error)) from None
+    if learnt.continues and not isinstance(observed_event(event), _WITHOUT_CONTENT):
+        raise AdapterFailed(
+            "only the reply to a timeout, a write or a custom event may have `continues`: "
+            "end this step first, and list a due event for the rest"
+        )
     carried = tuple([each for each in learnt.messages if each.destination <= servers])
     redirects = () if learnt.redirect is None else (NotLeader(learnt.redirect),)
     waited = () if isinstance(event, Restart) else before.waiting
     outputs: tuple[ForeignOutput, ...] = (
+        *(() if learnt.continues is None else (learnt.continues,)),
         *_sends(learnt, waited),
         *_to_state_machine(learnt),
         *redirects,
@@ -166,7 +187,7 @@ def _sends(learnt: ForeignStep, waited: tuple[ForeignMessage, ...]) -> list[Fore
         waiting = waiting[len(waited) :]
     if not (waiting or learnt.messages):
         return []
-    old = {*waited}
+    old = {*waited, *learnt.late}
     sent = [ForeignSend(each, "released" if each in old else "sent") for each in learnt.messages]
     return sent + [ForeignSend(each, "waiting") for each in waiting if each not in old]
 
@@ -208,4 +229,6 @@ def monitored_step(
         seen.append(cast("Output", event))
         if custom.name == TICK:
             seen.insert(0, cast("Output", Ticked()))
-    return Step(node, before, observed_event(event, before), after, tuple(seen))
+    return Step(
+        node, before, observed_event(handled_event(event, outputs), before), after, tuple(seen)
+    )

@@ -385,6 +385,9 @@ class AdapterServers(Servers[ForeignMessage]):
     def backlog(self, state: NodeState) -> int:
         return cast(ObservedState, state).backlog
 
+    def is_busy(self, state: NodeState) -> bool:
+        return cast(ObservedState, state).is_busy
+
     def due(self, state: NodeState) -> Sequence[EnvironmentEvent]:
         return cast(ObservedState, state).due
 

@@ -65,7 +65,8 @@ class ForeignNode(ForeignServers):
 
     def events(self, node: NodeId, state: ObservedState) -> Iterator[ForeignEvent]:
         """The events that the bounds allow and the adapter can cause."""
-        yield from self.supported(environment_events(self._bounds, node, state))
+        usual = self.supported(environment_events(self._bounds, node, state))
+        yield from (each for each in usual if not (state.is_busy and isinstance(each, Restart)))
         yield from self.supported(self._feature_events(node, state))
         if state.outstanding_writes:
             yield WriteCompleted()

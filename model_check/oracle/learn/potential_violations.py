@@ -27,6 +27,7 @@ from model_check.oracle.adapter.observed import (
     ForeignOutput,
     ObservedState,
     as_core_output,
+    handled_event,
     observed_event,
 )
 from model_check.oracle.foreign.step import in_core_terms
@@ -73,6 +74,11 @@ class RuleCheck:
 
 class MonitoredForeignNode(MonitoredNode[ForeignEvent, ForeignOutput, ForeignMessage]):
     """The servers behind an adapter, each with a monitor."""
+
+    def _handled_event(
+        self, event: ForeignEvent, outputs: tuple[ForeignOutput, ...]
+    ) -> ForeignEvent:
+        return handled_event(event, outputs)
 
     def _observed_outputs(self, outputs: tuple[ForeignOutput, ...]) -> tuple[Output, ...]:
         return tuple(filter(None, map(as_core_output, outputs)))
@@ -178,7 +184,13 @@ def _check(
                 ):
                     before = cast(ObservedState, server_of(foreign.before))
                     result.violations.append(
-                        PotentialViolation(rule, foreign.node, before, foreign.event, broken)
+                        PotentialViolation(
+                            rule,
+                            foreign.node,
+                            before,
+                            handled_event(foreign.event, foreign.outputs),
+                            broken,
+                        )
                     )
                 case NotDecidable(unobserved):
                     result.undecided.setdefault(rule.id, unobserved)

@@ -52,9 +52,12 @@ from raft_ref import (
     ChangeRequest,
     ElectionTimeout,
     HeartbeatTimeout,
+    NodeId,
     ReadRequest,
+    Restart,
 )
 from raft_ref.disk import WriteCompleted
+from raft_ref.event_kinds import EnvironmentEvent
 
 ScheduleVerdict: TypeAlias = Literal[
     "played", "violates", "failed-step", "unexpected", "inconclusive"
@@ -242,11 +245,8 @@ class _Interpreter:
             raise _EndOfRun("inconclusive", f"S{node} has no outstanding write")
         event = step.event_at(driver.state(node), self._features)
         if not can_occur(event, driver.state(node)):
-            if isinstance(event, ReadRequest):
-                raise _EndOfRun("inconclusive", f"read {event.id} is still pending at S{node}")
-            if isinstance(event, ChangeRequest):
-                raise _EndOfRun("inconclusive", "asynchronous disks need at least 2 voters")
-            return  # no such entry to compact, lease or backlog: the event has no effect
+            self._handle_impossible(node, event)
+            return
         if isinstance(event, ChangeRequest) and not any(driver.run.moves_for(node, event)):
             raise _EndOfRun("inconclusive", "it adds a removed server, and ids must be unique")
         for move in () if LEASES in self._manual else driver.run.moves_for(node, event):
@@ -258,6 +258,16 @@ class _Interpreter:
                 lambda message: node in link_of(message) and message in driver.sent_since(start),
                 lambda: any(message.kind == "RequestVote" for message in driver.sent_since(start)),
             )
+
+    def _handle_impossible(self, node: NodeId, event: EnvironmentEvent) -> None:
+        """Handle an event that cannot occur now. Without an entry to compact, a lease or a backlog,
+        the event for that has no effect."""
+        if isinstance(event, ReadRequest):
+            raise _EndOfRun("inconclusive", f"read {event.id} is still pending at S{node}")
+        if isinstance(event, ChangeRequest):
+            raise _EndOfRun("inconclusive", "asynchronous disks need at least 2 voters")
+        if isinstance(event, Restart):  # a busy server first takes its due events
+            self._driver.occur(node, event)
 
     def _messages(self, step: MessageStep) -> list[ForeignMessage]:
         """The messages that a line selects. If a message to deliver is missing, a heartbeat and the

@@ -40,6 +40,8 @@ class MessagePart(
     kind: str
     fields: dict[str, msgspec.Raw]
     payload: str
+    late: bool | msgspec.UnsetType = msgspec.UNSET
+    """Whether the server has created it in an earlier state."""
 
 
 RELAYED_READ = "raft.RelayedReadIndex"
