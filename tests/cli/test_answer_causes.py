@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import pytest
 
+from model_check.findings.stall import Stall
 from model_check.liveness.answer import liveness_answer
 from model_check.liveness.assumptions import Assumptions
 from model_check.liveness.table import LivenessTable, core_column
 from model_check.present.text.allowed import allowed_by_rule, allowed_caveat
-from model_check.present.text.causes import decisive_breach
+from model_check.present.text.causes import ExplainedRun, decisive_breach
 from model_check.present.text.notes import HarmfulDeviationNote, note_rows
 from model_check.present.text.story import story
 from model_check.raft.mutants.catalogue import ALL_MUTANTS
@@ -98,3 +101,14 @@ def test_a_wrong_answer_has_its_line(answer, tmp_path, separator, place):
     text = flat(answer(1, "linearizable", path))
     assert f"which client 0 got {place}" in text
     assert "the check stopped at this wrong answer" in text
+
+
+@pytest.mark.parametrize(("size", "words"), [(3, ""), (5, "a cluster of 5 servers")])
+def test_a_stall_states_an_unusual_size_of_its_cluster(size, words):
+    run = run_of_mutant(ALL_MUTANTS["vote-not-persisted"])
+    stall = Stall("Progress", "no leader", begins=0, timeouts=1)
+    cause = ExplainedRun(
+        replace(run, initial=run.initial[:1] * size, violation=stall), None
+    ).cause()
+    assert dict(cause.rows)["seen with"] == words
+    assert words in cause.summary

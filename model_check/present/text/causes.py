@@ -295,7 +295,11 @@ class ExplainedRun:
             LEADER_WITHOUT_VOTE: "leader that is removed or demoted",
             OLD_CLUSTER: "high term or index",
         }
-        return joined([f"a {words.get(condition, condition)}" for condition in needs])
+        size = len(self.run.initial)
+        # The steps do not show that a server has no peers, or how many peers keep silent.
+        is_unclear = size == 1 or (size != 3 and isinstance(self._violation, Stall))
+        cluster = [f"cluster of {count(size, 'server')}"] if is_unclear else []
+        return joined([f"a {words.get(condition, condition)}" for condition in (*cluster, *needs)])
 
     def _describe_search_for_harm(self) -> str:
         """Return how long a worse consequence was searched for; empty if there is no worse."""
