@@ -85,6 +85,9 @@ from importlib import import_module
 from typing import TYPE_CHECKING
 
 from model_check import compat  # noqa: F401 - for programs of earlier releases
+from raft_ref.entry import private_spec as _private_spec
+
+_private_spec.avoid_foreign_spec()
 
 if TYPE_CHECKING:
     from model_check.kernel.explore import explore as explore
@@ -134,5 +137,5 @@ else:
         """Import a public name when it is first used, so that importing the package stays fast."""
         for module, names in _HOMES.items():
             if name in names.split():
-                return getattr(import_module(module), name)
+                return getattr(import_module(_private_spec.importable_name(module)), name)
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")

@@ -4,6 +4,7 @@ A project under test may have its own package ``spec`` or ``model_check``. The p
 is first on the import path if it is run with ``python -m`` or named in ``PYTHONPATH``. So each
 process of raft-ref calls `find_ours_first` before it imports the checker. A process of the project,
 such as its pytest, never imports the checker: it starts `judge` as a separate process instead.
+If the project itself imports the checker, `private_spec` keeps the two packages ``spec`` apart.
 
 The entry points are in ``raft_ref``, although they start `model_check`, because other projects are
 unlikely to have a package of that name.
@@ -19,6 +20,10 @@ from pathlib import Path
 STARTED = time.monotonic()
 """When this process started, approximately. Taken before the checker is imported, because a time
 budget covers the whole command."""
+FIRST_ENVIRONMENT = dict(os.environ)
+"""The environment before any test has changed it: pytest loads its plugins first."""
+CLASS_ADAPTER = "raft_ref.entry.class_adapter"
+"""The module that runs a user's class as an adapter."""
 
 OURS = ("raft_ref", "spec", "model_check")
 """The packages that must be imported from the same directory as this one."""

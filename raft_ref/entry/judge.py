@@ -13,13 +13,27 @@ from typing import Any
 from raft_ref.entry import HOME, find_ours_first
 
 INTERNAL_ERROR = "internal-error"
+SESSION_OPTIONS: dict[str, object] = {}
+"""The options of pytest, without ``--raft-``, that are defaults for `raft_ref.testing`."""
 
 
-def command() -> Sequence[str]:
-    """The command that starts the process. With ``-P``, Python does not import from the current
+def command(entry: str = "judge") -> Sequence[str]:
+    """The command that starts an entry point. With ``-P``, Python does not import from the current
     directory."""
-    start = f"import sys; sys.path.append({HOME!r}); from raft_ref.entry.judge import main; main()"
-    return sys.executable, "-P", "-c", start
+    start = f"import sys; sys.path.append({HOME!r}); from raft_ref.entry.{entry} import main"
+    return sys.executable, "-P", "-c", f"{start}; main()"
+
+
+def run_command(*arguments: str) -> subprocess.CompletedProcess[str]:
+    """Run ``raft-ref`` in a separate process, and capture its output."""
+    return subprocess.run(  # noqa: S603 - this very interpreter
+        [*command("cli"), *arguments],
+        env=os.environ | {"PYTHONIOENCODING": "utf-8"},
+        stdin=subprocess.DEVNULL,
+        capture_output=True,
+        encoding="utf-8",
+        errors="replace",
+    )
 
 
 class JudgeProcess:

@@ -26,7 +26,7 @@ import pytest
 
 from raft_ref.entry.cli import EXIT_INTERNAL, this_version
 from raft_ref.entry.installation import damage
-from raft_ref.entry.judge import INTERNAL_ERROR, JudgeProcess
+from raft_ref.entry.judge import INTERNAL_ERROR, SESSION_OPTIONS, JudgeProcess
 from raft_ref.entry.systems import UnsupportedSystem, require
 
 KINDS = ("mutants", "cover", "random", "partitions", "elections")
@@ -118,6 +118,10 @@ def _has_adapter(config: pytest.Config) -> bool:
 
 def pytest_configure(config: pytest.Config) -> None:
     """If there is an adapter, register the hooks that set the exit code and print the summary."""
+    SESSION_OPTIONS.clear()
+    for name in ("seed", "profile", "baseline"):
+        if value := config.getoption(f"raft_{name}"):
+            SESSION_OPTIONS[name] = value
     if _has_adapter(config):
         try:
             require("adapters")

@@ -7,4 +7,5 @@ finder in `raft_ref.compat.imports`. A class declares its old forms where it is 
 from raft_ref.compat.imports import keep
 from spec.compat.modules import MOVED
 
-keep("spec", MOVED)
+if __name__ == "spec.compat":  # or the name belongs to a user; see `raft_ref.entry.private_spec`
+    keep("spec", MOVED)

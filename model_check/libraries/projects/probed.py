@@ -37,6 +37,7 @@ from model_check.libraries.projects.protocol_code import (
 from model_check.libraries.projects.trees import Tree, TreeFile
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.process import AdapterFailed
+from raft_ref.entry import CLASS_ADAPTER
 
 FIRST_START = 900.0
 """Seconds within which an adapter with probes must start. A command such as ``cargo run`` compiles
@@ -220,7 +221,7 @@ def _python_program(adapter: Adapter) -> Path | None:
     for before, word in zip(("", *adapter.command), adapter.command, strict=False):
         module = word.replace(".", "/")
         for name in (f"{module}.py", f"{module}/__main__.py") if before == "-m" else (word,):
-            if name.endswith(".py") and os.path.isfile(name):
+            if word != CLASS_ADAPTER and name.endswith(".py") and os.path.isfile(name):
                 path = Path(name).resolve()
                 return path if _OWN_FOLDERS.isdisjoint(path.parents) else None
     return None

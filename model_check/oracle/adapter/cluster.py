@@ -60,6 +60,7 @@ from raft_ref import (
     NodeId,
     Restart,
 )
+from raft_ref.entry import CLASS_ADAPTER
 from raft_ref.features import MEMBERSHIP
 
 
@@ -99,7 +100,7 @@ class Adapter:
     @property
     def reuses_processes(self) -> bool:
         """Whether searches share its processes; see `model_check.oracle.adapter.reuse`."""
-        return False
+        return CLASS_ADAPTER in self.command  # each start imports a test module, and so pytest
 
     @property
     def initial_voters(self) -> frozenset[NodeId]:

@@ -16,8 +16,7 @@ from model_check.drive.run import NEW_COMMAND, Run, RunMove, SentMessage
 from model_check.drive.servers import Servers
 from model_check.drive.stabilize import Stabilized, deliveries, never, take_moves
 from model_check.oracle.adapter.process import AdapterFailed
-from model_check.oracle.describe import AnyReplay
-from model_check.oracle.stateful.failure import add_evidence, failure_of
+from model_check.oracle.stateful.failure import add_evidence
 from raft_ref import (
     ChangeRequest,
     ContactLost,
@@ -46,8 +45,8 @@ class Source(NamedTuple):
 
     servers: Callable[[str], Servers[Any]]
     """Starts servers that are judged by the profile of this name."""
-    repeated: Callable[[Run[Any]], AnyReplay]
-    """Takes a run with a violation again."""
+    failure: Callable[[Run[Any]], AssertionError]
+    """Gives the exception for a run with a violation."""
     profile: str
     fallbacks: Fallbacks
     """A run is not accused as long as these clear it."""
@@ -113,6 +112,12 @@ class CheckedCluster:
         else:
             self.occur(server, change_towards(goal, log, self._features))
 
+    def listed_events(self, server: NodeId) -> list[EnvironmentEvent]:
+        """The adapter's own events that are due or offered at a server."""
+        servers, state = self.run.servers, self.run.states[server - 1]
+        offered = (kind.event(it) for kind, it in servers.offered(state) if not kind.needs_field)
+        return [*servers.due(state), *offered]
+
     def deliver(self, sending: SentMessage[Any]) -> None:
         """Deliver a message, perhaps again."""
         self._take(RunMove(sending.link[1], None, sending))
@@ -139,11 +144,13 @@ class CheckedCluster:
         return take_moves(self.run, moves, limit=MOST_MOVES, until=until, take=self._take)
 
     def _hops(self, among: Sequence[NodeId], since: int, count: int) -> Iterator[RunMove[Any]]:
-        """Disks finish before each hop. Apply threads lag: they have a rule of their own."""
+        """Disks and due events finish before each hop. Apply threads lag: a rule moves them."""
         for _ in range(count):
             for server in among:
                 while write := next(self.run.moves_for(server, WriteCompleted()), None):
                     yield write
+                while due := self.run.due_move(server):
+                    yield due
             start = self.now
             yield from deliveries(self.run, among, partial(_is_sent_in, range(since, start)))
             if self.now == start:
@@ -207,7 +214,7 @@ class CheckedCluster:
                 return
             again = self._with_fallbacks(run)
             if again.violated is not None:
-                raise AssertionError(failure_of(again, self._source.repeated))
+                raise self._source.failure(again)
         except AdapterFailed as failed:
             add_evidence(failed)
             raise

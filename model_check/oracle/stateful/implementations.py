@@ -5,11 +5,13 @@ from __future__ import annotations
 import traceback
 import warnings
 from abc import ABC, abstractmethod
-from collections.abc import Collection
+from collections.abc import Collection, Iterable
 from contextlib import closing
 from dataclasses import dataclass, fields, replace
 from functools import cached_property
 from typing import Any
+
+from hypothesis import Phase, settings
 
 from model_check.drive.core import CoreServers, Swarm
 from model_check.drive.run import Run
@@ -18,12 +20,21 @@ from model_check.kernel.contracts import ContractError
 from model_check.kernel.counterexample import replay
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.process import AdapterFailed
+from model_check.oracle.adapter.replies import InitOk
+from model_check.oracle.adapter.reuse import start_or_reuse
 from model_check.oracle.describe import AnyReplay
 from model_check.oracle.guided.adapter import AdapterServers
 from model_check.oracle.guided.confirmation import confirmed
+from model_check.oracle.self_test.fixed_size import describe_undeclared_size, undeclared_size
 from model_check.oracle.setup import ForeignSetup, unjudged
 from model_check.oracle.stateful.cluster import CheckedCluster, Source
-from model_check.oracle.stateful.failure import add_evidence
+from model_check.oracle.stateful.failure import (
+    RaftViolation,
+    add_evidence,
+    failure_of,
+    is_searching,
+    replay_advice,
+)
 from model_check.oracle.stateful.rules import RaftMachine
 from model_check.raft.bounds import Bounds
 from model_check.raft.setup import Setup
@@ -45,6 +56,7 @@ class _Implementation(ABC):
     sizes: tuple[int, ...]
     is_tolerant: bool
     """Whether the user has named no profile; see `fallbacks_for`."""
+    shrinks = True
 
     def __post_init__(self) -> None:
         self._is_tried = False
@@ -56,6 +68,17 @@ class _Implementation(ABC):
     @abstractmethod
     def _repeated(self, run: Run[Any]) -> AnyReplay:
         """``run`` with its violation, taken again by other code."""
+
+    def _failure(self, run: Run[Any]) -> AssertionError:
+        if not is_searching():
+            return AssertionError(failure_of(run, self._repeated, self._advice))
+        if not self.shrinks and Phase.shrink in settings().phases:  # as in any user's own settings
+            return RaftViolation(failure_of(run, self._repeated, self._advice))
+        return AssertionError(f"violated: {run.violated}")
+
+    def _advice(self, run: Run[Any], replay: Any) -> Iterable[str]:
+        """The last lines of the message for a shortened ``run``."""
+        return ()
 
     def machine(self) -> type[RaftMachine]:
         """The state machine that tests it."""
@@ -82,7 +105,7 @@ class _Implementation(ABC):
             return self._servers(setup, frozenset(features))
 
         fallbacks = fallbacks_for(None if self.is_tolerant else profile_named(self.setup.profile))
-        return CheckedCluster(Source(servers, self._repeated, self.setup.profile, fallbacks))
+        return CheckedCluster(Source(servers, self._failure, self.setup.profile, fallbacks))
 
     def _try_out(self) -> None:
         """Servers that do nothing violate nothing. So see that they commit without faults."""
@@ -196,11 +219,29 @@ class OfAdapter(_Implementation):
 
     adapter: Adapter
     optional: tuple[str, ...] = ()
+    shrinks = False  # it would take minutes, and `failure_of` gets a shorter run in a second
 
     @cached_property
+    def _init(self) -> InitOk:
+        with closing(start_or_reuse(self.adapter)) as process:
+            return process.init
+
+    @property
     def _declared(self) -> frozenset[str]:
-        with closing(self.adapter.start()) as process:
-            return frozenset(process.init.features)
+        return frozenset(self._init.features)
+
+    def _cluster(self, shape: Bounds, features: Collection[str]) -> CheckedCluster:
+        if size := self._init.fixed_servers:
+            shape = replace(shape, servers=size, voters=min(shape.voters or size, size))
+        return super()._cluster(shape, features)
+
+    def _try_out(self) -> None:
+        if (size := undeclared_size(self.adapter, self._init)) and self.sizes != (size,):
+            raise AssertionError(f"inconclusive: {describe_undeclared_size(size)}")
+        super()._try_out()
+
+    def _advice(self, run: Run[Any], replay: Any) -> Iterable[str]:
+        return replay_advice(self._foreign(run.servers.setup), replay)
 
     def _foreign(self, setup: Setup) -> ForeignSetup:
         bounds = setup.bounds

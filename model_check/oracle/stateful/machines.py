@@ -15,11 +15,15 @@ from model_check.raft.bounds import ASYNC_DISK, Bounds
 from model_check.raft.setup import NETWORK_NAMES, NetworkName, Setup
 from model_check.raft.system import StepFunction
 from raft_ref.features import EXCLUSIVE, FEATURES
+from raft_ref.testing.classes import class_command
+from raft_ref.testing.conformance import option_pairs
 from spec.properties import PROPERTY_NAMES
 from spec.rules import RULES_BY_ID
 
 if TYPE_CHECKING:
     from model_check.oracle.stateful.rules import RaftMachine
+
+__tracebackhide__ = True  # for pytest
 
 SIZES = (3, 4, 5)
 MOST_SERVERS = 9
@@ -71,7 +75,7 @@ def step_machine(
 
 
 def adapter_machine(
-    command: str | os.PathLike[str] | Sequence[str | os.PathLike[str]],
+    command: type | str | os.PathLike[str] | Sequence[str | os.PathLike[str]],
     *,
     options: Mapping[str, str] | None = None,
     step_timeout: float = STEP_TIMEOUT,
@@ -83,16 +87,16 @@ def adapter_machine(
 ) -> type[RaftMachine]:
     """As `step_machine`, for the servers behind an adapter, with the features that it declares.
 
-    Each example starts a process and ends it, however the example ends. If the adapter is at fault,
-    the test fails with `AdapterFailed`.
+    For a command, each example starts a process and ends it, however the example ends. If the
+    adapter is at fault, the test fails with `AdapterFailed`.
 
     Args:
         command: the words that start the adapter; a string is split as by a shell, and a path is
-            one word.
+            one word. Or a class, as for `raft_ref.testing.assert_conforms`.
         options: what the adapter gets at ``init``, as with ``--option``.
         step_timeout: the seconds within which it must answer each request.
-        servers: as for `step_machine`.
-        network: likewise.
+        servers: as for `step_machine`; by default, a class keeps its ``fixed_servers``.
+        network: as for `step_machine`.
         only: likewise.
         ignore: likewise.
         profile: likewise.
@@ -104,11 +108,11 @@ def adapter_machine(
     _require_hypothesis()
     from model_check.oracle.stateful.implementations import OfAdapter
 
-    sizes = _sizes(servers)
+    sizes = _sizes((servers is SIZES and getattr(command, "fixed_servers", None)) or servers)
     adapter = Adapter(
-        command=_words(command),
+        command=class_command(command) if isinstance(command, type) else _words(command),
         servers=sizes[0],
-        options=_options(options or {}),
+        options=option_pairs(options or {}),
         step_timeout=_step_timeout(step_timeout),
     )
     setup = _setup(network, only, ignore, profile)
@@ -142,20 +146,12 @@ def _words(command: object) -> tuple[str, ...]:
         isinstance(it, str | os.PathLike) for it in words
     ):
         raise TypeError(
-            f"command must be a string or a list of words, not {command!r}; for a function, use "
-            "step_machine"
+            f"command must be a class, a string or a list of words, not {command!r}; for a "
+            "function, use step_machine"
         )
     if not words:
         raise ValueError("command is empty: give the words that start the adapter")
     return tuple(map(os.fspath, words))
-
-
-def _options(options: object) -> tuple[tuple[str, str], ...]:
-    if not isinstance(options, Mapping) or not all(
-        isinstance(each, str) for each in (*options, *options.values())
-    ):
-        raise TypeError(f"options must be a dict of strings, not {options!r}")
-    return tuple(options.items())
 
 
 def _step_timeout(seconds: object) -> float:

@@ -40,6 +40,8 @@ from raft_ref import (
 )
 from raft_ref.disk import WriteCompleted
 
+__tracebackhide__ = True  # for pytest: a failure is about the servers, not about this code
+
 Group: TypeAlias = tuple[NodeId, ...]
 
 # What is drawn depends on the size of the cluster alone, never on its state. So a rule keeps its
@@ -99,6 +101,8 @@ class Implementation(Protocol):
     """The numbers of servers to try."""
     optional: tuple[str, ...]
     """The features that a cluster may have or not."""
+    shrinks: bool
+    """Whether hypothesis should shrink a failing example."""
 
     def start(
         self, servers: int, spare: int, batch: int, features: Collection[str]
@@ -117,7 +121,9 @@ class RaftMachine(RuleBasedStateMachine):
     def __init_subclass__(cls) -> None:
         # All failures are raised in one place, and their message is their explanation.
         usual = cls.TestCase.settings
-        phases = [each for each in usual.phases if each != Phase.explain]
+        shrinks = not hasattr(cls, "implementation") or cls.implementation.shrinks
+        skipped = {Phase.explain} if shrinks else {Phase.explain, Phase.shrink}
+        phases = [each for each in usual.phases if each not in skipped]
         cls.TestCase.settings = settings(usual, phases=phases, report_multiple_bugs=False)
 
     @initialize(
@@ -236,6 +242,13 @@ class RaftMachine(RuleBasedStateMachine):
     def write(self, server: NodeId) -> None:
         """The disk of a server completes its oldest write."""
         self.cluster.occur(server, WriteCompleted())
+
+    @precondition(lambda machine: bool(machine.cluster.run.servers.custom_events))
+    @rule(server=servers, age=ages)
+    def custom(self, server: NodeId, age: int) -> None:
+        """One of the adapter's own events happens, such as the timeout of a single call."""
+        if events := self.cluster.listed_events(server):
+            self.cluster.occur(server, events[-1 - age % len(events)])
 
     @precondition(_takes(ApplyTurn))
     @rule(server=servers)

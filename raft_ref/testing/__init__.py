@@ -1,0 +1,12 @@
+"""Checks a Raft in Python from a test: `assert_conforms`.
+
+The test's process imports nothing of the checker, and never runs the Raft:
+
+- `conformance` runs ``raft-ref conform``;
+- `classes` turns a class into the command of an adapter;
+- `raft_ref.entry.class_adapter` is that command.
+"""
+
+from raft_ref.testing.conformance import assert_conforms
+
+__all__ = ["assert_conforms"]

@@ -1,0 +1,95 @@
+"""`assert_conforms`: ``raft-ref conform`` as one call in a test."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+from collections.abc import Mapping
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Literal
+
+from raft_ref.entry.cli import EXIT_UNKNOWN, EXIT_USAGE
+from raft_ref.entry.judge import SESSION_OPTIONS, run_command
+from raft_ref.entry.systems import require
+from raft_ref.testing.classes import class_command, is_adapter_process
+
+__tracebackhide__ = True  # for pytest: a failure is about the Raft, not about this code
+
+_ERRORS = {1: AssertionError, EXIT_UNKNOWN: AssertionError, EXIT_USAGE: ValueError}
+"""By exit code. The others say nothing about the Raft, so a test must not take them for a bug."""
+
+
+def assert_conforms(
+    server: type,
+    *,
+    options: Mapping[str, str] | None = None,
+    depth: Literal["quick", "standard", "deep"] = "quick",
+    seed: int | None = None,
+    servers: int | None = None,
+    network: Literal["replayable", "once", "fifo"] | None = None,
+    profile: str | os.PathLike[str] | None = None,
+    baseline: str | os.PathLike[str] | None = None,
+    fail_on: Literal["safety", "failure", "progress", "any"] | None = None,
+    budget: float | None = None,
+    step_timeout: float | None = None,
+    workers: int = 1,
+) -> None:
+    """Check a Raft by the plan of ``raft-ref conform``, up to its first finding.
+
+    ``server`` is a subclass of `raft_ref.aio.AsyncioServer` or `raft_ref.adapter.AdapterServer`.
+    Other processes import it anew, so fixtures and patches do not reach it; ``options`` and
+    environment variables do. The other arguments are the command's options of the same names.
+    A pass prints what was checked.
+
+    Raises:
+        AssertionError: with a short run to a bug; or if the check is inconclusive.
+        RuntimeError: if the adapter or raft-ref has failed, so that the Raft was not checked.
+        TypeError, ValueError: if an argument is wrong.
+    """
+    if is_adapter_process():
+        raise RuntimeError("call assert_conforms in a test, not while its file is imported")
+    require("adapters")
+    given = {
+        "depth": depth,
+        "seed": seed,
+        "servers": getattr(server, "fixed_servers", None) if servers is None else servers,
+        "network": network,
+        "profile": profile,
+        "baseline": baseline,
+        "fail-on": fail_on,
+        "budget": budget,
+        "step-timeout": step_timeout,
+        "workers": workers,
+    }
+    chosen = SESSION_OPTIONS | {name: value for name, value in given.items() if value is not None}
+    words = [f"--{name}={value}" for name, value in chosen.items()]
+    words += [f"--option={name}={value}" for name, value in option_pairs(options or {})]
+    words += ["--", *class_command(server)]
+    with TemporaryDirectory(prefix="raft-ref-") as folder:
+        schedule = Path(folder, "run.json")
+        done = run_command("conform", "--stop-at-first", f"--save-schedule={schedule}", *words)
+        failure = _traceback_in(schedule)
+    # pytest puts an "E" before each line, so only a command of one line can be copied.
+    answer = re.sub(r" \\\n +", " ", done.stdout)
+    text = "\n\n".join(filter(None, map(str.rstrip, (answer, failure, done.stderr))))
+    if done.returncode:
+        error = _ERRORS.get(done.returncode, RuntimeError)
+        raise error(text or f"raft-ref ended with exit code {done.returncode}")
+    print(text)
+
+
+def option_pairs(options: object) -> tuple[tuple[str, str], ...]:
+    """Return the names and values of the argument ``options``, which must be a dict of strings."""
+    if not isinstance(options, Mapping) or not all(
+        isinstance(each, str) for each in (*options, *options.values())
+    ):
+        raise TypeError(f"options must be a dict of strings, not {options!r}")
+    return tuple(options.items())
+
+
+def _traceback_in(schedule: Path) -> str:
+    """Return the whole traceback of a saved run that ends in a crash; else an empty string."""
+    finding = str(json.loads(schedule.read_bytes())["finding"]) if schedule.exists() else ""
+    return finding.partition("\n")[2] if finding.startswith("Totality") else ""
