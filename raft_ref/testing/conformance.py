@@ -73,7 +73,8 @@ def assert_conforms(
         failure = _traceback_in(schedule)
     # pytest puts an "E" before each line, so only a command of one line can be copied.
     answer = re.sub(r" \\\n +", " ", done.stdout)
-    text = "\n\n".join(filter(None, map(str.rstrip, (answer, failure, done.stderr))))
+    remarks = re.sub(r"(?m)^\[\d[^]]*\] .*\n", "", done.stderr)  # without the lines of progress
+    text = "\n\n".join(filter(None, map(str.rstrip, (answer, failure, remarks))))
     if done.returncode:
         error = _ERRORS.get(done.returncode, RuntimeError)
         raise error(text or f"raft-ref ended with exit code {done.returncode}")

@@ -41,3 +41,13 @@ def shell(folder, command):
         command, shell=True, cwd=folder, env=environment, capture_output=True, text=True
     )
     return done.returncode, done.stdout + done.stderr
+
+
+def second_part(mistake=None):
+    raft, test = blocks(SECOND, "py")
+    if mistake is not None:
+        lines = blocks(SECOND, "diff")[mistake].splitlines(keepends=True)
+        old, new = ("".join(line[1:] for line in lines if line[0] != sign) for sign in "+-")
+        assert raft.count(old) == 1
+        raft = raft.replace(old, new)
+    return {"raft.py": first_part()["raft.py"], "async_raft.py": raft, "test_async_raft.py": test}

@@ -134,6 +134,8 @@ class Adapter:
 LOCAL_COMMANDS: dict[tuple[str, ...], Callable[[], tuple[str, ...]]] = {}
 """In a worker: for a command of another machine, a function that returns the command here."""
 
+_IMPORT_TIMEOUT = 60.0
+"""Seconds for a class's ``init``, which includes its imports. Other tests may load the machine."""
 _MOST_REPEATED = 256
 """The maximum number of events in one ``repeat``, to which one step timeout applies."""
 _repeated = lru_cache(maxsize=1 << 13)(repeated_event)
@@ -196,8 +198,11 @@ class Cluster(AdapterProcess):
         self.settings = settings
 
     def _start_servers(self, init: InitRequest) -> InitOk:
+        if CLASS_ADAPTER in self._adapter.command:
+            self._timeout = max(self._timeout, _IMPORT_TIMEOUT)
         try:
             (reply,) = self.exchange([init])
+            self._timeout = self._adapter.step_timeout
         except Unanswered as unanswered:
             raise AdapterFailed(
                 f"{unanswered.how}, at init", unanswered.request, stderr=unanswered.stderr

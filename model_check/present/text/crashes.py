@@ -21,6 +21,7 @@ _PLACE = re.compile(
 """A source location: ``src/raft.rs:12``, or in Python ``"raft.py", line 12``."""
 _RUNTIME = re.compile(r"/src/runtime/|/rustc/|\bjava\.base/|/lib/python[\d.]+/(?!site-)")
 """A stack frame in the runtime or standard library of Go, Rust, Java or Python."""
+PYTHON_TRACEBACK = "most recent call last"
 _PYTHON_FRAME = re.compile(r'File "(.+)", line (\d+), in (.+)(?:\n[ |]{4,}+(?!File ")(.+))?')
 _PYTHON_EXCEPTION = re.compile(
     r'(?m)^([ |]*)  File ".+\n(?:\1  .*\n)*+\1(?:[\w<>]+\.)*(?P<text>\w.*)'
@@ -46,7 +47,7 @@ def crash_line(failure: str) -> str:
     'at log.go:9: panic: no entry'
     """
     first, *stack = failure.splitlines() or [""]
-    if any("most recent call last" in line for line in (first, *stack)):
+    if any(PYTHON_TRACEBACK in line for line in (first, *stack)):
         stack.reverse()  # Python prints the innermost frame and the message last
         first = stack[0] if stack and first.startswith("Traceback") else first
     own_frames = (line for line in (first, *stack) if not _RUNTIME.search(line))

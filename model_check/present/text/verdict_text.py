@@ -49,7 +49,7 @@ from model_check.present.json.against import AgainstPart
 from model_check.present.pytest_file import Redoing, as_foreign_pytest
 from model_check.present.text.answer import Caveat, word_without_findings
 from model_check.present.text.availability import availability_lines
-from model_check.present.text.crashes import harm_of_failure
+from model_check.present.text.crashes import PYTHON_TRACEBACK, crash_line, harm_of_failure
 from model_check.present.text.departures import describe_departures, notes_on_departures
 from model_check.present.text.locations import location_annotations, location_rows
 from model_check.present.text.notes import Note
@@ -249,7 +249,9 @@ def _finding_details(finding: Finding, cost: Cost | None) -> str:
     if finding.is_failure:
         # The explanation may be a whole stack trace, which the table of the run shows.
         first, *_ = violation.explanation.splitlines() or [""]
-        lines = [f"after {actions} actions: {as_line(first)}"]
+        has_traceback = PYTHON_TRACEBACK in violation.explanation
+        placed = crash_line(violation.explanation) if has_traceback else first
+        lines = [f"after {actions} actions: {as_line(placed)}"]
         if cost is None:
             lines += as_rows([("consequence", harm_of_failure(first))])
     else:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import subprocess
 import sys
 import tomllib
@@ -13,6 +14,7 @@ import pytest
 
 from tests.oracle.test_campaign import RUNS as MUTANT_RUNS
 from tests.support.paths import ROOT
+from tests.support.tutorials import second_part, shell, write
 
 TOY = ROOT / "tests/peers/toy/adapter.py"
 SCRIPT = """#!{python}
@@ -124,3 +126,46 @@ def test_the_command_and_its_workers_find_our_packages(
     code, out = said(installed, own, *command, *PLAY, sys.executable, str(TOY), path=path)
     assert code == 0, out
     assert out.startswith("conforms")
+
+
+ASYNCIO_TEST = """
+import pytest, spec.constants, tests
+from model_check import adapter_machine
+from .helper import SLOW
+
+Machine = adapter_machine(MyRaft, step_timeout=SLOW)
+
+@pytest.mark.parametrize("seed", [0])
+def test_my_raft(seed):
+    assert_conforms(MyRaft, seed=seed, step_timeout=SLOW)
+
+def test_machine():
+    machine = Machine()
+    machine.start(3, 0, 1, ())
+    machine.lead(1, (), 1, (), None)
+    assert "commit" in machine.cluster.reached()
+    machine.teardown()
+    from spec.constants import OWN
+"""
+
+
+def test_a_class_in_a_test_file_of_such_a_project(installed: Path, tmp_path: Path) -> None:
+    files = second_part(mistake=0)
+    layout = {
+        "tests/unit/test_raft.py": files.pop("test_async_raft.py") + ASYNCIO_TEST,
+        "tests/unit/helper.py": "SLOW = 600",
+        "tests/__init__.py": "",
+        "spec/__init__.py": "",
+        "spec/constants.py": "OWN = True",
+        "conftest.py": "import sys, spec; sys.path.append('src')",
+    }
+    write(tmp_path, layout | {f"src/{name}": text for name, text in files.items()})
+    own = f"unset PYTHONPATH; PATH={installed}:$PATH;"
+    _, printed = shell(tmp_path, f"{own} python -m pytest -n 1 --import-mode=importlib")
+    assert "1 failed, 1 passed" in printed, printed
+    assert "raft_ref/" not in printed
+    assert "async_raft.py:53 in campaign: the term changed" in printed
+    replay = re.search(r"(?m)^E +replay +(.*)", printed)[1]
+    code, replayed = shell(tmp_path / "spec", f"{own} {replay}")
+    assert code == 1, replayed
+    assert "async_raft.py:53 in campaign: the term changed" in replayed
