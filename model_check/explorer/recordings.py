@@ -17,6 +17,7 @@ from msgspec import Struct
 
 from model_check.explorer.address import UNBOUNDED
 from model_check.explorer.subjects import ExploredSubject, foreign_subject
+from model_check.findings.crashes import without_traceback
 from model_check.findings.promises import BrokenPromise
 from model_check.kernel.node import Node, Outcome
 from model_check.oracle.adapter.cluster import Adapter
@@ -139,7 +140,7 @@ def record(name: str, setup: ForeignSetup, hidden: frozenset[str], run: ForeignR
             step.messages,
             step.applied,
             step.redirect,
-            step.failure,
+            step.failure and without_traceback(step.failure),
             step.restored,
             step.answers,
             step.state.reads,

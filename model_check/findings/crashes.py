@@ -23,6 +23,11 @@ FATAL = " (the process ended)"
 HANG_KEY, EXIT_KEY = "hang", "exit"
 
 
+def without_traceback(failure: str) -> str:
+    """Return ``failure`` without its Python traceback, whose paths are those of one machine."""
+    return re.split(r"\n.*Traceback \(most recent call last\):", failure)[0]
+
+
 def failure_key(words: str) -> str:
     """Return the key of a failure, given the first words of its description, without numbers.
 

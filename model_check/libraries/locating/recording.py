@@ -26,9 +26,12 @@ from model_check.oracle.guided.adapter import AdapterServers
 from model_check.oracle.setup import ForeignSetup
 from model_check.oracle.wire.messages import ForeignMessage
 from raft_ref import NodeId
+from raft_ref.entry import CLASS_ADAPTER
 
 PASSING_STEPS = 800
 """The number of random steps with which findings are compared."""
+PASSING_STEPS_OF_A_CLASS = 250
+"""The same in a unit test, where tracing more would take longer than finding the bug."""
 _WITH_STACKS = 'export RAFT_REF_STACKS=1 RUST_BACKTRACE=1; exec "$@" 2>>"$0"'
 """A shell script that asks the adapter for stacks, and appends its standard error to ``$0``."""
 
@@ -88,7 +91,8 @@ class _PassingSearch(GuidedSearch[ForeignMessage]):
 
     def take_runs(self) -> None:
         """Take `PASSING_STEPS` steps, but stop once crashes and hangs have cost as much time."""
-        for run in self._runs(PASSING_STEPS):
+        is_class = CLASS_ADAPTER in self._probed.given.adapter.command
+        for run in self._runs(PASSING_STEPS_OF_A_CLASS if is_class else PASSING_STEPS):
             if run.violated is not None:
                 self._probed.spectra.pop()
             if self._probed.waste > PASSING_STEPS:

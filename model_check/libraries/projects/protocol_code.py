@@ -32,7 +32,7 @@ _PROTOCOL_FILE = "The adapter protocol of raft-ref"
 _ADAPTER = re.compile(
     r'"raftref/kit|\bCluster\) \((?:\w+\.)?Adapter, error\)|\bEvent\) (?:\w+\.)?Outputs\b'
     r"|\braft_ref_kit\b|\bResult<\((?:\w+::)?About\b|\bProtocol\.(?:serve|Server)\b"
-    r"|\braft_ref(?:\.| import )adapter\b"
+    r"|\braft_ref(?:\.| import )(?:adapter|aio)\b"
 )
 _HOOKS = re.compile(r"(?i)raft[-_]?ref[^/]*$")
 _BUILT_APART = re.compile(r"(?m)^//(?:go:| \+)build |^fn main\(|\bstatic void main\(")

@@ -15,6 +15,7 @@ from typing import cast
 
 from model_check.drive.bursts import bursts_in, counted_texts
 from model_check.drive.configurations import voters_at_start
+from model_check.findings.crashes import without_traceback
 from model_check.findings.stall import Stall
 from model_check.kernel.actions import Deliver, Lose, Occur
 from model_check.oracle.adapter.observed import Arrival, ForeignReplay, ObservedState
@@ -111,7 +112,8 @@ def _text(space: Setup, settings: Iterable[str], run: RaftReplay | ForeignReplay
     )
     lines = [*cluster_settings(space), *settings]
     if run.violation is not None:  # escaped: it may be anything that a failing server printed
-        finding = printable_json(f"{run.violation.property}: {run.violation.explanation}")
+        explanation = without_traceback(run.violation.explanation)
+        finding = printable_json(f"{run.violation.property}: {explanation}")
         lines.insert(0, f"# {finding[1:-1]}")
     if manual:
         lines.append(f"manual {' '.join(map(_word, sorted(manual)))}")

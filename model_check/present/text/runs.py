@@ -16,6 +16,7 @@ from typing import Literal, NamedTuple, TypeAlias
 from rich.table import Table
 from rich.text import Text
 
+from model_check.findings.crashes import without_traceback
 from model_check.findings.stall import Stall
 from model_check.kernel.actions import Deliver, Lose, Occur
 from model_check.oracle.describe import (
@@ -114,7 +115,8 @@ def as_mermaid(run: AnyReplay) -> str:
         lines += [f"    {line}" for line in _diagram_lines(move)]
     if run.violation is not None:
         over = f"S1,S{len(run.initial)}" if len(run.initial) > 1 else "S1"
-        text = _escaped(f"{run.violation.property} is violated: {run.violation.explanation}")
+        explanation = without_traceback(run.violation.explanation)
+        text = _escaped(f"{run.violation.property} is violated: {explanation}")
         lines.append(f"    Note over {over}: {text}")
     return "\n".join(lines) + "\n"
 

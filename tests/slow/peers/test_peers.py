@@ -156,5 +156,5 @@ def test_raftos_counts_votes_of_old_terms_and_fails_on_its_own_refusal(
     result = explore(build("raftos"), bounds, properties=FIGURE_3, eager=True)
     assert broken(result) == ("ElectionSafety", "VOTE-ONCE")
     assert "ELECT-QUORUM" in [violated for violated, _ in found(result)]
-    explanations = [finding.violation.explanation for finding in result.findings]
+    explanations = [finding.violation.explanation.splitlines()[0] for finding in result.findings]
     assert "KeyError: 'request_id'" in explanations
