@@ -47,6 +47,13 @@ _BACKGROUND = frozenset({"WriteCompleted", "ApplyTurn"})
 """The events of a server's disk and apply thread, which release outputs of earlier steps."""
 _COMPOUND_RULES = frozenset({"READ-REPLY"})
 """The rules whose parts have separate causes. For a leader's own reads, each part is a rule."""
+_RULES_OF_PROMISE = {
+    "election-timer": ("TIMER-RESET", "TIMER-KEEP"),
+    "election-timer-reset": ("TIMER-RESET", "TIMER-KEEP"),
+    "election-tick": ("TIMER-VARIES",),
+}
+"""The rules that check a part of what these promises of shipped libraries checked in 0.5.0. They
+may fail at a later step than the promise did."""
 _NON_LEADERS = frozenset(("role", role) for role in ("follower", "pre_candidate", "candidate"))
 
 
@@ -79,6 +86,8 @@ class Signature:
 
     def covers(self, other: Signature) -> bool:
         """Return whether ``other`` has this rule and key, and all of these conditions."""
+        if other.violates in _RULES_OF_PROMISE.get(self.key, ()) and is_promise(self.violates):
+            return other.violates == "TIMER-VARIES" or self.needs <= other.needs
         return (
             self.violates == other.violates
             and (self.key in ("", other.key) or self.key in other._wider_keys)

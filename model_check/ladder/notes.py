@@ -28,6 +28,7 @@ from model_check.present.text.summary import (
     notes_on_limits,
 )
 from model_check.present.text.wording import plain
+from spec.extensions.timers.milestones import RESET_BY_REFUSED_CANDIDATE
 
 
 def plan_notes(result: PlanResult[CounterexampleT]) -> Iterator[Note]:
@@ -107,6 +108,10 @@ def implementation_notes(result: PlanResult[Finding], subject: ForeignSubject) -
         provided = subject.init.provided.union(*(search.provided for search in result.results))
         yield from notes_on_left_out(provided, subject.init.left_out)
     yield from plan_notes(result)
+    if (habit := RESET_BY_REFUSED_CANDIDATE).name in result.reached:
+        # The default output has it as a limit of availability, if a run shows the stall.
+        risk = "without pre-votes, such a candidate can keep the others from campaigning"
+        yield Note(f"{habit.name}: {habit.description}; {risk}", is_verbose_only=True)
     if subject.failure is not None:
         failed = f"has failed, too: {subject.failure.reason}"
         yield Note(f"the adapter {failed}", "warning", caveat=("adapter", failed))

@@ -255,10 +255,21 @@ def updated_evidence(
         later = members if keeps_members else _members(after, evidence, before.default_members)
         read_step = ReadStep(before.id, members, later, state, event, after, outputs, sent)
         evidence = with_reads(evidence, read_step)
-    if type(after) is not NodeState and (reported := reporting_timer(after)):
-        timer = evidence.timer.updated(TimerStep(state, event, reported, outputs))
-        evidence = evidence if timer == evidence.timer else changed(evidence, timer=timer)
+    evidence = _with_timer(evidence, state, event, after, outputs)
     return _with_arrival(evidence, before, event, after, sent)
+
+
+def _with_timer(
+    evidence: Evidence,
+    before: NodeState,
+    event: ObservedEvent,
+    after: NodeState,
+    outputs: tuple[Output, ...],
+) -> Evidence:
+    if type(after) is NodeState or (reported := reporting_timer(after)) is None:
+        return evidence
+    timer = evidence.timer.updated(TimerStep(before, event, reported, outputs))
+    return evidence if timer is evidence.timer else changed(evidence, timer=timer)
 
 
 def _with_arrival(

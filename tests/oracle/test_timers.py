@@ -5,8 +5,11 @@ import sys
 import pytest
 
 from model_check.cli.main import run
+from model_check.findings.signature import Signature
 from model_check.oracle.adapter.core import COMMAND as CORE
 from model_check.oracle.adapter.process import AdapterFailed
+from model_check.oracle.foreign.finding import monitored_steps
+from spec.extensions.timers.milestones import RESET_BY_REFUSED_CANDIDATE
 from tests.support.schedules import played
 
 ADAPTER = (sys.executable, "-m", "tests.support.timer_adapter")
@@ -76,6 +79,19 @@ def test_timeouts_may_vary_by_server_or_by_start(timeouts):
 def test_too_few_samples_are_refused():
     with pytest.raises(AdapterFailed, match="at least 20 for each of the 3 servers"):
         findings("timeouts=few")
+
+
+@pytest.mark.parametrize("cause", ["refusal-in-new-term", "reply"])
+def test_a_reset_by_a_refused_candidate_is_noted(cause):
+    text = f"option adds={cause}; timeout 1; settle; request 1; settle 1 2; timeout 3; settle"
+    steps = monitored_steps(played(text.replace(";", "\n"), ADAPTER).replay.run)
+    assert any(map(RESET_BY_REFUSED_CANDIDATE.reached_by, steps)) == (cause != "reply")
+
+
+def test_a_baseline_of_a_promise_covers_the_rules_that_check_its_cases():
+    entry = Signature("MinorPromise", "election-timer", step=frozenset({("role", "follower")}))
+    assert entry.covers(Signature("TIMER-KEEP", "reset-by/RequestVote"))
+    assert not entry.covers(Signature("TIMER-VARIES", "fixed-timeout"))
 
 
 def test_the_core_obeys_the_rules():

@@ -36,7 +36,9 @@ class SettingsHost:
     def reply(self, line):
         request = json.loads(line)
         if request["type"] != "init":
-            return self._hosts[request["node"]].reply(line)
+            return (
+                self._hosts[request["node"]].reply(line).replace(b',"election_timer":"reset"', b"")
+            )
         return json.dumps({"in_reply_to": request["msg_id"], **self._init(request)}).encode()
 
     def _init(self, request):
@@ -57,6 +59,8 @@ class SettingsHost:
             if reply["type"] == "error":
                 return reply
             states.append(reply["states"][node - 1])
+        # A server with a bug does not report its timer, so none does.
+        reply["reports"] = [name for name in reply["reports"] if name != "election_timer"]
         return reply | {"name": "configurable", "settings": settings, "states": states}
 
 

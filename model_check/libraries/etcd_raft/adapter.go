@@ -51,6 +51,7 @@ func start(cluster Cluster) (Adapter, error) {
 	}
 	adapter := byID[1].declarations(hasPreVote)
 	adapter.Settings, adapter.SimulationSpeed = o.declared, 60_000
+	adapter.ElectionTimeouts = sampleTimeouts(cluster.Nodes)
 	adapter.NewServer = func(id uint64, snapshot Position) Server { return newServer(byID[id], cluster.Voters, snapshot) }
 	return adapter, nil
 }

@@ -14,7 +14,7 @@ var (
 	namedLeader = promise("named-leader", "doc.go, MsgApp and MsgHeartbeat; node.go, Node.ForgetLeader",
 		"Lead is the leader that a follower has heard from in its term and not forgotten, the server itself if it leads, or None.")
 	electionTimer = promise("election-timer", "raft.go, Config.ElectionTick and raft.electionElapsed",
-		"A message of the leader, a granted vote and an election reset the election timer; other messages of the same term do not.")
+		"A snapshot, a rejected append and a new candidacy or leadership reset the election timer, as does any append at a learner. Replies and pre-votes do not, and at a leader only a transfer does.")
 	campaigns = promise("campaigns", "doc.go, MsgHup; node.go, Node.Campaign",
 		"A voter campaigns on a timeout, Campaign or MsgTimeoutNow, unless it must first apply a snapshot or a change.")
 	requestsVotes = promise("requests-votes", "doc.go, MsgVote and MsgPreVote; raft.go, campaignTransfer",
@@ -86,12 +86,21 @@ func (s *server) checkNamedLeader(o *observation) {
 	s.require(namedLeader, o.kind != callForget || o.keepsRole(), "ForgetLeader changes the role or the term")
 }
 
+// checkTimer reports a reset to raft-ref's rules, and checks the cases that those leave open.
 func (s *server) checkTimer(o *observation) {
-	isElection := !o.keepsRole() && (o.after.leads() || o.after.RaftState == raft.StateCandidate)
+	if o.resetsTimer {
+		s.out.ElectionTimer = "reset"
+	}
+	isExempt := o.before.leads() || !o.after.isVoter(s.config.ID)
 	switch {
-	case o.isFromLeader(), isElection, o.grants(pb.MsgVoteResp), o.isTick && !o.keepsRole():
-		s.require(electionTimer, o.resetsTimer, "the election timer keeps running")
-	case o.keepsRole() && !o.isTick && o.kind != pb.MsgHup && o.before.transferee == o.after.transferee:
+	case o.isFromLeader():
+		isRuled := !isExempt && (o.kind == pb.MsgHeartbeat || o.kind == pb.MsgApp && o.grants(pb.MsgAppResp))
+		s.require(electionTimer, o.resetsTimer || isRuled, "the election timer keeps running")
+	case !o.keepsRole():
+		isDue := choose(o.isTick, isExempt, o.after.leads() || o.after.RaftState == raft.StateCandidate)
+		s.require(electionTimer, o.resetsTimer || !isDue, "the election timer keeps running")
+	case o.isTick, o.kind == pb.MsgHup, o.before.transferee != o.after.transferee, o.grants(pb.MsgVoteResp):
+	case isExempt, o.kind < 0, raft.IsResponseMsg(o.kind), o.grants(pb.MsgPreVoteResp):
 		isOfLeader := o.from != raft.None && o.from == o.after.Lead && o.term == o.after.term
 		s.require(electionTimer, !o.resetsTimer || isOfLeader, "the election timer is reset without a cause")
 	}

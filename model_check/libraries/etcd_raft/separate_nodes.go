@@ -20,7 +20,7 @@ var (
 	bootstrap = promise("bootstrap", "bootstrap.go, RawNode.Bootstrap; node.go, StartNode",
 		"Bootstrap needs peers and an empty Storage, and commits a ConfChangeAddNode for each peer.")
 	electionTick = promise("election-tick", "raft.go, Config.ElectionTick",
-		"An election timeout is random, and at least ElectionTick; a leader's timeout, and a follower's contact, last ElectionTick.")
+		"An election timeout is at least ElectionTick; a leader's timeout, and a follower's contact, last ElectionTick.")
 	tickQuiesced = promise("tick-quiesced", "rawnode.go, RawNode.TickQuiesced",
 		"TickQuiesced advances the clock, and does nothing else.")
 	boundedMemory = promise("bounded-memory", "read_only.go, readOnly; log_unstable.go, unstable; tracker/inflights.go, Inflights",
@@ -200,8 +200,8 @@ func (s *server) checkTicks() {
 		ticks := n.ticksUntil(func() bool { return get(n.BasicStatus().Term) > term })
 		shortest, longest = min(shortest, ticks), max(longest, ticks)
 	}
-	s.require(electionTick, shortElection <= shortest && shortest < longest && longest < patience*shortElection,
-		"the election timeouts are constant, too short or too long")
+	s.require(electionTick, shortElection <= shortest && longest < patience*shortElection,
+		"the election timeouts are too short or too long")
 
 	n = newSeparate(separateConfig(1, 1, 2))
 	if quiesced, exists := any(n).(interface{ TickQuiesced() }); exists { // it is deprecated

@@ -10,6 +10,7 @@ import (
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 	"go.etcd.io/raft/v3/tracker"
+	"raftref/kit"
 )
 
 // electionTicks is the minimum election timeout.
@@ -151,4 +152,27 @@ func (s *server) followers(matches func(tracker.Progress) bool) (ids []uint64) {
 		}
 	}
 	return ids
+}
+
+var sampledTimeouts = map[uint64][]int{}
+
+// sampleTimeouts returns the ticks until the first election of new nodes with each id. It returns
+// nil if the library panics or never campaigns, which a run then shows.
+func sampleTimeouts(ids []uint64) [][]int {
+	defer func() { _ = recover() }()
+	var samples [][]int
+	for _, id := range ids {
+		for len(sampledTimeouts[id]) < kit.TimeoutSamples {
+			config := separateConfig(1, id, id+1)
+			config.ID = id
+			n := newSeparate(config)
+			ticks := n.ticksUntil(func() bool { return n.BasicStatus().RaftState != raft.StateFollower })
+			if ticks == patience*shortElection {
+				return nil
+			}
+			sampledTimeouts[id] = append(sampledTimeouts[id], ticks)
+		}
+		samples = append(samples, sampledTimeouts[id])
+	}
+	return samples
 }

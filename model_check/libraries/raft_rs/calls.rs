@@ -141,6 +141,9 @@ impl Peer {
     pub fn end_call(&mut self, call: Call, before: Before, messages: &[Message]) {
         let (waiting, made) = messages.split_at(before.waiting.min(messages.len()));
         let done = Completed { call, before, made, term: self.node.raft.term };
+        if self.node.raft.election_elapsed < done.before.elapsed {
+            self.effects.election_timer = "reset";
+        }
         self.check_elections(&done);
         self.check_requests(&done);
         self.check_persisted(&done);

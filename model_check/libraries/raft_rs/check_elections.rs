@@ -14,7 +14,9 @@ const FROM_LEADER: &[MessageType] = &[MsgAppend, MsgHeartbeat, MsgSnapshot];
 impl Peer {
     pub fn check_elections(&self, done: &Completed) {
         self.check_leader_id(done);
-        self.check_timer(done);
+        if !self.has_timer_rule(done) {
+            self.check_timer(done);
+        }
         self.check_campaign(done);
         self.check_vote_requests(done);
         self.check_vote(done);
@@ -33,6 +35,19 @@ impl Peer {
             _ => INVALID_ID,
         };
         require_eq!(LEADER_ID, raft.leader_id, expected, "leader_id of the {:?}", raft.state);
+    }
+
+    /// Returns whether raft-ref's rules decide if this call resets the timer.
+    fn has_timer_rule(&self, done: &Completed) -> bool {
+        let Call::Step(message) = done.call else { return false };
+        let answers = |kind, reject| done.sent(kind).is_some_and(|it| it.reject == reject);
+        let is_ruled = match message.msg_type {
+            MsgHeartbeat | MsgRequestVote => true,
+            MsgAppend => !answers(MsgAppendResponse, true),
+            MsgRequestPreVote => !answers(MsgRequestPreVoteResponse, false),
+            _ => false,
+        };
+        is_ruled && !self.leads() && self.node.raft.promotable()
     }
 
     fn check_timer(&self, done: &Completed) {

@@ -142,6 +142,7 @@ impl Settings {
     pub fn about(&self) -> About {
         let mut features = vec!["noop"];
         let mut reports = vec!["applied", "redirect", "answers", "initial_snapshot", "wide_limits"];
+        reports.push("election_timer");
         reports.extend(["resends_snapshots", "answers_every_read", "no_unknown_fetches"]);
         for (_, more_features, more_reports) in SWITCHES.iter().filter(|(name, ..)| self.has(name))
         {

@@ -112,9 +112,12 @@ class _Servers:
         self._node = with_disks(core, Replayable[Message]())
         self._configs = {node: bounds.config(node) for node in range(1, count + 1)}
         reports = {"applied", "redirect", "answers", "in_contact", "transferee", INITIAL_SNAPSHOT}
-        reports |= {REPEAT, ELECTION_TIMER, *all_events_of(bounds.features)}
+        reports |= {REPEAT, *all_events_of(bounds.features)}
         reports |= {"disk"} if bounds.disk == "async" else set()
         reports |= {"members"} if bounds.membership != "none" else set()
+        # Some bugs also change a reset in passing, and must not count as found because of that.
+        self._reports_timer = mutant is None or mutant.kind == "control"
+        reports |= {ELECTION_TIMER} if self._reports_timer else set()
         declared = {*mutant.declares} if mutant else set()
         reports |= declared - {UNIQUE_IDS}
         self._has_backlog = "apply_turn" in declared
@@ -170,7 +173,7 @@ class _Servers:
         for each in outcome.outputs:
             if isinstance(each, Restore):
                 reply["restored"] = {"index": each.index, "term": each.term}
-            elif isinstance(each, ResetElectionTimer):
+            elif isinstance(each, ResetElectionTimer) and self._reports_timer:
                 reply[ELECTION_TIMER] = "reset"
         reply["applied"] = [
             {"index": each.index, **_encoded(each.entry)}

@@ -63,6 +63,7 @@ from raft_ref import NodeId, NodeState
 from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import EnvironmentEvent
 from spec.extensions.membership.unique_ids import UNIQUE_IDS
+from spec.extensions.timers.milestones import RESET_BY_REFUSED_CANDIDATE
 from spec.milestones import reachable_milestones
 from spec.monitor.checker import RuleChecker
 from spec.monitor.profiles import ProfileError
@@ -119,10 +120,12 @@ class AdapterServers(Servers[ForeignMessage]):
             checker = self._checkers[key] = setup.checker(reader.hidden)
         self._free = free_settings(reader.init.settings, dict(self._adapter.options))
         self.setup, self.settings = setup.space, tuple(setting.in_force for setting in self._free)
+        noted = (RESET_BY_REFUSED_CANDIDATE,) if reader.initial[0].reports_timer else ()
         self.checks = Checks(
             checker=checker,
             properties=judgeable(setup.space.run_properties, reader.hidden)[0],
-            milestones=reachable_milestones(setup.features, has_disk="disk" not in reader.hidden),
+            milestones=reachable_milestones(setup.features, has_disk="disk" not in reader.hidden)
+            + noted,
             baseline=setup.baseline,
             base=setup.base.of_new_run if setup.base else None,
             monitor=MemoizedMonitor,

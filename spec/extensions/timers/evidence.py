@@ -76,6 +76,11 @@ class TimerStep(NamedTuple):
         return (output.message for output in self.outputs if isinstance(output, Send))
 
     @property
+    def fetches(self) -> bool:
+        """Whether the server asks for entries or a snapshot."""
+        return bool(self.outputs) and any(isinstance(sent, PullRequest) for sent in self.sent)
+
+    @property
     def resets(self) -> bool:
         """Whether the timer is known to be reset."""
         return ResetElectionTimer in map(type, self.outputs)
@@ -128,7 +133,7 @@ class TimerEvidence:
     def including(self, step: TimerStep) -> TimerEvidence:
         """Return the evidence with ``step``, even if that leaves the server idle."""
         message, before, after = step.received, step.before, step.after
-        pulls = self.pulls or any(isinstance(sent, PullRequest) for sent in step.sent)
+        pulls = self.pulls or step.fetches
         if isinstance(step.event, Restart) or isinstance(after.role, Leader):
             return TimerEvidence(allows_reset=True, may_have_reset=True, pulls=pulls)
         has_append = self.has_append or (
@@ -156,12 +161,12 @@ class TimerEvidence:
     def updated(self, step: TimerStep) -> TimerEvidence:
         """Return the evidence after ``step``."""
         if step.after.has_pending_work:
-            return self.including(step)
-        pulls = self.pulls or any(isinstance(sent, PullRequest) for sent in step.sent)
-        return TimerEvidence(pulls=True) if pulls else IDLE
+            return self if (later := self.including(step)) == self else later
+        return _IDLE_AND_PULLING if self.pulls or step.fetches else IDLE
 
 
 IDLE = TimerEvidence()
+_IDLE_AND_PULLING = TimerEvidence(pulls=True)
 
 
 def _matches(request: AppendEntries, state: NodeState) -> bool:

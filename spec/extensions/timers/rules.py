@@ -19,23 +19,22 @@ _AFTER = {
 }
 
 
-def timer_step(step: ObservedStep) -> TimerStep | None:
-    """Return the step of a voter that reports its timer and does not lead, and otherwise None.
-
-    Other servers start no election, and may use the timer for something else. A change of the
-    members may start it.
-    """
-    before, after = step.before, step.after
-    state = reporting_timer(after.state)
+def _timer_step(step: ObservedStep) -> TimerStep | None:
+    """Return the step of a server that reports its timer and does not lead, and otherwise None."""
+    state = reporting_timer(step.after.state)
     if state is None or isinstance(state.role, Leader):
         return None
-    if (before.members, reported_members(before.state)) != (after.members, state.members):
-        return None
-    if not (
-        after.members.is_voter(after.id) and (state.members or after.members).is_voter(after.id)
-    ):
-        return None
-    return TimerStep(before.state, step.event, state, step.outputs)
+    return TimerStep(step.before.state, step.event, state, step.outputs)
+
+
+def _stays_voter(step: ObservedStep) -> bool:
+    """Return whether the server has a vote among unchanged members. Other servers start no
+    election, and a change of the members may start the timer."""
+    before, after = step.before, step.after
+    reported = reported_members(after.state)
+    if (before.members, reported_members(before.state)) != (after.members, reported):
+        return False
+    return after.members.is_voter(after.id) and (reported is None or reported.is_voter(after.id))
 
 
 @rule(
@@ -49,11 +48,11 @@ def timer_step(step: ObservedStep) -> TimerStep | None:
 def timer_reset(step: ObservedStep) -> Mismatch | None:
     """A voter resets its election timer when it accepts an AppendEntries of its leader, grants a
     new vote, or campaigns on a timeout; at the latest when its pending work is done."""
-    timed = timer_step(step)
+    timed = _timer_step(step)
     if timed is None or timed.resets or timed.after.has_pending_work:
         return None
     evidence = step.before.evidence.timer.including(timed)
-    if evidence.may_have_reset or (cause := evidence.required_by) is None:
+    if evidence.may_have_reset or (cause := evidence.required_by) is None or not _stays_voter(step):
         return None
     where = f"the election timer after {_AFTER[cause]}"
     return Mismatch(where, "a reset", "no reset", key=f"no-reset-after/{cause}")
@@ -70,10 +69,10 @@ def timer_reset(step: ObservedStep) -> Mismatch | None:
 def timer_keep(step: ObservedStep) -> Mismatch | None:
     """A voter that keeps its term and role does not reset its election timer for a vote or pre-vote
     that it does not grant, for a leader of an earlier term, or for a client."""
-    timed = timer_step(step)
+    timed = _timer_step(step)
     if timed is None or not timed.resets:
         return None
-    if step.before.evidence.timer.allows_reset or timed.allows_reset:
+    if step.before.evidence.timer.allows_reset or timed.allows_reset or not _stays_voter(step):
         return None
     message = timed.received
     if message and message.source in step.before.evidence.leaders:

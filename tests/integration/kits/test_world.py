@@ -85,6 +85,19 @@ def test_a_legal_order_passes(play, calls, name):
     assert code == 0, text
 
 
+@pytest.mark.parametrize(
+    ("mistake", "rule"),
+    [
+        ("never-resets", "TIMER-RESET"),
+        ("always-resets", "TIMER-KEEP"),
+        ("fixed-timeout", "TIMER-VARIES"),
+    ],
+)
+def test_a_wrong_timer_is_reported(play, mistake, rule):
+    code, text = play(f"{CORRECT} {mistake}", "timeout 1; timeout 2; settle")
+    assert (code, rule in text) == (1, True), text
+
+
 def test_a_removed_leader_serves_reads_until_its_late_shutdown(play):
     code, text = play(f"{CORRECT} removals", f"{REMOVED}; read 1")
     assert (code, "LinearizableReads" in text) == (1, True), text

@@ -51,6 +51,21 @@ func runWith[N kit.Node[Message]](wrap func(variant) N) {
 		}
 		return describeEntry(e, before)
 	}
+	if has("never-resets") || has("always-resets") {
+		elapsed := 0
+		library.SwapElapsed = func(_ N, next int) (old int) {
+			if old = elapsed; has("never-resets") {
+				elapsed = next
+			}
+			return old
+		}
+	}
+	library.DrawTimeout = func(s kit.Settings) int {
+		if has("fixed-timeout") {
+			return 10
+		}
+		return 10 + int(s.ID)
+	}
 	if has("ignored") {
 		library.Ignore = []string{"variant.deadline"}
 	}

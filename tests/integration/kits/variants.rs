@@ -1,8 +1,9 @@
 //! Variants of the template. The arguments name the calls of `flush`, in order, and other mistakes.
 
-use super::example::{Append, Body, Message, Position, Ready};
+use super::example::{Append, Body, Config, Message, Position, Ready};
 use super::{kit, Entry, Features, Library, Node, Role, Settings};
 use std::mem::take;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 /// The command that leaves only server 2.
 const REMOVAL: &[u8] = b"removal";
@@ -16,7 +17,15 @@ pub fn library() -> Library<Node> {
     if has("no-flush") {
         return library.unflushed(|_| (None, &[], &[]));
     }
-    let library = library.flush(flush);
+    let timeout = |config: &Config| if has("fixed-timeout") { 10 } else { 10 + config.id };
+    let library = library.flush(flush).draw_timeout(timeout);
+    if has("never-resets") {
+        static ELAPSED: AtomicU64 = AtomicU64::new(0);
+        return library.swap_elapsed(|_, elapsed| ELAPSED.swap(elapsed, Relaxed));
+    }
+    if has("always-resets") {
+        return library.swap_elapsed(|_, _| 0);
+    }
     if !has("removals") {
         return library;
     }

@@ -23,6 +23,7 @@ from tests.support.libraries import LIBRARIES, adapter_command, played_on
 
 NAME = "etcd-raft"
 MUTANTS = read_edits(NAME, "mutants.toml")
+TIMER_BUGS = read_edits(NAME, "timers.toml")
 TIMING = read_edits(NAME, "timing.toml")
 BROKEN_IN_THE_RELEASE = {"status-auto-leave", "conf-state-not-nil"}
 EVERY_CALL = LIBRARIES / "etcd_raft/every-call.txt"
@@ -56,7 +57,7 @@ def with_switches(directory: Path, changes, switch: str, always=()) -> Path:
 
 @pytest.fixture(scope="module")
 def source(tmp_path_factory) -> Path:
-    return with_switches(tmp_path_factory.mktemp("planted"), MUTANTS, "BUG")
+    return with_switches(tmp_path_factory.mktemp("planted"), MUTANTS | TIMER_BUGS, "BUG")
 
 
 @pytest.fixture(scope="module")
@@ -65,17 +66,29 @@ def retimed(tmp_path_factory) -> tuple[str, ...]:
     return adapter_command(NAME, with_switches(directory, TIMING, "ON", fixes))
 
 
-@pytest.mark.parametrize("change", TIMING)
-def test_a_change_of_timing_is_not_reported(change, retimed, monkeypatch):
-    monkeypatch.setenv("PLANTED", change)
-    setup = ForeignSetup(
-        adapter=Adapter(command=retimed, servers=4, voters=3, step_timeout=60),
+def setup_of(command):
+    return ForeignSetup(
+        adapter=Adapter(command=command, servers=4, voters=3, step_timeout=60),
         space=Setup(bounds=Bounds(servers=4, voters=3), rules=True),
         profile=first_profile(None, choose(NAME)),
     )
-    with closing(AdapterServers(setup)) as servers:
+
+
+@pytest.mark.parametrize("change", TIMING)
+def test_a_change_of_timing_is_not_reported(change, retimed, monkeypatch):
+    monkeypatch.setenv("PLANTED", change)
+    with closing(AdapterServers(setup_of(retimed))) as servers:
         search = SimulationSearch(servers, "0", lambda: None, simulated=60_000)
         assert not next(filter(None, search.discoveries(500)), None)
+
+
+@pytest.mark.parametrize("bug", TIMER_BUGS)
+def test_a_bug_of_the_timer_breaks_its_rule(bug, source, monkeypatch):
+    monkeypatch.setenv("PLANTED", bug)
+    setup = setup_of(adapter_command(NAME, source))
+    with closing(AdapterServers(setup)) as servers:
+        search = SimulationSearch(servers, "0", lambda: None, simulated=60_000)
+        assert any(bug.partition("/")[0] in labels for labels in search.discoveries(2000))
 
 
 def test_each_promise_has_a_mutant():

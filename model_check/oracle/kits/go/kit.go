@@ -24,6 +24,13 @@ type Library[N Node[M], M, E any] struct {
 	// difference. Its Voters are nil when the kit needs only the index.
 	DescribeEntry func(entry E, before Members) Entry
 
+	// SwapElapsed sets the time since the election timer was reset, in ticks or any small unit, and
+	// returns the old value. With it, raft-ref checks which events reset the timer. It is optional.
+	SwapElapsed func(node N, elapsed int) int
+	// DrawTimeout returns the election timeout of a new server, with the randomness of production.
+	// With it, raft-ref checks that timeouts vary. It is optional.
+	DrawTimeout func(Settings) int
+
 	// Ignore has the fields that do not influence a node, as "field" or "type.field": random
 	// timeouts, statistics, caches. The kit compares states by all other fields, private fields too.
 	Ignore []string

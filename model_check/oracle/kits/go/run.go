@@ -21,6 +21,7 @@ type setup[M, E any] struct {
 	startNode       func(*Host[M, E]) Node[M]
 	describeMessage func(M) Message[E]
 	describeEntry   func(E, Members) Entry
+	swapElapsed     func(Node[M], int) int
 	// prototype is the zero value of the node's type, which shows its methods.
 	prototype     any
 	codec         *codec
@@ -56,6 +57,9 @@ func (l Library[N, M, E]) handshake() func(protocol.Cluster) (protocol.Adapter, 
 		describeMessage: l.DescribeMessage, describeEntry: l.DescribeEntry, prototype: prototype,
 		codec: newCodec(l.Types), fingerprinter: hostFingerprinter(l.Ignore, l.DescribeMessage),
 		hasMembership: is[Changer](prototype) || is[JointChanger](prototype),
+	}
+	if l.SwapElapsed != nil {
+		common.swapElapsed = func(node Node[M], elapsed int) int { return l.SwapElapsed(node.(N), elapsed) }
 	}
 	isVerified := false
 	return func(cluster protocol.Cluster) (adapter protocol.Adapter, err error) {
@@ -121,6 +125,9 @@ func (l Library[N, M, E]) adapter(common setup[M, E], cluster *protocol.Cluster)
 	if slices.ContainsFunc(declared, func(s *declaredSetting) bool { return s.wide != nil }) {
 		adapter.Reports = append(adapter.Reports, wideLimits)
 	}
+	if l.DrawTimeout != nil {
+		adapter.ElectionTimeouts = sampleTimeouts(settings, l.DrawTimeout)
+	}
 	adapter.NewServer = func(id uint64, origin Position) protocol.Server {
 		return newServer(&setups[id-1], settings[id-1], origin)
 	}
@@ -161,6 +168,7 @@ func (s *setup[M, E]) declarations() protocol.Adapter {
 	declare(s.hasSlowDisk, "", "disk sole_voter_waits")
 	declare(s.splitsWrites, "", "split_writes")
 	declare(s.hasSlowApply, "", "apply_turn")
+	declare(s.swapElapsed != nil, "", "election_timer")
 	declare(f.NoOp, "noop", "")
 	declare(f.PreVote, "pre_vote", "")
 	declare(f.Sticky, "sticky", "contact_lost")

@@ -76,8 +76,10 @@ func (s server[M, E]) Handle(event protocol.Event) (out protocol.Outputs) {
 		h.settle()
 	case !h.isShutDown:
 		h.mayRace = true
-		h.dispatch(event)
-		h.settle()
+		h.watchTimer(event, func() {
+			h.dispatch(event)
+			h.settle()
+		})
 	}
 	h.finishEvent()
 	out, h.out = h.out, protocol.Outputs{}

@@ -57,3 +57,38 @@ func Tick[T ~int | ~int32 | ~int64 | ~uint | ~uint32 | ~uint64](timer Timer, ele
 		*election, *heartbeat = 0, 0
 	}
 }
+
+// watchTimer runs the work of an event, and reports whether that has reset the election timer.
+func (h *Host[M, E]) watchTimer(event protocol.Event, work func()) {
+	// In these events, the node itself may set the counter.
+	setsCounter := event.Type == "election_timeout" || event.Type == "contact_lost" || event.Type == "custom"
+	if h.swapElapsed == nil || h.node == nil || setsCounter {
+		if work(); h.swapElapsed != nil {
+			h.out.ElectionTimer = "unknown"
+		}
+		return
+	}
+	before := h.swapElapsed(h.node, 0)
+	h.swapElapsed(h.node, max(before, 1)) // a counter at 0 would hide a reset
+	work()
+	if after := h.swapElapsed(h.node, before); after != max(before, 1) {
+		h.swapElapsed(h.node, after)
+		if h.out.ElectionTimer = "unknown"; after == 0 {
+			h.out.ElectionTimer = "reset"
+		}
+	}
+}
+
+// TimeoutSamples is the number of election timeouts that raft-ref needs of each server.
+const TimeoutSamples = 20
+
+// sampleTimeouts returns the election timeouts of each server after fresh starts.
+func sampleTimeouts(servers []Settings, draw func(Settings) int) [][]int {
+	samples := make([][]int, len(servers))
+	for i, settings := range servers {
+		for range TimeoutSamples {
+			samples[i] = append(samples[i], draw(settings))
+		}
+	}
+	return samples
+}

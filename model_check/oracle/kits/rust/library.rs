@@ -29,6 +29,8 @@ pub struct Library<N: Node> {
     pub(crate) members: Option<fn(&N) -> Members>,
     pub(crate) propose_batch: Option<fn(&mut N, Vec<Proposal>)>,
     pub(crate) campaign: Option<fn(&mut N)>,
+    pub(crate) swap_elapsed: Option<fn(&mut N, u64) -> u64>,
+    pub(crate) draw_timeout: Option<fn(&N::Config) -> u64>,
     pub(crate) fingerprint: Option<fn(&N) -> String>,
     pub(crate) joint: Option<(fn(&mut N, &[Change]), fn(&mut N))>,
     pub(crate) transfer: Option<(fn(&mut N, Id), fn(&N) -> Option<Id>)>,
@@ -54,6 +56,8 @@ impl<N: Node> Library<N> {
             members: None,
             propose_batch: None,
             campaign: None,
+            swap_elapsed: None,
+            draw_timeout: None,
             fingerprint: None,
             joint: None,
             transfer: None,
@@ -141,6 +145,18 @@ impl<N: Node> Library<N> {
     /// Asks for an election, as the application may in any role.
     pub fn campaign(self, campaign: fn(&mut N)) -> Self {
         Self { campaign: Some(campaign), ..self }
+    }
+
+    /// Sets the time since the election timer was reset, in ticks or any small unit, and returns
+    /// the old value. With it, raft-ref checks which events reset the timer.
+    pub fn swap_elapsed(self, swap_elapsed: fn(&mut N, u64) -> u64) -> Self {
+        Self { swap_elapsed: Some(swap_elapsed), ..self }
+    }
+
+    /// Returns the election timeout of a new server, with the randomness of production. With it,
+    /// raft-ref checks that timeouts vary.
+    pub fn draw_timeout(self, draw_timeout: fn(&N::Config) -> u64) -> Self {
+        Self { draw_timeout: Some(draw_timeout), ..self }
     }
 
     /// Returns all of the node's state that influences later steps, and so enables explorations:

@@ -60,6 +60,7 @@ impl<N: Node> protocol::Server for Server<N> {
     fn handle(&mut self, event: Event) -> Effects {
         let runs = self.node.is_some() || matches!(event, Event::Deliver { .. });
         if runs && (matches!(event, Event::Restart) || !self.world().is_shut_down) {
+            let elapsed = self.watch_timer(&event);
             match event {
                 Event::Restart => self.restart(),
                 Event::Persist => self.persist(),
@@ -72,6 +73,8 @@ impl<N: Node> protocol::Server for Server<N> {
                 input => self.dispatch(input),
             }
             self.settle();
+            let effect = self.timer_effect(elapsed);
+            self.world().out.election_timer = effect;
         }
         self.finish_event();
         mem::take(&mut self.world().out)

@@ -6,6 +6,9 @@ use crate::settings::WIDE_LIMITS;
 use crate::{events, Features, Id, Library, Node, Settings};
 use std::{collections::BTreeSet, rc::Rc, sync::Arc};
 
+/// The number of election timeouts that raft-ref needs of each server.
+const TIMEOUT_SAMPLES: usize = 20;
+
 /// The part of a server that is the same in all runs with the same settings.
 pub struct Setup<N: Node> {
     pub id: Id,
@@ -44,6 +47,10 @@ pub fn configure<N: Node>(init: &mut Init) -> Result<(About, Cluster<N>), String
     }
     first.check_functions()?;
     let mut about = first.declarations();
+    if let Some(draw) = first.library.draw_timeout {
+        let sample = |config| (0..TIMEOUT_SAMPLES).map(|_| draw(config)).collect();
+        about.election_timeouts = servers.iter().map(|(_, config)| sample(config)).collect();
+    }
     about.reports.extend(settings.has_wide_limits.then_some(WIDE_LIMITS));
     Ok((about, servers.into_iter().map(|(setup, config)| (setup.into(), config.into())).collect()))
 }
@@ -123,6 +130,7 @@ impl<N: Node> Setup<N> {
         declare(self.has_slow_disk, "", "disk sole_voter_waits");
         declare(self.splits_writes, "", "split_writes");
         declare(self.has_slow_apply, "", "apply_turn");
+        declare(library.swap_elapsed.is_some(), "", "election_timer");
         declare(features.no_op, "noop", "");
         declare(features.pre_vote, "pre_vote", "");
         declare(features.sticky, "sticky", "contact_lost");

@@ -1,5 +1,6 @@
 //! The timers of a server. raft-ref has no clock: it decides which timer expires.
 
+use crate::protocol::Event;
 use crate::server::Server;
 use crate::{Host, Node};
 
@@ -49,6 +50,34 @@ impl<N: Node> Host<N> {
 }
 
 impl<N: Node> Server<N> {
+    fn swap_elapsed(&mut self, elapsed: u64) -> Option<u64> {
+        let swap = self.library().swap_elapsed?;
+        Some(swap(self.node.as_mut()?, elapsed))
+    }
+
+    /// Returns the elapsed time before an event, or `None` if a reset cannot be observed.
+    pub fn watch_timer(&mut self, event: &Event) -> Option<u64> {
+        use Event::{ContactLost, Custom, ElectionTimeout, Restart};
+        if matches!(event, ElectionTimeout | ContactLost | Restart | Custom { .. }) {
+            return None; // the node itself may set the counter
+        }
+        let before = self.swap_elapsed(0)?;
+        self.swap_elapsed(before.max(1)); // a counter at 0 would hide a reset
+        Some(before)
+    }
+
+    /// Returns what the event since `watch_timer` has done to the election timer.
+    pub fn timer_effect(&mut self, before: Option<u64>) -> &'static str {
+        let Some(before) = before else { return "unknown" };
+        let after = self.swap_elapsed(before).filter(|&after| after != before.max(1));
+        let Some(after) = after else { return "" };
+        self.swap_elapsed(after);
+        match after {
+            0 => "reset",
+            _ => "unknown",
+        }
+    }
+
     pub fn timeout(&mut self, timer: Timer) {
         if self.leads() != matches!(timer, Timer::Heartbeat | Timer::Leader) {
             return;

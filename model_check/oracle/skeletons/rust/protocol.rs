@@ -689,7 +689,8 @@ impl Line {
 impl About {
     fn omitted_fields(&self) -> Vec<&'static str> {
         let plain = ["applied", "redirect", "disk", "in_contact", "transferee", "members"];
-        let declared_as = [("reads", "read"), ("backlog", "apply_turn")];
+        let declared_as =
+            [("reads", "read"), ("backlog", "apply_turn"), ("election_timer", "election_timer")];
         let optional = plain.map(|name| (name, name)).into_iter().chain(declared_as);
         let undeclared = optional.filter(|(_, name)| !self.reports.contains(name));
         undeclared.map(|(field, _)| field).chain(self.unobservable.iter().copied()).collect()
