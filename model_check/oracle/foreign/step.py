@@ -177,7 +177,16 @@ def outcome_of(
             f"the event {event} was due, but has changed nothing: take it off state.due, or show "
             "its effect in the fingerprint"
         )
-    return Outcome(learnt.state, outputs + TIMER_OUTPUTS[learnt.timer], carried, None, notes)
+    timer = learnt.timer
+    if timer == "kept" and before.reports_timer and _is_campaign_call(event):
+        timer = "unknown"
+    return Outcome(learnt.state, outputs + TIMER_OUTPUTS[timer], carried, None, notes)
+
+
+def _is_campaign_call(event: ForeignEvent) -> bool:
+    """Whether a custom event stands for a timeout. The timer has not fired, so it may run on."""
+    custom = as_custom(event)
+    return custom is not None and isinstance(custom.like, ElectionTimeout)
 
 
 def _sends(learnt: ForeignStep, waited: tuple[ForeignMessage, ...]) -> list[ForeignSend]:

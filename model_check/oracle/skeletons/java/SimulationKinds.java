@@ -87,6 +87,12 @@ final class SimulationKinds extends SimulationHashes {
     observe(step, "log", trigger, ofLog);
     if (!now.leads && run.sim.declares("election_timer")) {
       observe(step, "answer", hash(trigger, ofTerm, answer), text(step.out.electionTimer));
+      SimulationMessage cause = step.move.message;
+      boolean isSame = now.term == before.term && now.role.equals(before.role);
+      if (step.out.electionTimer.equals("reset") && isSame && cause != null
+          && (cause.term < now.term || cause.asksForVote && now.vote != cause.from)) {
+        suspect("timer", hash(trigger, bits(before.writes > 0, before.backlog > 0)), step);
+      }
     }
     SimulationMessage m = step.move.message;
     if (m != null) observe(step, "answer", hash(trigger, before.fit(m)), hash(ofLog, answer));
