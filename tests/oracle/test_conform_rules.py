@@ -30,7 +30,7 @@ from raft_ref import ElectionTimeout, Restart
 from spec.monitor.checker import RuleChecker
 from spec.monitor.profiles import ETCD, PAPER, Profile
 from spec.rule_forms import Mismatch
-from spec.rules import RULES_BY_ID
+from spec.rules import RULES_BY_ID, TIMER_RULES
 from tests.oracle.small import escalating
 from tests.oracle.test_conform import valid
 from tests.support.deadlines import out_of_time_when
@@ -259,7 +259,7 @@ def test_a_learnt_step_is_checked_once_or_once_for_each_group_of_rules(monkeypat
         assert check_rules(node, learner.table, RuleChecker()).steps == 1
         monkeypatch.setattr(f"{check_rules.__module__}.SINGLE_PASS", 10**9)
         result = check_rules(node, learner.table, RuleChecker())
-        groups = {rule.allowed_by for rule in RuleChecker().rules}
+        groups = {rule.allowed_by for rule in RuleChecker().rules + TIMER_RULES}
         assert result.steps == len(groups)
         assert (result.violations, result.undecided) == ([], {})
 
@@ -292,6 +292,6 @@ def test_only_rules_with_varying_evidence_get_their_own_pass(monkeypatch) -> Non
         lambda _, rules, *__: passes.append([rule.id for rule in rules]),
     )
     explore(TOY, following("timeout 1, request 1, restart 1", max_term=1))
-    rules = RuleChecker().rules
+    rules = RuleChecker().rules + TIMER_RULES
     assert sorted(name for each in passes for name in each) == sorted(rule.id for rule in rules)
     assert 1 < len(passes) < len({rule.allowed_by for rule in rules})
