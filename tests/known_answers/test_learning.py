@@ -82,7 +82,7 @@ def test_a_self_test(words, servers, known, conversations, monkeypatch):
         f"{result.verdict}: {' '.join(result.passed)}; can be played: {result.can_be_played}",
         f"events: {listed(result.events)}",
         f"kinds: {listed(result.kinds)}",
-        *(each.partition("\n")[0] for each in result.shortfalls),
+        *(each.partition("\n")[0].partition(" (at ")[0] for each in result.shortfalls),
         *(each.partition(";")[0] for each in result.warnings),
         *(digest(each.requests) for each in conversations),
     )

@@ -6,9 +6,10 @@ repeats its *history*: events that it has handled before.
 
 from __future__ import annotations
 
+import re
 from dataclasses import dataclass
 
-from model_check.findings.crashes import EXITED, NO_ANSWER
+from model_check.findings.crashes import EXITED, NO_ANSWER, without_traceback
 from model_check.oracle.adapter.process import AdapterFailed
 from raft_ref import NodeId
 
@@ -55,6 +56,14 @@ class StepFailed(Exception):
         lines = self.stderr[max(starts, default=-5) if self.how == f"{EXITED} 1" else -5 :]
         return self.how + "".join(f"\n  {line}" for line in lines)
 
+    @property
+    def summary(self) -> str:
+        """The `description` for use in a sentence: a traceback is reduced to its last place."""
+        places = re.findall(r'File "(.+)", line (\d+)', self.how)
+        if not places:
+            return self.description
+        return f"{without_traceback(self.how)} (at {':'.join(places[-1])})"
+
     def as_adapters_fault(self) -> AdapterFailed:
         """The exception to raise instead if the server only repeated what it had done before."""
         if self.position == RESET:
@@ -63,6 +72,6 @@ class StepFailed(Exception):
             event = "an event" if self.position == IN_REPEAT else f"event {self.position + 1}"
             reason = (
                 f"server {self.node} failed on {event} of its history, on which it had not failed "
-                f"before: {self.how}"
+                f"before: {without_traceback(self.how)}"
             )
         return AdapterFailed(reason, self.request, stderr=self.stderr)

@@ -157,7 +157,7 @@ def self_test(
                 runs, result = [*runs, steps], replace(result, custom_failure=failure_text)
         result = replace(result, steps=tuple(chain(*runs)), passed=("protocol",))
         if failed:
-            why = f"server {failed.node} failed on an event: {failed.description}"
+            why = f"server {failed.node} failed on an event: {failed.summary}"
             result = replace(result, shortfalls=(why,), failed_step=failure_label(failed.how))
         else:
             result = replace(result, shortfalls=(*_shortfalls(result), *refused))
@@ -252,7 +252,7 @@ def _record_custom_events(
             steps.append(step)
             check_time()
     except StepFailed as failed:
-        return steps, f"server {failed.node} failed in the run with custom events: {failed.how}"
+        return steps, f"server {failed.node} failed in the run with custom events: {failed.summary}"
     return steps, ""
 
 

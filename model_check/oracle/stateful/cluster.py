@@ -166,6 +166,8 @@ class CheckedCluster:
         since, has_led = self.now, self.may_lead(candidate)
         self.occur(candidate, ElectionTimeout())
         self.exchange(absent, since=since, until=lambda: self.may_lead(candidate) and not has_led)
+        if absent and not self.may_lead(candidate):  # it may wait for all replies
+            self.occur(candidate, RequestTimeout())
 
     def replicate(
         self, leader: NodeId, requests: int, absent: Collection[NodeId], hops: int | None = None
@@ -174,13 +176,14 @@ class CheckedCluster:
         for _ in range(requests):
             self.request(leader)
         since = self.now
+        self.occur(leader, RequestTimeout())  # later, it would end the calls of this round
         self.occur(leader, HeartbeatTimeout())
         if not any(
             each.origin >= since for each in self.run.pending[-1:]
         ):  # it relies on what it has sent before
             since = 0
         for server in self.servers:
-            if server not in absent:
+            if server not in absent and server != leader:
                 self.occur(server, RequestTimeout())
         self.exchange({*absent} - {leader}, since=since, hops=hops)
 

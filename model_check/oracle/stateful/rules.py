@@ -153,8 +153,8 @@ class RaftMachine(RuleBasedStateMachine):
     @rule(server=servers)
     def heartbeat(self, server: NodeId) -> None:
         """The heartbeat timer of a server fires."""
-        self.cluster.occur(server, HeartbeatTimeout())
         self.cluster.occur(server, RequestTimeout())  # the other timer that resends
+        self.cluster.occur(server, HeartbeatTimeout())
 
     @rule(server=servers)
     def request(self, server: NodeId) -> None:
