@@ -18,6 +18,7 @@ from model_check.drive.run import Run
 from model_check.findings.availability import AvailabilityLimit
 from model_check.findings.stall import PROGRESS
 from model_check.kernel.deadline import Deadline
+from model_check.kernel.explore import without_garbage_collection
 from model_check.ladder.foreign_results import rung_finding
 from model_check.ladder.results import RungFinding, RungResult
 from model_check.ladder.rungs import Rung
@@ -31,6 +32,7 @@ from model_check.oracle.schedules.limits import limit_in
 from model_check.oracle.wire.messages import ForeignMessage
 
 
+@without_garbage_collection()
 def lasting_fault_result(
     subject: Subject[Finding], rung: Rung, servers: AdapterServers, deadline: Deadline
 ) -> RungResult[Finding]:

@@ -34,6 +34,7 @@ PROGRAMS = {
         "settings_adapter.py",
         "snapshot_adapter.py",
         "custom_adapter.py",
+        "clocked_adapter.py",
         "timer_adapter.py",
     ),
 }

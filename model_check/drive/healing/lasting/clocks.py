@@ -1,8 +1,9 @@
 """The clocks of the servers under a lasting fault.
 
 Time passes in *ticks*. An adapter that declares the event `TICK` gets them as they are, and its
-library decides which timers fire. For other adapters, `ScheduledTimers` keeps the paper's timers.
-Unlike a fault-free phase, neither favours a server: election timeouts are random.
+library decides which timers fire. For other adapters, `ScheduledTimers` keeps the paper's timers,
+with any further resets that the adapter reports. Unlike a fault-free phase, neither favours a
+server: election timeouts are random.
 """
 
 from __future__ import annotations
@@ -16,7 +17,6 @@ from model_check.drive.healing.timers import request_timeouts
 from model_check.drive.run import Run, RunMove
 from model_check.raft.custom_events import TICK
 from raft_ref import (
-    Candidate,
     ContactLost,
     ElectionTimeout,
     HeartbeatTimeout,
@@ -24,6 +24,7 @@ from raft_ref import (
     NodeId,
     PreCandidate,
     QuorumCheck,
+    ResetElectionTimer,
     Restart,
     TransferTimeout,
 )
@@ -113,7 +114,7 @@ class ScheduledTimers:
         contacts.notice(move, step)
         if contacts.heard:
             self._silence = 0
-        if contacts.heard or _restarts_timer(step):
+        if contacts.heard or _restarts_timer(move, step):
             self._reset()
 
 
@@ -121,10 +122,13 @@ def _changes_role(step: MonitoredStep) -> bool:
     return type(step.before.role) is not type(step.after.role)
 
 
-def _restarts_timer(step: MonitoredStep) -> bool:
+def _restarts_timer(move: RunMove[Any], step: MonitoredStep) -> bool:
     """Whether a step without a leader's message resets the election timer."""
     before, after = step.before, step.after
-    if isinstance(before.role, Leader) or isinstance(after.role, Leader | Candidate):
+    if isinstance(before.role, Leader) or isinstance(after.role, Leader):
         return _changes_role(step)
+    # The events of other timers let time pass, so their reported resets mean nothing.
+    if move.sent_message and ResetElectionTimer in map(type, step.outputs):
+        return True
     old, new = ((state.current_term, state.voted_for) for state in (before, after))
     return isinstance(step.event, Restart) or (after.voted_for is not None and old != new)

@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from model_check.drive.healing.cluster import RunningCluster
 from model_check.findings.lasting_fault import LastingFault
-from raft_ref import Candidate, Follower, Leader, NodeId, Receive, RequestVote
+from raft_ref import Candidate, Follower, Leader, NodeId, PreCandidate, Receive, RequestVote
 from spec.describe import servers_text
 from spec.monitor.run import MonitoredStep
 
@@ -48,7 +48,8 @@ def _useless_leader(
         cure = "a leader that steps down when its writes do not complete"
         return Mechanism(f"leader-with-{fault.kind}", f"S{leader} cannot write, {stays}", cure)
     peers = (it for it in healthy.run.nodes if {(it, leader), (leader, it)}.isdisjoint(fault.cut))
-    if healthy.members(leader).is_quorum(frozenset(peers)):
+    is_heard = any((leader, node) not in fault.cut for node in healthy.up)
+    if not is_heard or healthy.members(leader).is_quorum(frozenset(peers)):
         return None
     words = f"the leader S{leader} gets answers from no quorum, {stays}"
     return Mechanism("leader-without-quorum", words, "check_quorum")
@@ -77,14 +78,13 @@ def _starved_timers(healthy: RunningCluster, steps: Sequence[MonitoredStep]) -> 
 
 def _disruption(healthy: RunningCluster, steps: Sequence[MonitoredStep]) -> Mechanism | None:
     """Recognize a faulty server whose elections keep raising the term of the healthy servers."""
-    raising = [*filter(_raises_term, steps)]
-    rivals = {step.node for step in raising if isinstance(step.after.role, Candidate)} - healthy.up
+    rivals = {step.node for step in steps if isinstance(step.after.role, Candidate | PreCandidate)}
     senders = {
         step.event.message.source
-        for step in raising
+        for step in filter(_raises_term, steps)
         if step.node in healthy.up and isinstance(step.event, Receive)
     }
-    if not (disruptive := rivals & senders):
+    if not (disruptive := (rivals & senders) - healthy.up):
         return None
     words = f"the elections of {servers_text(disruptive)} keep forcing a later term on the others"
     return Mechanism("disruptive-server", words, "pre_vote")

@@ -1,0 +1,171 @@
+"""Progress under lasting faults: limits of availability, violations, and their saved runs."""
+
+from __future__ import annotations
+
+import json
+import sys
+from contextlib import closing
+from dataclasses import replace
+from random import Random
+
+import pytest
+
+from model_check.cli.main import main
+from model_check.drive.healing.lasting.scenarios import directed_scenarios, random_scenario
+from model_check.drive.healing.lasting.search import LastingFaultSearch
+from model_check.findings.promises import LibraryPromise
+from model_check.ladder.runs import LASTING
+from model_check.ladder.subject import Subject
+from model_check.ladder.verdict import PlanResult
+from model_check.oracle.adapter.cluster import Adapter
+from model_check.oracle.adapter.core import COMMAND as CORE
+from model_check.oracle.adapter.custom import check_declarations
+from model_check.oracle.guided.adapter import AdapterServers
+from model_check.oracle.guided.against import comparison_with
+from model_check.oracle.schedules.parser import ScheduleError, parse_text_schedule
+from model_check.oracle.setup import ForeignSetup
+from model_check.raft.bounds import Bounds
+from model_check.raft.check import Setup
+from model_check.raft.custom_events import EventDeclaration
+from tests.support import in_process
+from tests.support.clocked_adapter import COMMAND as CLOCKED
+
+SCENARIOS = [*directed_scenarios(range(1, 4))]
+DEAF_LEADER, DEAF_FOLLOWER, FAST_CANDIDATE, _, _, FAILING_LEADER, MUTE_LEADER, _ = SCENARIOS
+BROKEN = sys.executable, "-m", "tests.support.feature_bugs"
+STARVED = "refused-candidate-resets-timer"
+
+
+@pytest.fixture(autouse=True)
+def _without_processes(monkeypatch):
+    monkeypatch.setattr(Adapter, "start", in_process.start)
+
+
+def searched(command, scenarios, base=None, **options):
+    adapter = Adapter(command=command, servers=3, options=(*options.items(),), step_timeout=60)
+    setup = ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
+    search = LastingFaultSearch(lambda: None, base)
+    with closing(AdapterServers(setup)) as servers:
+        runs = [*search.runs([(servers, scenario) for scenario in scenarios], 10**6)]
+    assert not search.undecided
+    return runs
+
+
+def stalls(*arguments, **options):
+    found = (run.stall for run in searched(*arguments, **options))
+    return {stall.symptom: "limit" if stall.is_limit else "violation" for stall in found}
+
+
+@pytest.mark.parametrize(
+    ("scenario", "name"),
+    [(DEAF_LEADER, "leader-without-quorum"), (DEAF_FOLLOWER, "disruptive-server")],
+)
+def test_plain_raft_has_a_limit_that_the_named_feature_cures(scenario, name):
+    (run,) = searched(CORE, [scenario])
+    assert (run.stall.symptom, run.stall.is_limit) == (name, True)
+    assert name not in stalls(CORE, [scenario], **{run.stall.cure: "true"})
+
+
+def test_the_core_with_both_features_survives_every_directed_fault():
+    assert not stalls(CORE, SCENARIOS, pre_vote="true", check_quorum="true", disk="async")
+
+
+@pytest.mark.parametrize(
+    ("rule", "name"),
+    [("QUORUM-CHECK", "leader-without-quorum"), ("PREVOTE-NO-EFFECT", "disruptive-server")],
+)
+def test_a_declared_feature_that_does_not_work_is_a_violation(rule, name):
+    assert stalls(BROKEN, [DEAF_LEADER], breaks=rule) == {name: "violation"}
+
+
+@pytest.mark.parametrize(
+    ("habits", "scenario", "expected"),
+    [
+        ("", FAST_CANDIDATE, {"disruptive-server": "limit"}),
+        ("resets-on-term", FAST_CANDIDATE, {STARVED: "limit"}),
+        ("promises", FAILING_LEADER, {}),
+        ("ignores-errors", FAILING_LEADER, {"leader-with-failing-disk": "limit"}),
+        ("ignores-errors promises", FAILING_LEADER, {"leader-with-failing-disk": "violation"}),
+        ("stopped-timer", MUTE_LEADER, {"stall-with-two-way-cut": "violation"}),
+    ],
+)
+def test_real_ticks_and_write_errors_reach_the_library(habits, scenario, expected):
+    assert stalls((*CLOCKED, *habits.split()), [scenario]) == expected
+
+
+def test_a_server_that_fails_under_a_fault_is_reported():
+    (run,) = searched((*CLOCKED, "panics"), [FAILING_LEADER])
+    assert "no space left" in run.failure
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "verdicts", "old_violations"),
+    [
+        ("", "ignores-errors", ["violation"], 0),
+        ("ignores-errors", "ignores-errors eager", ["limit"], 0),
+        ("ignores-errors promises", "ignores-errors promises eager", [], 1),
+    ],
+)
+def test_a_stall_is_new_only_if_the_base_makes_progress(old, new, verdicts, old_violations):
+    with closing(comparison_with((*CLOCKED, *old.split()))) as base:
+        found = stalls((*CLOCKED, *new.split()), [FAILING_LEADER], base)
+    assert ([*found.values()], base.old.total()) == (verdicts, old_violations)
+
+
+@pytest.mark.parametrize("servers", [3, 4, 5, 7])
+def test_every_scenario_leaves_a_majority_and_can_be_saved(servers):
+    nodes, chance = range(1, servers + 1), Random(0)
+    drawn = (random_scenario(nodes, chance) for _ in range(50))
+    for fault, _, _ in (*directed_scenarios(nodes), *drawn):
+        assert servers > len(fault.healthy(nodes)) > servers // 2
+        (line,) = parse_text_schedule(f"servers {servers}\nheal despite {fault.words}").lines
+        assert line.step.fault == fault
+
+
+def test_a_limit_is_reported_and_replayed_without_failing(monkeypatch, tmp_path, capsys):
+    monkeypatch.setattr(Subject, "plan", lambda *_: (replace(LASTING[0], steps=1),))
+    monkeypatch.setattr(PlanResult, "inconclusive_reason", None)
+    monkeypatch.setattr("model_check.ladder.execution.missed_situations", lambda *_: ())
+    monkeypatch.chdir(tmp_path)
+    name, report = "leader-without-quorum", tmp_path / "report.json"
+
+    def conform(*arguments):
+        code = main(["conform", *arguments, "--json", str(report), "--", *CLOCKED])
+        return code, [it["name"] for it in json.loads(report.read_text())["availability_limits"]]
+
+    sinks = "--html", "page.html", "--save-schedule", "."
+    assert conform("--depth", "quick", "--workers", "1", *sinks) == (0, [name])
+    assert name in capsys.readouterr().out
+    assert f'download="limit-{name}.txt"' in (tmp_path / "page.html").read_text("utf-8")
+    saved = tmp_path / f"limit-{name}.txt"
+    assert conform("replay", saved.name) == (0, [name])
+    saved.write_text(saved.read_text().rstrip() + " required\n")
+    assert conform("replay", saved.name) == (1, [])
+    schedule = json.loads(report.read_text())["finding"]["schedule"]
+    for is_required, expected in (True, (1, [])), (False, (0, [name])):
+        schedule["heal"]["despite"]["is_required"] = is_required
+        (tmp_path / "run.json").write_text(json.dumps(schedule))
+        assert conform("replay", "run.json") == expected
+
+
+@pytest.mark.parametrize(
+    ("words", "error"),
+    [
+        ("", "cut FROM -> TO"),
+        ("cut 1 2", "cut FROM -> TO"),
+        ("hung-disk 1 fast-clock 2", "cut FROM -> TO"),
+        ("cut 2 -> 2", "no link to itself"),
+        ("hung-disk 4", "1 to 3"),
+    ],
+)
+def test_a_malformed_fault_is_refused(words, error):
+    with pytest.raises(ScheduleError, match=error):
+        parse_text_schedule(f"heal despite {words}")
+
+
+def test_a_misused_reserved_name_is_refused():
+    with pytest.raises(ValueError, match="listed_only"):
+        EventDeclaration(name="raft.tick", description="a tick", argument="number", max=9)
+    promise = LibraryPromise(name="raft.survives.fire", text="a", source="b", harm="progress")
+    with pytest.raises(ValueError, match="hung-disk"):
+        check_declarations([], [promise], frozenset())
