@@ -12,7 +12,7 @@ from model_check.drive.healing.lasting.scenarios import (
     directed_scenarios,
     random_scenario,
 )
-from model_check.drive.healing.lasting.search import LastingFaultSearch
+from model_check.drive.healing.lasting.search import NO_START, LastingFaultSearch
 from model_check.drive.healing.phase import lacking
 from model_check.drive.run import Run
 from model_check.findings.availability import AvailabilityLimit
@@ -61,7 +61,8 @@ def lasting_fault_result(
         stopped_by = TOO_MANY if search.steps < rung.steps else None
     except KeyboardInterrupt as interrupt:
         stopped_by = deadline.interrupted(interrupt)
-    undecided = "; ".join(search.undecided)
+    # Other searches report the settings with which a cluster never works.
+    undecided = "; ".join(why for why in search.undecided if why != NO_START or not search.survived)
     return RungResult(
         rung=rung,
         findings=tuple(findings),

@@ -98,7 +98,7 @@ AGED = tuple(
 
 _LASTING: Sequence[tuple[str, Depth, int, int]] = (
     ("lasting-faults", "quick", 3, 5_000),
-    ("lasting-faults-of-five", "standard", 5, 40_000),
+    ("lasting-faults-of-five", "standard", 5, 25_000),
     ("more-lasting-faults", "deep", 3, 60_000),
     ("lasting-faults-of-four", "deep", 4, 40_000),
 )

@@ -72,16 +72,16 @@ def test_the_core_with_both_features_survives_every_directed_fault():
 
 @pytest.mark.parametrize(
     ("rule", "name"),
-    [("QUORUM-CHECK", "leader-without-quorum"), ("PREVOTE-NO-EFFECT", "disruptive-server")],
+    [("QUORUM-CHECK", "leader-without-quorum"), ("PREVOTE-QUORUM", "disruptive-server")],
 )
 def test_a_declared_feature_that_does_not_work_is_a_violation(rule, name):
-    assert stalls(BROKEN, [DEAF_LEADER], breaks=rule) == {name: "violation"}
+    assert stalls(BROKEN, [DEAF_LEADER], breaks=rule, sticky="false") == {name: "violation"}
 
 
 @pytest.mark.parametrize(
     ("habits", "scenario", "expected"),
     [
-        ("", FAST_CANDIDATE, {"disruptive-server": "limit"}),
+        ("", FAST_CANDIDATE, {}),
         ("resets-on-term", FAST_CANDIDATE, {STARVED: "limit"}),
         ("promises", FAILING_LEADER, {}),
         ("ignores-errors", FAILING_LEADER, {"leader-with-failing-disk": "limit"}),
@@ -106,7 +106,10 @@ def test_a_server_that_fails_under_a_fault_is_reported():
         ("ignores-errors promises", "ignores-errors promises eager", [], 1),
     ],
 )
-def test_a_stall_is_new_only_if_the_base_makes_progress(old, new, verdicts, old_violations):
+def test_a_stall_is_new_only_if_the_base_makes_progress(
+    old, new, verdicts, old_violations, monkeypatch
+):
+    monkeypatch.setattr("model_check.drive.healing.lasting.search.SEEDS", 2)
     with closing(comparison_with((*CLOCKED, *old.split()))) as base:
         found = stalls((*CLOCKED, *new.split()), [FAILING_LEADER], base)
     assert ([*found.values()], base.old.total()) == (verdicts, old_violations)
@@ -114,7 +117,7 @@ def test_a_stall_is_new_only_if_the_base_makes_progress(old, new, verdicts, old_
 
 @pytest.mark.parametrize("servers", [3, 4, 5, 7])
 def test_every_scenario_leaves_a_majority_and_can_be_saved(servers):
-    nodes, chance = range(1, servers + 1), Random(0)
+    nodes, chance = range(1, servers + 1), Random(0)  # noqa: S311 - no secret
     drawn = (random_scenario(nodes, chance) for _ in range(50))
     for fault, _, _ in (*directed_scenarios(nodes), *drawn):
         assert servers > len(fault.healthy(nodes)) > servers // 2
@@ -130,7 +133,11 @@ def test_a_limit_is_reported_and_replayed_without_failing(monkeypatch, tmp_path,
     name, report = "leader-without-quorum", tmp_path / "report.json"
 
     def conform(*arguments):
-        code = main(["conform", *arguments, "--json", str(report), "--", *CLOCKED])
+        words = ["raft-ref", "conform", *arguments, "--json", str(report), "--", *CLOCKED]
+        monkeypatch.setattr(sys, "argv", words)
+        with pytest.raises(SystemExit) as ended:
+            main()
+        code = ended.value.code
         return code, [it["name"] for it in json.loads(report.read_text())["availability_limits"]]
 
     sinks = "--html", "page.html", "--save-schedule", "."

@@ -24,7 +24,7 @@ from tests.peers.reference.adapter import ELECTION_SWITCHES, ReferenceServer
 
 class BrokenServer(ReferenceServer):
     def __init__(self, node: int, nodes: list[int], options: dict[str, str]) -> None:
-        super().__init__(node, nodes, dict.fromkeys(ELECTION_SWITCHES, "true"))
+        super().__init__(node, nodes, {it: options.get(it, "true") for it in ELECTION_SWITCHES})
         self._breaks, self._lacks = options.get("breaks"), options.get("lacks")
 
     def provides(self, method: str) -> bool:
