@@ -10,7 +10,7 @@ from random import Random
 
 import pytest
 
-from model_check.cli.main import main
+from model_check.cli.main import run as run_command
 from model_check.drive.healing.lasting.scenarios import directed_scenarios, random_scenario
 from model_check.drive.healing.lasting.search import LastingFaultSearch
 from model_check.findings.promises import LibraryPromise
@@ -133,11 +133,7 @@ def test_a_limit_is_reported_and_replayed_without_failing(monkeypatch, tmp_path,
     name, report = "leader-without-quorum", tmp_path / "report.json"
 
     def conform(*arguments):
-        words = ["raft-ref", "conform", *arguments, "--json", str(report), "--", *CLOCKED]
-        monkeypatch.setattr(sys, "argv", words)
-        with pytest.raises(SystemExit) as ended:
-            main()
-        code = ended.value.code
+        code = run_command(["conform", *arguments, "--json", str(report), "--", *CLOCKED])
         return code, [it["name"] for it in json.loads(report.read_text())["availability_limits"]]
 
     sinks = "--html", "page.html", "--save-schedule", "."

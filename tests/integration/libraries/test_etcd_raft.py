@@ -56,6 +56,17 @@ def test_equal_fingerprints_stay_equal_when_repeated_responses_move_to_a_write()
     assert fingerprints[0] == fingerprints[1]
 
 
+@pytest.mark.parametrize(
+    ("preset", "limits"), [("default", ["refused-candidate-resets-timer"]), ("etcd", [])]
+)
+def test_a_fast_outdated_candidate_stalls_only_the_defaults(preset, limits, tmp_path) -> None:
+    lines = "heal", "request 1 v9", "settle 1 2", "timeout 3", "heal despite fast-clock 3"
+    (path := tmp_path / "run.txt").write_text("\n".join([f"option settings={preset}", *lines]))
+    report = report_on(NEW, "conform", "replay", path)
+    assert report["verdict"] == "played", report
+    assert [limit["name"] for limit in report["availability_limits"]] == limits
+
+
 def test_a_joint_configuration_is_left_with_either_transition() -> None:
     assert report_on(NEW, "conform", "replay", FILES / "joint.txt")["verdict"] == "played"
 
