@@ -114,6 +114,8 @@ def _create(language: str, directory: Path | None, *, kit: bool | None, workflow
         scaffold.advice.append(
             ("or", "with --kit, the adapter is short, and crashes come between writes")
         )
+    elif language == "python":
+        scaffold.advice.append(("or", "for asyncio, subclass raft_ref.aio.AsyncioServer instead"))
     skeleton = SKELETONS[language]
     there = relative(layout.folder if is_dir_alone else layout.project)
     command = f" -- {skeleton.run}" if is_dir_alone else ""

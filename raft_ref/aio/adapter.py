@@ -6,7 +6,7 @@ from collections.abc import Callable
 from hashlib import blake2b
 from typing import Any
 
-from raft_ref.adapter import AdapterServer, Json, sent
+from raft_ref.adapter import AdapterServer, Json, event, sent
 from raft_ref.aio import election_timer, timers
 from raft_ref.aio.machine import Machine, Setup, deliver, finish_job
 from raft_ref.aio.messages import APPEND_REPLY, OTHER, REQUESTS, VOTE, Message
@@ -24,7 +24,7 @@ _CALL_TIMEOUT = {
 }
 _EXECUTOR_DONE = {
     "name": "ExecutorDone",
-    "description": "a call of to_thread or run_in_executor returns",
+    "description": "work in a thread ends",
     "argument": "number",
     "max": 7,
     "listed_only": True,
@@ -45,6 +45,7 @@ class AsyncioAdapter(AdapterServer):
         self._history: election_timer.History | None = ()
         """The events so far, while they are few."""
         self._digest = blake2b(digest_size=12)
+        self._is_repeating = False
         self._begin()
 
     def _begin(self) -> None:
@@ -72,11 +73,16 @@ class AsyncioAdapter(AdapterServer):
 
     def deliver(self, source: int, payload: str) -> list[Json]:
         history, process = self._history, self._process
-        is_idle = process.state.role == "follower" and not self._due()
+        is_idle = (
+            process.state.role == "follower"
+            and not self._due()
+            and not process.network.open_calls()
+        )
         messages = self._run(deliver, source, payload)
         arrived = process.outbox.messages.arriving
         is_request = arrived and arrived.kind in REQUESTS and not self._setup.traits.polled
-        if history is not None and is_idle and is_request and not process.network.open_calls():
+        is_early = process.state.current_term <= election_timer.LAST_TERM
+        if history is not None and is_idle and is_request and is_early:
             given = self._setup, self._node, history, source, payload
             self._was_reset = election_timer.is_reset(*given)
         return messages
@@ -98,6 +104,24 @@ class AsyncioAdapter(AdapterServer):
             return self._run(finish_job, argument)
         self._record(name)
         return self._show(is_next=True)
+
+    @event
+    def repeat(self, events: list[Json]) -> list[Json]:
+        """Cause earlier events again, without reporting them."""
+        self._is_repeating = True
+        for each in events:
+            match each["type"]:
+                case "deliver":
+                    self._run(deliver, each["from"], each["payload"])
+                case "propose":
+                    self.propose(each["command"])
+                case "custom":
+                    self.custom_event(each["name"], each.get("argument", 0), None)
+                case name:
+                    getattr(self, name)()
+        self._show(is_next=False)
+        self._is_repeating = self._was_reset = False
+        return []
 
     def close(self) -> None:
         self._machine.close()
@@ -138,6 +162,8 @@ class AsyncioAdapter(AdapterServer):
         stored = self._stored
         if stored and any(_promises(each, stored, step.after) for each in step.messages):
             self._promised = step.after
+        if self._is_repeating:
+            return []
         return [_reported(each) for each in sorted(step.messages, key=lambda each: each.peer)]
 
     def _earlier_cause(self, step: Step, event: object) -> Json | None:
@@ -163,7 +189,8 @@ class AsyncioAdapter(AdapterServer):
             # During a write, memory and disk may differ, unless the server has said otherwise.
             if self._process.steps.finished or self._process.state != self._promised:
                 state["busy"] = True
-        if peers := {peer for peer, _ in self._process.network.open_calls()}:
+        peers = {peer for peer, _ in self._process.network.open_calls()}
+        if peers and self._setup.traits.awaits_replies:
             state["offered"] = [_listed(_CALL_TIMEOUT, peer) for peer in sorted(peers)]
         return state
 
@@ -194,10 +221,14 @@ class AsyncioAdapter(AdapterServer):
         if method == "restart":
             restarts = self._setup.server_type.restarts
             return self._setup.traits.stores if restarts is None else restarts
+        if method == "request_timeout":
+            return self._setup.traits.awaits_replies
         return super().provides(method)
 
     def custom_events(self) -> list[Json]:
-        return [_CALL_TIMEOUT, _EXECUTOR_DONE, _NEXT_TASK, *[_POWER_LOSS] * self._loses_power()]
+        timeouts = [_CALL_TIMEOUT] if self.provides("request_timeout") else []
+        crashes = [_POWER_LOSS] if self._loses_power() else []
+        return [*timeouts, _EXECUTOR_DONE, _NEXT_TASK, *crashes]
 
     def _loses_power(self) -> bool:
         is_wanted = self._setup.server_type.power_loss and self.provides("restart")

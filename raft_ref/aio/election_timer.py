@@ -20,12 +20,14 @@ History: TypeAlias = tuple[tuple[Any, ...], ...]
 
 LONGEST_HISTORY = 2
 """Resets are measured only after so few events, since each measurement repeats them twice."""
+LAST_TERM = 2
+"""Nor are they measured in later terms, whose many different messages would defeat the cache."""
 _SAMPLES, _PATIENCE = 20, 10
 
 
 @cache
 def sample_timeouts(setup: Setup, node: int) -> list[float]:
-    """The times from a start to the second campaign, with different seeds; none if one fails."""
+    """The times from a start to the second campaign, with new seeds until two differ."""
     samples = []
     with suppress(Exception):
         for seed in range(_SAMPLES):
@@ -33,7 +35,9 @@ def sample_timeouts(setup: Setup, node: int) -> list[float]:
                 start = machine.process.loop.now
                 for event in [timers.election_timeout, Process.finish_jobs] * 2:
                     machine.run(event)
-                samples.append(round(machine.process.loop.now - start, 6))
+                samples.append(round(machine.process.loop.now - start, 4))
+            if samples[-1] != samples[0]:
+                break
         return samples
     return []
 

@@ -59,6 +59,8 @@ class Machine:
             result = event(process, *args)
             process.end_event()
         process.asked |= {(m.fields["term"], m.peer) for m in process.sent if m.kind == VOTE}
+        if process.traits.is_learning:
+            process.traits.awaits_replies |= timers.awaits_replies(process)
         return result
 
     def restart(self, *, loses_power: bool = False) -> None:

@@ -127,7 +127,8 @@ class _Content:
             self.label += f" {normalized(getattr(value, 'name', value))}"
         elif not is_scalar and ("vote" in name or "append" in name):
             self.label += f" {name}"
-        self._collect(value, depth)
+        if type(value) is not int:
+            self._collect(value, depth)
 
     def has(self, *names: str) -> bool:
         return first(self.fields, names) is not None
@@ -152,9 +153,13 @@ class _Content:
         is_vote = self.has("last_log_term") and not self.has("success")
         return VOTE if is_vote or self.has("vote_granted") else None
 
+    def is_receipt(self) -> bool:
+        """Whether a reply without a term only confirms the arrival, as ``{"ok": true}`` does."""
+        return not self.has("success") or self._ranks.get("success", 0) > 0
+
     def is_reply(self) -> bool:
         """Whether it is a reply. One class may have the fields of all messages."""
-        if self.has("prev_log_term", "last_log_term") and self.label:
+        if self.has("prev_log_term", "last_log_term") and re.search("vote|append", self.label):
             return _IS_REPLY.search(self.label) is not None
         return self.has("success", "vote_granted") or _IS_REPLY.search(self.label) is not None
 
@@ -187,7 +192,9 @@ class MessageReader:
             if isinstance(body, bool):
                 content.fields["success"] = body
             has_verdict = content.has("success", "vote_granted")
-            if request and (family or content.has("term") or (is_direct and has_verdict)):
+            if request and (
+                family or content.has("term") or (is_direct and not content.is_receipt())
+            ):
                 self.unanswered.remove(request)
                 fields = self._reply(request.kind, content, request, is_direct)
                 return Message(to, f"{request.kind}Reply", fields, request=request)

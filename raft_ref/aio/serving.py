@@ -69,6 +69,7 @@ class _Starter:
             _direct_output(None)
             calibrate(setup := Setup(self._type, nodes, options))
             self._setups[key] = setup
+            gc.freeze()  # the modules that the Raft has imported meanwhile
             _direct_output(options.get("output"))
         return AsyncioAdapter(self._setups[key], node)
 

@@ -57,7 +57,8 @@ class StateReader:
         if raw == self._raw and not thoroughly:
             return self._last
         is_known = self._raw and raw[3] == self._raw[3] and not thoroughly
-        entries = self._last.log if is_known else self.entries(raw[3])
+        is_like_ours = raw[3] == self._last.log
+        entries = self._last.log if is_known or is_like_ours else self.entries(raw[3])
         if commit is not None:
             self._traits.learn_offset("commit_index", -commit)
         commit = 0 if commit is None else commit + self._traits.offsets.get("commit_index", 0)
@@ -131,6 +132,11 @@ class StateReader:
 
 def _command_in(value: Any) -> str | None:
     """The checker's command, wherever `AsyncioServer.propose` has put it."""
+    if value is None:
+        return None
+    for each in value.values() if type(value) is dict else ():
+        if type(each) is str and _COMMAND.fullmatch(each):
+            return each
     text = re.sub(r"\\u....|\\.", " ", json.dumps(value, default=as_json, skipkeys=True))
     found = re.search(rf"(?<![a-zA-Z0-9]){_COMMAND.pattern}(?![a-zA-Z0-9])", text)
     return found[0] if found else None

@@ -8,7 +8,7 @@ work of one handler, and names the request or timeout that it continues.
 from __future__ import annotations
 
 from collections import deque
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from raft_ref.aio.messages import APPEND, APPEND_REPLY, VOTE, VOTE_REPLY, Message, MessageReader
 from raft_ref.aio.states import Snapshot
@@ -63,7 +63,7 @@ class Step:
             or before[3:] != after[3:]
             or (leads and before.role != "leader")
         )
-        moves_on = state.role != "leader" if leads else state.log != after.log
+        moves_on = state.role != "leader" if leads else state[3:] != after[3:]
         return bool(has_acted) and (moves_on or state[:2] != after[:2])
 
 
@@ -85,11 +85,18 @@ class StepRecorder:
             goes_on = last.role == "candidate" and last.current_term == state.current_term
             if not goes_on and (state.voted_for != self._node or state[:2] == last[:2]):
                 state = state._replace(role="pre_candidate")
-        if self.open.excludes(state, messages):
+        if self.open.excludes(state, messages) or any(map(self._is_for_another, messages)):
             self._finish()
         self.open.after = self._last_in_term[state.current_term] = state
         self._last_in_role[state.current_term, state.role] = state
         self.open.messages += messages
+
+    def _is_for_another(self, reply: Message) -> bool:
+        """Whether a reply that was slow to leave belongs to an earlier handler than the step."""
+        if not reply.agrees or reply.request in (None, self._messages.arriving):
+            return False
+        step = replace(self.open, messages=[*self.open.messages, reply])
+        return self._request(step) not in (None, reply.request)
 
     def end_event(self, *, is_writing: bool) -> None:
         """Finish the open step, unless it is empty or a write has interrupted it halfway."""
@@ -110,9 +117,10 @@ class StepRecorder:
         one that takes its requests from a queue."""
         before, after = step.before, step.after
         answered = [each.request for each in step.messages if each.request and each.agrees]
+        refused = [each.request for each in step.messages if not each.agrees]
         requests = [
             each
-            for each in (*answered, self._messages.arriving, *self._messages.unanswered)
+            for each in (*answered, self._messages.arriving, *refused, *self._messages.unanswered)
             if each and each.fields.get("term") == after.current_term
         ]
         if step.new_vote not in (None, self._node):
@@ -121,7 +129,8 @@ class StepRecorder:
         if after.role != "leader" and before[3:] != after[3:]:
             appends = (each for each in requests if each.kind == APPEND)
             return max(appends, key=lambda each: _fit(each, step), default=None)
-        return next((each for each in answered if each in requests), None)
+        agreed = (each for each in answered if each in requests)
+        return next(agreed, requests[0] if requests and step.raises_term else None)
 
     def _is_late(self, message: Message, now: Snapshot) -> bool:
         """Whether the server has moved on from a state in which it could send ``message``. To the

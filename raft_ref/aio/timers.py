@@ -7,6 +7,7 @@ what the event stands for.
 from __future__ import annotations
 
 from collections.abc import Iterator
+from functools import partial
 
 from raft_ref.aio.loop import Timer
 from raft_ref.aio.messages import APPEND, PRE_VOTE, VOTE
@@ -110,16 +111,25 @@ def request_timeout(process: Process) -> None:
     """Let all open calls fail, and end the long waits of a leader's tasks for single peers. These
     are backoffs, or timeouts of calls that the Raft matches by itself."""
     fail_calls(process)
-    soon = process.loop.now + process.traits.election_timeout
-    contacted = {each.peer for each in process.sent}
+    process.loop.fire_early(partial(_is_backoff, process, {each.peer for each in process.sent}))
+    process.settle()
 
-    def is_backoff(timer: Timer) -> bool:
-        peers = timer.owner.peers if timer.owner else set()
-        return timer.when > soon and len(peers) == 1 and peers.isdisjoint(contacted)
 
-    if process.state.role == "leader" and len(process.server.peers) > 1:
-        process.loop.fire_early(is_backoff)
-        process.settle()
+def awaits_replies(process: Process) -> bool:
+    """Whether `request_timeout` would do anything."""
+    backoffs = (_is_backoff(process, set(), timer) for timer in process.loop.timers)
+    return bool(process.network.open_calls()) or any(backoffs)
+
+
+def _is_backoff(process: Process, contacted: set[int], timer: Timer) -> bool:
+    peers = timer.owner.peers if timer.owner and not timer.owner.done() else set()
+    return (
+        process.state.role == "leader"
+        and len(process.server.peers) > len(peers) == 1
+        and peers.isdisjoint(contacted)
+        and timer.when > process.loop.now + process.traits.election_timeout
+        and not timer.handle.cancelled()
+    )
 
 
 def await_poll(process: Process) -> None:

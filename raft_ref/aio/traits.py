@@ -20,6 +20,7 @@ class Traits:
     stores: bool = False
     writes_files: bool = False
     appends_noop: bool = False
+    awaits_replies: bool = False
     has_periodic_jobs: bool = False
     replies_on_connection: bool = False
     """Whether a reply uses the connection of its request."""

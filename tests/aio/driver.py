@@ -21,7 +21,9 @@ class Driver:
         self.process, self.in_flight, self.states = process, [], {}
 
     def request(self, kind, **fields):
-        print(json.dumps({"type": kind, "msg_id": 1, **fields}), file=self.process.stdin, flush=True)
+        print(
+            json.dumps({"type": kind, "msg_id": 1, **fields}), file=self.process.stdin, flush=True
+        )
         reply = json.loads(self.process.stdout.readline())
         if reply["type"] == "error":
             raise AdapterError(f"{reply['code']}: {reply['text']}")

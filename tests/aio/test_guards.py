@@ -52,7 +52,8 @@ def test_each_escape_is_refused_even_if_the_raft_catches_everything(tmp_path):
 def test_importing_patches_nothing_and_needs_no_checker():
     program = """
 import asyncio, builtins, datetime, os, random, socket, sys, threading, time
-owners = asyncio, builtins, datetime.datetime, os, random.Random, socket.socket, threading.Thread, time
+owners = asyncio, builtins, datetime.datetime, os, random.Random, socket.socket, time
+owners += (threading.Thread,)
 before = [dict(vars(each)) for each in owners]
 import raft_ref.aio
 assert before == [dict(vars(each)) for each in owners]

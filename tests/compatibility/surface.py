@@ -46,6 +46,7 @@ RELEASES = Path(__file__).parent / "releases"
 PUBLIC = [
     "raft_ref",
     "raft_ref.adapter",
+    "raft_ref.aio",
     "raft_ref.testing",
     "raft_ref.codec",
     "raft_ref.config",

@@ -12,7 +12,7 @@ from model_check.libraries.projects.file import Project
 from model_check.libraries.projects.trees import Tree, read_file, work_tree
 
 _SPEAKS_PROTOCOL = re.compile(
-    rb"""["']unobservable\b|raft_ref\.adapter|raftref/kit|raft[_-]ref[_-]kit"""
+    rb"""["']unobservable\b|raft_ref\.(?:adapter|aio)|raftref/kit|raft[_-]ref[_-]kit"""
 )
 _ADAPTER_NAME = re.compile(r"(?i)adapter|raft[_-]?(ref|check)")
 _PROTOCOL_FILE = re.compile(r"(?i)(protocol|simulation\w*)\.(go|rs|java)")

@@ -36,7 +36,8 @@ def check_timeouts(samples: Sequence[Sequence[float]], servers: int) -> None:
     Raises:
         ValueError: if there are some, but too few to tell whether they vary.
     """
-    if samples and (len(samples) != servers or min(map(len, samples)) < MIN_SAMPLES):
+    are_too_few = any(len(each) < MIN_SAMPLES and len(set(each)) < 2 for each in samples)
+    if samples and (len(samples) != servers or are_too_few):
         raise ValueError(
             f"init_ok has election_timeouts of the lengths {[*map(len, samples)]}: give an array "
             f"of at least {MIN_SAMPLES} for each of the {servers} servers, or leave the field out"

@@ -76,7 +76,7 @@ class Files:
             return private if real in self.hidden or os.path.lexists(private) else real
         self._written.add(real)
         self._is_used = True
-        if os.path.isfile(real):
+        if os.path.isfile(real) and self is not self.initial:
             self.hidden.add(real)
         directory = real
         while not os.path.isdir(directory):

@@ -1,0 +1,61 @@
+"""A crash keeps what was stored, and nothing touches the user's files."""
+
+import pytest
+
+from tests.aio.driver import PEER, AdapterError, driving, driving_source
+
+
+@pytest.mark.parametrize(("storage", "term"), [("File", 1), ("Unsynced", 0)])
+def test_a_power_loss_keeps_only_synced_files(tmp_path, storage, term):
+    (tmp_path / "data").mkdir()
+    (users := tmp_path / "data/state.json").write_text("[7, 2, []]")
+    with driving(tmp_path, PEER / "adapter.py", "Calls", f"storage={storage}") as driver:
+        assert "a missing fsync" not in driver.init()["left_out"]
+        driver.event("election_timeout", 1)
+        assert driver.event("restart", 1)["state"]["current_term"] == 1
+        assert driver.custom(1, "PowerLoss")["state"]["current_term"] == term
+    assert [*users.parent.iterdir()] == [users]
+    assert users.read_text() == "[7, 2, []]"
+
+
+def test_neither_finally_nor_a_buffer_stores_or_sends(tmp_path):
+    source = """
+    import os, shutil, tempfile
+    class Mine(Calls):
+        async def start(self):
+            assert "late" not in self.disk and not os.path.exists("late")
+            shutil.rmtree("users", ignore_errors=True)
+            with tempfile.NamedTemporaryFile(dir=".", delete=False) as new:
+                os.replace(new.name, "renamed")
+            with open("buffered", "a") as file:
+                assert file.tell() == 0
+                file.write("lost")
+                try:
+                    await super().start()
+                finally:
+                    self.disk["late"] = True
+                    try:
+                        open("late", "w").close()
+                    finally:
+                        self.send(2, "goodbye")
+    """
+    (tmp_path / "users").mkdir()
+    with driving_source(tmp_path, source) as driver:
+        driver.init()
+        for _ in range(40):  # garbage is collected in between
+            assert driver.event("restart", 1)["messages"] == []
+    assert {each.name for each in tmp_path.iterdir()} == {"mine.py", "users"}
+
+
+def test_the_exception_of_a_background_task_has_its_traceback(tmp_path):
+    source = """
+    class Mine(Calls):
+        async def propose(self, command):
+            self.kept = asyncio.create_task(self.background())
+        async def background(self):
+            raise OSError("full")
+    """
+    with driving_source(tmp_path, source) as driver:
+        driver.init()
+        with pytest.raises(AdapterError, match=r"(?s)13: OSError: full.*line 7, in background"):
+            driver.event("propose", 1, command="v1")

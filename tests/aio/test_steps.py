@@ -1,0 +1,78 @@
+"""What happens across an await is reported so that the rules can judge it."""
+
+import pytest
+
+from tests.aio.driver import PEER, driving
+
+
+def started(directory, arguments):
+    return driving(directory, PEER / "adapter.py", *arguments.split())
+
+
+def test_a_race_after_one_calls_timeout_names_its_await(tmp_path):
+    with started(tmp_path, "Calls style=gather bug=no-recheck") as driver:
+        driver.init()
+        driver.event("election_timeout", 1)
+        driver.deliver(1, 2)
+        driver.deliver(2, 1)
+        driver.event("election_timeout", 2)
+        assert driver.deliver(2, 1)["state"]["offered"] == [{"name": "CallTimeout", "argument": 3}]
+        reply = driver.custom(1, "CallTimeout", 3)
+    assert reply["state"]["role"] == "leader"
+    (note,) = reply["notes"]
+    assert "in campaign: the term changed from 1 to 2" in note
+    assert "await asyncio.gather(" in note
+
+
+def test_handlers_behind_a_lock_get_a_step_each(tmp_path):
+    with started(tmp_path, "Calls storage=Threaded") as driver:
+        driver.init()
+        for node in 1, 2, 2:
+            driver.event("election_timeout", node)
+            driver.finish(node)
+        driver.take(2, 3)
+        assert driver.deliver(1, 3)["state"]["busy"]
+        assert driver.deliver(2, 3)["state"]["current_term"] == 1
+        steps = driver.finish(3)
+    assert all("continues" in each for each in steps if each["state"]["current_term"] == 2)
+    votes = [each for each in steps if each["state"]["voted_for"]]
+    assert [each["continues"]["message"]["from"] for each in votes] == [1, 1, 2, 2]
+    assert sum(len(each["messages"]) for each in votes) == 2
+    assert "busy" not in steps[-1]["state"]
+
+
+def test_a_server_may_crash_once_it_has_promised_an_unfinished_write(tmp_path):
+    with started(tmp_path, "Calls storage=Threaded bug=unawaited-write") as driver:
+        driver.init()
+        driver.event("election_timeout", 1)
+        assert "busy" not in driver.deliver(1, 2)["state"]
+        assert driver.event("restart", 2)["state"]["voted_for"] is None
+
+
+def test_a_request_of_an_earlier_candidacy_is_late(tmp_path):
+    with started(tmp_path, "Calls style=serial") as driver:
+        driver.init()
+        driver.event("election_timeout", 1)
+        driver.deliver(1, 2)
+        driver.take(2, 1)
+        driver.event("election_timeout", 2)
+        driver.deliver(2, 1)
+        (request,) = driver.custom(1, "CallTimeout", 2)["messages"]
+    assert (request["to"], request["fields"]["term"], request["late"]) == (3, 1, True)
+
+
+@pytest.mark.parametrize(
+    ("setting", "effect", "timeouts"),
+    [
+        ("timer=count", "reset", 2),
+        ("bug=no-timer-reset", "kept", 2),
+        ("bug=fixed-timeout", "reset", 1),
+    ],
+)
+def test_the_election_timer_is_measured(tmp_path, setting, effect, timeouts):
+    with started(tmp_path, f"Calls {setting}") as driver:
+        assert len(set(driver.init()["election_timeouts"][0])) == timeouts
+        driver.event("election_timeout", 1)
+        driver.deliver(1, 2)
+        driver.deliver(2, 1)
+        assert driver.deliver(1, 2).get("election_timer", "kept") == effect

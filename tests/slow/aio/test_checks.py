@@ -1,0 +1,58 @@
+"""Whole checks of asyncio Rafts: planted bugs are found, and correct styles conform."""
+
+import subprocess
+import sys
+
+import pytest
+
+from tests.aio.driver import PEER
+
+BUGS = {
+    "bug=no-recheck style=gather": "ELECT-",
+    "bug=length-after-await": "COMMIT-QUORUM",
+    "bug=figure-8": "COMMIT-CURRENT-TERM",
+    "bug=truncates": "FOLLOWER-SPLICE-CONFLICT",
+    "bug=deposed-sends style=serial": "APPEND-LEADER",
+    "bug=unsaved-vote": "RESTART-VOTE",
+    "bug=old-ack": "COMMIT-QUORUM",
+    "bug=await-in-vote": "VOTE-",
+    "bug=no-timer-reset": "TIMER-RESET",
+    "bug=unawaited-write storage=Threaded": "RESTART-",
+    "storage=Unsynced": "PowerLoss",
+}
+TRANSPORTS = [
+    "adapter.py Lines storage=File timer=fine",
+    "adapter.py Frames storage=Sqlite style=gather timer=event",
+    "adapter.py Datagrams timer=call_later",
+    "adapter.py Aiohttp",
+    "adapter.py Httpx",
+    "actor.py",
+]
+
+
+def check(directory, adapter, seed=0):
+    program, *settings = adapter.split()
+    flags = f"--depth quick --stop-at-first --verbose --workers 1 --step-timeout 120 --seed {seed}"
+    command = [sys.executable, "-m", "model_check", "conform", *flags.split(), "--"]
+    command += [sys.executable, PEER / program, *settings]
+    return subprocess.run(command, cwd=directory, capture_output=True, text=True)  # noqa: S603
+
+
+@pytest.mark.parametrize("bug", BUGS)
+def test_a_planted_bug_is_found(tmp_path, bug):
+    result = check(tmp_path, f"adapter.py Calls {bug}")
+    assert result.returncode == 1, result.stdout + result.stderr
+    assert BUGS[bug] in result.stdout
+
+
+@pytest.mark.parametrize("seed", range(5))
+@pytest.mark.parametrize("style", ["tasks", "gather", "serial"])
+def test_a_correct_style_conforms(tmp_path, style, seed):
+    result = check(tmp_path, f"adapter.py Calls style={style}", seed)
+    assert result.returncode == 0, result.stdout + result.stderr
+
+
+@pytest.mark.parametrize("adapter", TRANSPORTS)
+def test_a_correct_raft_conforms_on_each_transport(tmp_path, adapter):
+    result = check(tmp_path, adapter)
+    assert result.returncode == 0, result.stdout + result.stderr
