@@ -15,7 +15,7 @@ TIMEOUTS = {
     "constant-at-two": lambda node: [min(node, 2)] * 20,
     "by-server": lambda node: [0.1 * node] * 20,
     "drawn": lambda node: [150] * 19 + [151],
-    "few": lambda node: [150, 151],
+    "few": lambda node: [150, 150],
 }
 
 
