@@ -170,8 +170,15 @@ class RaftMachine(RuleBasedStateMachine):
 
     @rule(age=ages)
     def deliver(self, age: int) -> None:
-        """One of the messages under way arrives."""
-        if under_way := self.cluster.run.deliverable():
+        """One of the messages under way arrives, or an event that an adapter has listed happens,
+        such as the timeout of a single call."""
+        cluster = self.cluster
+        listed = [
+            (server, it) for server in cluster.servers for it in cluster.listed_events(server)
+        ]
+        if listed and age % 3 == 2:
+            cluster.occur(*listed[age // 3 % len(listed)])
+        elif under_way := self.cluster.run.deliverable():
             self.cluster.deliver(under_way[-1 - age % len(under_way)])
 
     @rule(server=servers, age=ages, count=st.sampled_from([1, 4, 12]))
@@ -242,13 +249,6 @@ class RaftMachine(RuleBasedStateMachine):
     def write(self, server: NodeId) -> None:
         """The disk of a server completes its oldest write."""
         self.cluster.occur(server, WriteCompleted())
-
-    @precondition(lambda machine: bool(machine.cluster.run.servers.custom_events))
-    @rule(server=servers, age=ages)
-    def custom(self, server: NodeId, age: int) -> None:
-        """One of the adapter's own events happens, such as the timeout of a single call."""
-        if events := self.cluster.listed_events(server):
-            self.cluster.occur(server, events[-1 - age % len(events)])
 
     @precondition(_takes(ApplyTurn))
     @rule(server=servers)
