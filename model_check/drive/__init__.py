@@ -15,4 +15,5 @@ behind an *adapter* (a process that takes one step at a time).
 Three searches are built on these. `guided` looks for any violation. `healing` ends all faults, and
 checks that the cluster makes progress. `consequences` leads from a broken rule to a violated
 property. `against` lets them pass over the violations that an earlier build shows too.
+`availability` checks progress while a fault lasts.
 """

@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections.abc import Iterator
 from random import Random
 
-from model_check.drive.failures import TOO_MANY
-from model_check.drive.healing.lasting.phase import why_impossible
-from model_check.drive.healing.lasting.scenarios import (
+from model_check.drive.availability.scenarios import (
     Scenario,
     directed_scenarios,
     random_scenario,
 )
-from model_check.drive.healing.lasting.search import NO_START, LastingFaultSearch
+from model_check.drive.availability.search import NO_START, LastingFaultSearch
+from model_check.drive.failures import TOO_MANY
+from model_check.drive.healing.lasting.phase import why_impossible
 from model_check.drive.healing.phase import lacking
 from model_check.drive.run import Run
 from model_check.findings.availability import AvailabilityLimit

@@ -11,8 +11,8 @@ from random import Random
 import pytest
 
 from model_check.cli.main import run as run_command
-from model_check.drive.healing.lasting.scenarios import directed_scenarios, random_scenario
-from model_check.drive.healing.lasting.search import LastingFaultSearch
+from model_check.drive.availability.scenarios import directed_scenarios, random_scenario
+from model_check.drive.availability.search import LastingFaultSearch
 from model_check.findings.promises import LibraryPromise
 from model_check.ladder.runs import LASTING
 from model_check.ladder.subject import Subject
@@ -109,7 +109,7 @@ def test_a_server_that_fails_under_a_fault_is_reported():
 def test_a_stall_is_new_only_if_the_base_makes_progress(
     old, new, verdicts, old_violations, monkeypatch
 ):
-    monkeypatch.setattr("model_check.drive.healing.lasting.search.SEEDS", 2)
+    monkeypatch.setattr("model_check.drive.availability.search.SEEDS", 2)
     with closing(comparison_with((*CLOCKED, *old.split()))) as base:
         found = stalls((*CLOCKED, *new.split()), [FAILING_LEADER], base)
     assert ([*found.values()], base.old.total()) == (verdicts, old_violations)

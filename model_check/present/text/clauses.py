@@ -22,7 +22,7 @@ from model_check.oracle.describe import (
     with_own_name,
 )
 from model_check.oracle.wire.messages import ForeignMessage, understood
-from model_check.raft.custom_events import as_custom
+from model_check.raft.custom_events import TICK, as_custom
 from raft_ref import (
     NOOP,
     AppendEntries,
@@ -197,9 +197,10 @@ def _event_clause(event: AnyEvent) -> StepClause:
     """Return the clause for a local event, such as a timeout or a client's request."""
     text = event_predicate(event)
     # An event that is specific to a library weighs much: shortening a run keeps such an event only
-    # if no standard event has the same effect.
-    if as_custom(event):
-        return StepClause(text, 2 * MAJOR, is_of_read=isinstance(event, ReadRequest))
+    # if no standard event has the same effect. Ticks are never left out, and explain nothing.
+    if custom := as_custom(event):
+        weight = NOISE if custom.name == TICK else 2 * MAJOR
+        return StepClause(text, weight, is_of_read=isinstance(event, ReadRequest))
     match event:
         case ClientRequest():
             return StepClause(text, topics="client")

@@ -1,6 +1,5 @@
 """Checks that a healthy, connected majority makes progress while a fault lasts.
 
-`search` tries the `scenarios`. In each, `phase` lets time pass by the servers' `clocks`. If the
-cluster stalls, `mechanisms` says how, and `guarantees` whether that is a violation or only a limit
-of availability.
+`phase` lets time pass by the servers' `clocks`. If the cluster stalls, `mechanisms` says how, and
+`guarantees` whether that is a violation or only a limit of availability.
 """

@@ -1,6 +1,6 @@
 """Searches for the lasting faults under which a cluster stalls.
 
-A stall is a violation if progress is owed (see `guarantees`), or if the *base*, the build before a
+A stall is a violation if progress is owed (see `why_owed`), or if the *base*, the build before a
 change, makes progress. A harmless change may alter who wins a race between timers, so the builds
 are compared under many seeds. Any other stall is a limit of availability.
 """
@@ -14,10 +14,10 @@ from typing import Any, Generic
 from msgspec.structs import replace
 
 from model_check.drive.against.comparison import BaseComparison
+from model_check.drive.availability.scenarios import Scenario
 from model_check.drive.failures import MOST_WASTE, is_known
 from model_check.drive.healing.healer import Healing
 from model_check.drive.healing.lasting.phase import BRIEF_TIMEOUTS, TIMEOUTS, heal_despite
-from model_check.drive.healing.lasting.scenarios import Scenario
 from model_check.drive.run import Run
 from model_check.drive.servers import MessageT, Servers
 from model_check.findings.base import kind_of
