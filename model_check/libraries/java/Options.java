@@ -44,6 +44,13 @@ abstract class Options {
     throw refusal("option " + setting.option + " must be the same at all servers");
   }
 
+  /** Returns a choice of the application that is off by default, and on in one of n draws. */
+  boolean choice(String option, int n, String about) {
+    var values = new ArrayList<>(Collections.nCopies(n, false));
+    values.set(0, true);
+    return common(setting(option, false).draw(values.toArray()).about(about), Options::parseFlag);
+  }
+
   int number(Protocol.Setting setting, int id) {
     return parseNumber(setting.option, cluster.value(setting, id));
   }

@@ -1,5 +1,6 @@
 import java.io.IOException;
 import java.util.List;
+import org.apache.kafka.common.protocol.Errors;
 import org.apache.kafka.raft.QuorumState;
 
 /**
@@ -41,6 +42,7 @@ final class Adapter implements Protocol.Server {
     appends = new Appends(driver, timers);
     admin = new Admin(driver);
     checks = new StepChecks(driver);
+    if (host.settings.splitWrites) host.finishFlush();
   }
 
   @Override
@@ -61,9 +63,9 @@ final class Adapter implements Protocol.Server {
     if ((event.like == null ? event : event.like).type.equals("restart")) {
       restart(event);
     } else if (event.type.equals("persist")) {
-      host.log.sync();
+      host.persist();
     } else if (driver.client.isRunning()) {
-      host.log.finishFlush();
+      host.finishFlush();
       dispatch(event);
     }
     if (!host.settings.slowDisk) host.log.finishFlush();
@@ -75,11 +77,13 @@ final class Adapter implements Protocol.Server {
 
   private void restart(Protocol.Event event) {
     if (OwnEvent.close.name().equals(event.name)) {
+      host.finishFlush();
       timers.endShutdown();
       driver.close();
+      if (host.settings.splitWrites) host.out.messages.clear(); // lost with their connections
     }
     host.hasSecondListener ^= OwnEvent.changeListeners.name().equals(event.name);
-    host.log.recover();
+    host.recover();
     start();
     driver.run();
     host.out.restored = null; // a restart implies it
@@ -117,25 +121,36 @@ final class Adapter implements Protocol.Server {
       case prepareAppend -> appends.prepare(like.command);
       case appendAndLinger -> appends.linger(like.command);
       case finishAppends -> appends.finish();
+      case idleRecord -> appends.appendIdleRecord();
+      case voterChangeExpires -> timers.voterChangeExpires();
       case resign -> driver.resign();
       case shutdown -> driver.shutdown();
+      case shutdownTwice -> driver.shutdownTwice();
       case register -> driver.replaceSecondListener();
       case createSnapshot -> driver.machine.takeSnapshot(Long.MAX_VALUE, false);
       case upgradeKRaftVersion -> admin.upgrade();
       case voterPeriodEnds -> timers.voterPeriodEnds();
       case disconnect -> driver.network.disconnect();
+      case connectionCloses -> driver.network.fail(argument, Errors.BROKER_NOT_AVAILABLE);
+      case authenticationFails -> driver.network.fail(argument, Errors.NETWORK_EXCEPTION);
+      case versionMismatch -> driver.network.fail(argument, Errors.UNSUPPORTED_VERSION);
       case describeQuorum -> {
         if (argument == 1) timers.observerSessionsEnd();
         admin.describeQuorum();
       }
       case fetchFromNewDisk -> new InvalidCalls(driver).fetchFromNewDisk(argument);
-      case invalidCalls -> {
-        driver.run(); // any poll acts on an overdue timer, which is no effect of the calls
-        new InvalidCalls(driver).makeAll();
-      }
+      case invalidCalls -> new InvalidCalls(polled()).makeAll();
+      case oddCalls -> new OddCalls(polled()).makeAll();
+      case documentedDetails -> new OddCalls(polled()).checkDocumentedDetails();
       case close, changeListeners -> throw new Protocol.Failure(
           Protocol.Failure.MALFORMED, event + " must be like restart");
     }
+  }
+
+  /** Returns the driver after a poll. That acts on any overdue timer, which is no call's effect. */
+  private Driver polled() {
+    driver.run();
+    return driver;
   }
 
   @Override
@@ -143,7 +158,7 @@ final class Adapter implements Protocol.Server {
     QuorumState quorum = driver.quorum;
     String role = quorum.isLeader() ? "leader" : quorum.isCandidate() ? "candidate"
         : quorum.isProspective() ? "pre_candidate" : "follower";
-    var stored = host.view(driver.role().election(), host.log.entries());
+    var stored = host.view(driver.role().election(), host.log, host.log.entries());
     var state = new Protocol.State(stored, role, host.log.committed());
     if (host.settings.membership) state.members = host.members(driver.voters().voterIds());
     if (host.settings.slowDisk) state.disk = host.disk();
@@ -165,6 +180,9 @@ final class Adapter implements Protocol.Server {
       else state.offered = List.of(OwnEvent.voterPeriodEnds.listed());
     }
     if (admin.canUpgrade()) state.offered = List.of(OwnEvent.upgradeKRaftVersion.listed());
+    if (appends.isWaiting() && !admin.openCalls().isEmpty()) {
+      state.offered = List.of(OwnEvent.voterChangeExpires.listed());
+    }
     state.openCalls = checks.isLostObserver()
         ? List.of(new Protocol.OpenCall(Promise.OBSERVES.key(), "Fetch")) : admin.openCalls();
   }

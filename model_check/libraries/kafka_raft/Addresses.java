@@ -12,6 +12,8 @@ import org.apache.kafka.raft.VoterSet;
 
 /** The names by which Kafka knows the servers. A server's port is its number; none is opened. */
 final class Addresses {
+  /** A port at which no server listens. */
+  static final int NOBODY = 9999;
   static final String CLUSTER = "c";
   static final TopicPartition PARTITION = new TopicPartition("m", 0);
   static final ListenerName LISTENER = new ListenerName("A");

@@ -84,7 +84,8 @@ final class Admin {
     try {
       client.upgradeKRaftVersion(driver.quorum.epoch(), dynamic, true);
     } catch (NotLeaderException | ApiException refusal) {
-      return; // a leader first needs an UpdateRaftVoter from each voter
+      Promise.VALID_REQUESTS.check(!canUpgrade(), "an upgrade fails with %s", refusal);
+      return;
     }
     Promise.STATUS.checkEqual("kraft.version after a validation", client.kraftVersion(), before);
     client.upgradeKRaftVersion(driver.quorum.epoch(), dynamic, false);
@@ -135,8 +136,7 @@ final class Admin {
     boolean isLeader = id == driver.host.id;
     Promise.STATUS.checkEqual("the end offset of replica " + id, reported.logEndOffset(),
         isLeader ? driver.host.log.end() : known.endOffset().map(end -> end.offset()).orElse(-1L));
-    // For the leader itself, DescribeQuorumResponse.json and the code name different times.
-    if (isLeader) return;
+    if (isLeader) return; // see LEADER_FETCH_TIME
     Promise.STATUS.checkEqual("the time of the last fetch of replica " + id,
         reported.lastFetchTimestamp(), known.lastFetchTimestamp());
     Promise.STATUS.checkEqual("the time when replica " + id + " last caught up",

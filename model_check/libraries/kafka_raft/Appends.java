@@ -22,6 +22,15 @@ final class Appends {
     finish();
   }
 
+  /** Appends a record that no client has asked for, as Kafka's active controller does when idle. */
+  void appendIdleRecord() {
+    driver.runIfWoken();
+    if (!driver.quorum.isLeader() || driver.client.highWatermark().isEmpty()) return;
+    epoch = driver.quorum.epoch();
+    index = driver.client.prepareAppend(epoch, List.of(Entries.IDLE)) + 1;
+    finish();
+  }
+
   void prepare(String command) {
     if (!submit(command)) return;
     driver.runIfWoken();

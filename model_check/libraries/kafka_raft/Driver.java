@@ -4,6 +4,7 @@ import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import org.apache.kafka.common.metrics.Metrics;
 import org.apache.kafka.common.protocol.ApiMessage;
+import org.apache.kafka.raft.Endpoints;
 import org.apache.kafka.raft.EpochState;
 import org.apache.kafka.raft.KafkaRaftClient;
 import org.apache.kafka.raft.QuorumConfig;
@@ -19,7 +20,7 @@ import org.apache.kafka.raft.internals.StringSerde;
  */
 final class Driver {
   static final int SHUTDOWN_TIMEOUT_MS = 5000;
-  /** An observer with an expired timer never sleeps. These polls end its step. */
+  /** After that many polls without work or sleep, the thread is in a busy loop. */
   private static final int IDLE_POLLS = 3;
 
   final Host host;
@@ -35,7 +36,7 @@ final class Driver {
   final Machine machine;
   private final KRaftControlRecordStateMachine controlRecords;
   private Machine secondListener;
-  private CompletableFuture<Void> shutdown;
+  private CompletableFuture<Void> shutdown, earlierShutdown;
   private boolean hasPolled;
 
   /** Chooses the shortest election timeout, and the bootstrap servers in turn. */
@@ -60,10 +61,12 @@ final class Driver {
     Settings settings = host.settings;
     config = settings.config(host.id);
     network = new Network(this);
+    var endpoints =
+        host.isBroker() ? Endpoints.empty() : Addresses.endpoints(host.id, host.hasSecondListener);
     client = Internals.newClient(OptionalInt.of(host.id), Addresses.directory(host.id),
         new StringSerde(), network, inbox, host.log, buffers, clock, clock,
-        StoppedClock.FETCH_WAIT_MS, true, Addresses.CLUSTER, settings.bootstrapServers,
-        Addresses.endpoints(host.id, host.hasSecondListener), Addresses.VERSIONS, Api.LOG_CONTEXT,
+        StoppedClock.FETCH_WAIT_MS, !host.isBroker(), Addresses.CLUSTER,
+        settings.bootstrapServers(host.id), endpoints, Addresses.VERSIONS, Api.LOG_CONTEXT,
         new Choices(settings.cluster.nodes().size(), host.id), config);
     machine = new Machine(this, true);
     client.register(machine);
@@ -80,13 +83,20 @@ final class Driver {
     for (int idle = 0; idle < IDLE_POLLS && client.isRunning();) {
       client.poll();
       network.sendAll();
+      if (host.settings.slowPolls) endBackoffs();
       if (!host.settings.slowListener) machine.runAll();
       if (secondListener != null) secondListener.runAll();
       if (inbox.hasWoken() || inbox.hasWork()) idle = 0;
       else if (inbox.timeoutMs() > 0) return;
       else idle++;
     }
-    Promise.WAKES.check(!client.isRunning() || quorum.isObserver(), "an idle voter never sleeps");
+    boolean hasTimedOut = quorum.isObserver() && !quorum.isLeader() && electionTimerMs() == 0;
+    Promise promise = hasTimedOut ? Promise.OBSERVER_SLEEPS : Promise.WAKES;
+    promise.check(!client.isRunning(), "it polls without end in the state %s", role().name());
+  }
+
+  void endBackoffs() {
+    Internals.age(requests, Internals.Timeout.BACKOFF, config.retryBackoffMs());
   }
 
   /** Polls only if the thread would, so that a missing wakeup shows. */
@@ -117,10 +127,18 @@ final class Driver {
     Promise.RESIGNS.check(!handsOver || quorum.isResigned(), "it does not resign on shutdown");
   }
 
+  void shutdownTwice() {
+    if (isStopping()) return;
+    earlierShutdown = client.shutdown(SHUTDOWN_TIMEOUT_MS).toCompletableFuture();
+    shutdown();
+  }
+
   void close() {
     Promise.SHUTS_DOWN.check(shutdown == null || shutdown.isDone(), "its timeout does not end it");
     client.close();
-    host.log.finishFlush();
+    host.finishFlush();
+    Promise.SECOND_SHUTDOWN.check(earlierShutdown == null || earlierShutdown.isDone(),
+        "the first future is still open after close");
     Promise.SHUTS_DOWN.check(host.log.isFlushed(), "close leaves unflushed records");
   }
 
@@ -139,7 +157,7 @@ final class Driver {
   /** Returns whether a follower has a reason to ask the leader for a change of the voters. */
   boolean mayUpdateVoters() {
     if (!quorum.isFollower()) return false;
-    if (quorum.isObserver()) return config.autoJoin();
+    if (quorum.isObserver()) return config.autoJoin() && !host.isBroker();
     return voters().voterNodeNeedsUpdate(quorum.localVoterNodeOrThrow());
   }
 

@@ -10,6 +10,9 @@ import org.apache.kafka.raft.ControlRecord;
 
 /** Translates Kafka's records into entries. A control record is a configuration or a no-op. */
 final class Entries {
+  /** Stands for the controller's NoOpRecord. */
+  static final String IDLE = "\0idle";
+
   private Entries() {}
 
   /** Returns the entries of a batch in a log, a snapshot or a message. */
@@ -19,7 +22,7 @@ final class Entries {
     for (var record : batch) {
       entries.add(batch.isControlBatch()
           ? of(epoch, ControlRecord.of(record.key(), record.value()), withMembers)
-          : new Protocol.Entry(epoch, Utils.utf8(record.value()), null));
+          : of(epoch, Utils.utf8(record.value())));
     }
     return entries;
   }
@@ -28,8 +31,12 @@ final class Entries {
   static List<Protocol.Entry> of(Batch<String> batch, boolean withMembers) {
     var entries = new ArrayList<Protocol.Entry>();
     for (var record : batch.controlRecords()) entries.add(of(batch.epoch(), record, withMembers));
-    for (String command : batch) entries.add(new Protocol.Entry(batch.epoch(), command, null));
+    for (String command : batch) entries.add(of(batch.epoch(), command));
     return entries;
+  }
+
+  private static Protocol.Entry of(int epoch, String command) {
+    return new Protocol.Entry(epoch, command.equals(IDLE) ? null : command, null);
   }
 
   private static Protocol.Entry of(int epoch, ControlRecord record, boolean withMembers) {

@@ -32,6 +32,7 @@ final class Internals {
     OBSERVER_SESSION("observerStates", "lastFetchTimestamp"),
     LINGER("accumulator", "lingerTimer", "deadlineMs"),
     REQUEST("connections", "lastSendTimeMs", "lastFailTimeMs"),
+    BACKOFF("connections", "lastFailTimeMs"),
     SHUTDOWN("shutdown", "finishTimer");
 
     private final List<String> fields;

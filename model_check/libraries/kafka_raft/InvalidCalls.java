@@ -11,15 +11,15 @@ import org.apache.kafka.raft.errors.NotLeaderException;
 import org.apache.kafka.server.common.OffsetAndEpoch;
 
 /** Calls and requests that must have no effect. The rules of Raft also see any that they have. */
-final class InvalidCalls {
+class InvalidCalls {
   private static final String OTHER_CLUSTER = "other";
 
-  private final Driver driver;
-  private final MemoryLog log;
-  private final int id;
-  private final int epoch;
+  final Driver driver;
+  final MemoryLog log;
+  final int id;
+  final int epoch;
   /** A server outside the cluster. */
-  private final ReplicaKey stranger;
+  final ReplicaKey stranger;
 
   InvalidCalls(Driver driver) {
     driver.runIfWoken();
@@ -92,20 +92,20 @@ final class InvalidCalls {
     }
   }
 
-  private FetchRequestData fetch(ReplicaKey replica, long offset) {
+  FetchRequestData fetch(ReplicaKey replica, long offset) {
     var request = RaftUtil.singletonFetchRequest(Addresses.PARTITION, log.topicId(),
         part -> part.setCurrentLeaderEpoch(epoch).setLastFetchedEpoch(log.lastFetchedEpoch())
             .setFetchOffset(offset).setReplicaDirectoryId(replica.directoryId().orElseThrow()));
     return request.setReplicaState(new FetchRequestData.ReplicaState().setReplicaId(replica.id()));
   }
 
-  private FetchSnapshotRequestData fetchSnapshot(OffsetAndEpoch snapshot, long position) {
+  FetchSnapshotRequestData fetchSnapshot(OffsetAndEpoch snapshot, long position) {
     return RaftUtil.singletonFetchSnapshotRequest(
         Addresses.CLUSTER, stranger, Addresses.PARTITION, epoch, snapshot, 1, position);
   }
 
   /** Returns the error with which the request fails at once, if it does. */
-  private Errors errorOf(ApiMessage request) {
+  Errors errorOf(ApiMessage request) {
     ApiMessage response = driver.call(request).getNow(null);
     return response == null ? Errors.NONE : Responses.status(response).error();
   }
@@ -115,17 +115,24 @@ final class InvalidCalls {
     Promise.REFUSES.checkEqual("the error of an invalid " + api, errorOf(request), error);
   }
 
-  private void expectRefusal(ApiMessage request) {
+  void expectRefusal(ApiMessage request) {
     var api = ApiKeys.forId(request.apiKey());
     Promise.REFUSES.check(errorOf(request) != Errors.NONE, "an invalid %s is accepted", api);
   }
 
-  private static void expect(Class<?> exception, String name, Runnable call) {
+  static void expect(Class<?> exception, String name, Runnable call) {
+    RuntimeException thrown = thrownBy(call);
+    Promise.REFUSES.check(thrown != null, "%s is not refused", name);
+    Promise.REFUSES.check(exception.isInstance(thrown), "%s throws %s", name, thrown);
+  }
+
+  /** Returns the exception of a call, or null. */
+  static RuntimeException thrownBy(Runnable call) {
     try {
       call.run();
-      Promise.REFUSES.check(false, "%s accepts a wrong epoch", name);
+      return null;
     } catch (RuntimeException thrown) {
-      Promise.REFUSES.check(exception.isInstance(thrown), "%s throws %s", name, thrown);
+      return thrown;
     }
   }
 }

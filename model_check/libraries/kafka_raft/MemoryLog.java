@@ -29,6 +29,8 @@ final class MemoryLog implements RaftLog {
   private record StoredBatch(long start, long end, int epoch, byte[] bytes) {}
 
   int openWriters;
+  /** Called after each write to a file, and when the thread waits until the files are durable. */
+  transient Runnable onWrite = () -> {}, onFlush = () -> {};
   private final boolean withMembers;
   private final List<StoredBatch> batches = new ArrayList<>();
   private final TreeMap<OffsetAndEpoch, MemorySnapshot> snapshots = new TreeMap<>();
@@ -102,6 +104,7 @@ final class MemoryLog implements RaftLog {
       batches.add(
           new StoredBatch(end(), batch.nextOffset(), batch.partitionLeaderEpoch(), bytes.array()));
       entries.addAll(Entries.of(batch, withMembers));
+      onWrite.run();
     }
     return new LogAppendInfo(first, end() - 1);
   }
@@ -132,6 +135,7 @@ final class MemoryLog implements RaftLog {
     batches.removeIf(batch -> batch.end > offset);
     entries = entries.subList(0, (int) (batchEndUpTo(offset).offset() - base.offset()));
     flushed = Math.min(flushed, end());
+    onWrite.run();
   }
 
   @Override
@@ -184,6 +188,7 @@ final class MemoryLog implements RaftLog {
   @Override
   public void flush(boolean forceActiveSegment) {
     isFlushing = true;
+    onFlush.run();
   }
 
   void finishFlush() {
@@ -209,8 +214,21 @@ final class MemoryLog implements RaftLog {
     truncateToLatestSnapshot();
   }
 
+  /** Returns the log that a process would open if all writes so far were durable. */
+  MemoryLog reopened() {
+    var copy = new MemoryLog(withMembers);
+    copy.batches.addAll(batches);
+    copy.snapshots.putAll(snapshots);
+    copy.startAt(base, List.copyOf(entries));
+    copy.sync();
+    copy.recover();
+    return copy;
+  }
+
   void add(MemorySnapshot snapshot) {
     snapshots.put(snapshot.snapshotId(), snapshot);
+    onWrite.run();
+    onFlush.run();
   }
 
   List<Integer> votersIn(OffsetAndEpoch id) {
@@ -257,6 +275,7 @@ final class MemoryLog implements RaftLog {
     base = snapshot;
     entries = rest;
     snapshots.headMap(snapshot).clear();
+    onWrite.run();
   }
 
   /** Deletes nothing: the event compact stands for the end of the retention. */

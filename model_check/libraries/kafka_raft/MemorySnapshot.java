@@ -11,7 +11,7 @@ import org.apache.kafka.snapshot.RawSnapshotWriter;
 /** A snapshot file in memory. It is written, frozen, and then read. */
 final class MemorySnapshot implements RawSnapshotWriter, RawSnapshotReader {
   private final OffsetAndEpoch id;
-  private final MemoryLog log;
+  private final transient MemoryLog log;
   private byte[] bytes = {};
   private boolean isFrozen;
   private boolean isClosed;

@@ -4,6 +4,8 @@ import java.util.List;
 import java.util.Queue;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
 import org.apache.kafka.common.Node;
 import org.apache.kafka.common.message.ApiVersionsRequestData;
 import org.apache.kafka.common.message.ApiVersionsResponseData;
@@ -14,7 +16,6 @@ import org.apache.kafka.common.protocol.Errors;
 import org.apache.kafka.raft.RaftMessage;
 import org.apache.kafka.raft.RaftRequest;
 import org.apache.kafka.raft.RaftResponse;
-import org.apache.kafka.raft.RaftUtil;
 import org.apache.kafka.server.common.KRaftVersion;
 
 /**
@@ -30,7 +31,8 @@ final class Network extends Api.Channel {
   private record Call(Node to, Packet request, CompletableFuture<RaftResponse.Inbound> reply) {}
 
   /** The request is the one that the packet answers, or null. */
-  private record Outgoing(int to, Packet packet, ApiMessage request) {}
+  private record Outgoing(
+      int to, Packet packet, ApiMessage request, Consumer<Protocol.Message> sender) {}
 
   private final Driver driver;
   private final Host host;
@@ -66,12 +68,13 @@ final class Network extends Api.Channel {
     }
     calls.put(request.correlationId(), new Call(request.destination(), packet, reply));
     if (calls.size() > MOST_CALLS) calls.pollFirstEntry();
-    post(new Outgoing(request.destination().port(), packet, null));
+    int to = request.destination().port();
+    if (to == Addresses.NOBODY) toItself.add(packet.failure(Errors.BROKER_NOT_AVAILABLE).encode());
+    else post(to, packet, null);
   }
 
-  private void post(Outgoing message) {
-    host.log.finishFlush();
-    outgoing.add(message);
+  private void post(int to, Packet packet, ApiMessage request) {
+    outgoing.add(new Outgoing(to, packet, request, host.sender()));
   }
 
   void deliver(int from, Packet packet) {
@@ -85,7 +88,7 @@ final class Network extends Api.Channel {
     var response = handle(request);
     response.thenAccept(data -> {
       unanswered.removeIf(each -> each == request);
-      post(new Outgoing(from, new Packet(false, request.correlationId(), data), request.data()));
+      post(from, new Packet(false, request.correlationId(), data), request.data());
     });
     return response;
   }
@@ -112,10 +115,21 @@ final class Network extends Api.Channel {
 
   /** Fails all outstanding requests, as KafkaNetworkChannel does when their connections close. */
   void disconnect() {
-    for (Call call : List.copyOf(calls.values())) {
-      var api = ApiKeys.forId(call.request.data().apiKey());
-      var failure = RaftUtil.errorResponse(api, Errors.BROKER_NOT_AVAILABLE);
-      complete(call.request.correlationId(), failure);
+    fail(call -> true, Errors.BROKER_NOT_AVAILABLE);
+  }
+
+  /**
+   * Fails the outstanding requests to one server. Pre-votes are always supported: otherwise the
+   * library campaigns without them, which the declared feature forbids.
+   */
+  void fail(int server, Errors error) {
+    boolean sparesPreVotes = error == Errors.UNSUPPORTED_VERSION;
+    fail(call -> call.to.port() == server && !(sparesPreVotes && call.request.isPreVote()), error);
+  }
+
+  private void fail(Predicate<Call> fails, Errors error) {
+    for (Call call : calls.values().stream().filter(fails).toList()) {
+      complete(call.request.correlationId(), call.request.failure(error).data());
     }
   }
 
@@ -145,6 +159,7 @@ final class Network extends Api.Channel {
 
   private Messages.View viewOf(Outgoing message) {
     ApiMessage data = message.packet.data();
+    FetchSizes.check(data, message.request, driver.config);
     if (message.request == null) return Messages.ofRequest(data);
     Errors error = Responses.status(data).error();
     Promise.VALID_REQUESTS.check(
@@ -158,9 +173,10 @@ final class Network extends Api.Channel {
     if (view.kind().startsWith("AppendEntries")) {
       view.fields().put("name", Messages.ownKind(message.packet.data()));
     }
+    if (host.isBroker() && view.kind().equals("raft.Fetch")) view.fields().put("by_observer", true);
     var sent = new Protocol.Message(host.id, message.to, view.kind(), view.fields(), payload);
     if (message.to == host.id) toItself.add(payload);
-    else host.out.messages.add(sent);
+    else message.sender.accept(sent);
   }
 
   /** Returns the response to the request that was delivered last, or null while it is held. */

@@ -10,8 +10,11 @@ enum OwnEvent {
   prepareAppend("the write is prepared, but not yet scheduled", e -> e.like = "propose"),
   appendAndLinger("the write waits for others to join its batch", e -> e.like = "propose"),
   finishAppends("the waiting writes are scheduled and appended", e -> e.listedOnly = true),
+  idleRecord("the controller appends a record of its own", e -> e.roles = List.of("leader")),
+  voterChangeExpires("a voter change times out behind a waiting write", e -> e.listedOnly = true),
   resign("the application gives up the leadership", e -> e.roles = List.of("leader")),
   shutdown("a graceful shutdown begins", e -> {}),
+  shutdownTwice("shutdown is called twice", e -> e.weight = 0.2),
   close("the client is closed, and a new process starts", e -> {
     e.like = "restart";
     e.listedOnly = true;
@@ -22,6 +25,9 @@ enum OwnEvent {
   upgradeKRaftVersion("the operator makes the voters dynamic", e -> e.roles = List.of("leader")),
   voterPeriodEnds("it is time to join the voters, or to update them", e -> e.listedOnly = true),
   disconnect("the outstanding requests fail, since their connections close", e -> e.weight = 2),
+  connectionCloses("the requests to this server fail with BROKER_NOT_AVAILABLE", ofServer(1)),
+  authenticationFails("the requests to this server fail with NETWORK_EXCEPTION", ofServer(0.3)),
+  versionMismatch("the requests to this server fail with UNSUPPORTED_VERSION", ofServer(0.3)),
   describeQuorum("the operator asks for the status; 1: after five minutes without observers", e -> {
     e.argument = "number";
     e.max = 1;
@@ -30,7 +36,12 @@ enum OwnEvent {
     e.argument = "server";
     e.roles = List.of("leader");
   }),
-  invalidCalls("calls and requests that must be refused", e -> e.weight = 0.5);
+  invalidCalls("calls and requests that must be refused", e -> e.weight = 0.5),
+  oddCalls("calls and requests that are empty, repeated or at a boundary", e -> e.weight = 0.5),
+  documentedDetails("an exception and a timestamp are compared with their documentation", e -> {
+    e.roles = List.of("leader");
+    e.weight = 0.1;
+  });
 
   final Protocol.CustomEvent declaration;
 
@@ -41,5 +52,12 @@ enum OwnEvent {
 
   Protocol.ListedEvent listed() {
     return new Protocol.ListedEvent(name(), 0);
+  }
+
+  private static Consumer<Protocol.CustomEvent> ofServer(double weight) {
+    return event -> {
+      event.argument = "server";
+      event.weight = weight;
+    };
   }
 }

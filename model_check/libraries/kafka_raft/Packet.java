@@ -2,12 +2,15 @@ import java.nio.ByteBuffer;
 import java.util.Base64;
 import org.apache.kafka.common.message.ApiMessageType;
 import org.apache.kafka.common.message.FetchSnapshotResponseData;
+import org.apache.kafka.common.message.VoteRequestData;
 import org.apache.kafka.common.protocol.ApiKeys;
 import org.apache.kafka.common.protocol.ApiMessage;
 import org.apache.kafka.common.protocol.ByteBufferAccessor;
+import org.apache.kafka.common.protocol.Errors;
 import org.apache.kafka.common.protocol.ObjectSerializationCache;
 import org.apache.kafka.common.record.internal.MemoryRecords;
 import org.apache.kafka.common.record.internal.UnalignedMemoryRecords;
+import org.apache.kafka.raft.RaftUtil;
 
 /** A request or response. Its payload has Kafka's wire format, in the message's latest version. */
 record Packet(boolean isRequest, int correlationId, ApiMessage data) {
@@ -25,6 +28,10 @@ record Packet(boolean isRequest, int correlationId, ApiMessage data) {
 
   String encode() {
     if (data instanceof FetchSnapshotResponseData response && !response.topics().isEmpty()) {
+      if (Responses.part(response).unalignedRecords() == null) {
+        Promise.ENCODABLE.check(false, "a FetchSnapshot response has null as its records");
+        return failure(Errors.UNKNOWN_SERVER_ERROR).encode(); // as Kafka's server does
+      }
       alignRecords(Responses.part(response));
     }
     var cache = new ObjectSerializationCache();
@@ -39,10 +46,17 @@ record Packet(boolean isRequest, int correlationId, ApiMessage data) {
   private static void alignRecords(FetchSnapshotResponseData.PartitionSnapshot part) {
     if (part.unalignedRecords() instanceof UnalignedMemoryRecords chunk) {
       part.setUnalignedRecords(MemoryRecords.readableRecords(chunk.buffer()));
-    } else if (part.unalignedRecords() == null) {
-      Promise.ENCODABLE.check(false, "a FetchSnapshot response has null as its records");
-      part.setUnalignedRecords(MemoryRecords.EMPTY); // so that its receiver is checked, too
     }
+  }
+
+  /** Returns a response to the same call that has nothing but this error. */
+  Packet failure(Errors error) {
+    var api = ApiKeys.forId(data.apiKey());
+    return new Packet(false, correlationId, RaftUtil.errorResponse(api, error));
+  }
+
+  boolean isPreVote() {
+    return data instanceof VoteRequestData m && m.topics().get(0).partitions().get(0).preVote();
   }
 
   boolean isFetch() {

@@ -1,5 +1,4 @@
 import java.net.InetSocketAddress;
-import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
@@ -17,10 +16,11 @@ import org.apache.kafka.raft.VoterSet;
 final class Settings extends Options {
   private static final int MEBIBYTE = 1 << 20;
 
-  final boolean isDynamic, membership, snapshots, slowDisk, slowListener;
+  final boolean isDynamic, membership, snapshots, slowDisk, splitWrites, slowListener;
+  final boolean hasBrokers, failingConnections, slowPolls;
+  private final boolean staleBootstrap;
   final VoterSet initialVoters;
   final Map<Integer, InetSocketAddress> staticVoters = new TreeMap<>();
-  final List<InetSocketAddress> bootstrapServers = new ArrayList<>();
   private final Map<Integer, QuorumConfig> configs = new TreeMap<>();
 
   Settings(Protocol.Cluster cluster) {
@@ -29,17 +29,24 @@ final class Settings extends Options {
         .about("0 has static voters, and 1 has bootstrap servers"), Settings::parseVersion);
     membership = flag("membership", true) && isDynamic;
     snapshots = flag("snapshots", true);
-    slowDisk = common(setting("slow_disk", false).draw(true, false, false)
-        .about("a server may crash during a flush"), Options::parseFlag);
-    slowListener = common(setting("slow_listener", false).draw(true, false, false)
-        .about("the state machine lags behind its notifications"), Options::parseFlag);
+    boolean crashesInFlush = choice("slow_disk", 5, "a server may crash during a flush");
+    slowListener = choice("slow_listener", 3, "the state machine lags behind its notifications");
+    hasBrokers = choice("brokers", 6, "the observers are brokers, which never vote or flush")
+        && cluster.voters().size() < cluster.nodes().size();
+    splitWrites = choice("split_writes", 5, "a server may crash after each storage operation")
+        || hasBrokers;
+    slowDisk = crashesInFlush || splitWrites;
+    failingConnections =
+        choice("failing_connections", 3, "an unanswered request fails before its timeout");
+    slowPolls = choice("slow_polls", 4, "each poll outlasts the backoff after a failed request");
+    staleBootstrap =
+        choice("stale_bootstrap", 4, "a dead address replaces a server's own bootstrap address");
     if (!membership && cluster.voters().size() < cluster.nodes().size()) {
       throw refusal("observers need the options kraft_version=1 and membership=true");
     }
     initialVoters = Addresses.voterSet(cluster.voters());
     for (int id : cluster.nodes()) {
-      if (isDynamic) bootstrapServers.add(Addresses.of(id));
-      else staticVoters.put(id, Addresses.of(id));
+      if (!isDynamic) staticVoters.put(id, Addresses.of(id));
     }
     readConfigs();
     refuseUnread();
@@ -77,6 +84,12 @@ final class Settings extends Options {
     throw refusal("option " + name + " must be 0 or 1, not " + value);
   }
 
+  List<InetSocketAddress> bootstrapServers(int id) {
+    if (!isDynamic) return List.of();
+    return cluster.nodes().stream()
+        .map(each -> Addresses.of(each == id && staleBootstrap ? Addresses.NOBODY : each)).toList();
+  }
+
   QuorumConfig config(int id) {
     return configs.get(id);
   }
@@ -93,8 +106,10 @@ final class Settings extends Options {
     Collections.addAll(adapter.reports,
         "resends_snapshots", "answers_every_read", "no_unknown_fetches");
     if (slowDisk) adapter.reports.add("disk");
+    if (splitWrites) adapter.reports.add("split_writes");
     if (slowListener) adapter.reports.add("apply_turn");
     if (snapshots) declare(adapter, "snapshots", "compact");
-    if (membership) declare(adapter, "single_server_changes", "change", "members");
+    if (membership) declare(adapter, "single_server_changes", "members");
+    if (membership && !hasBrokers) adapter.reports.add("change");
   }
 }

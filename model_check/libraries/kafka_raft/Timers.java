@@ -47,9 +47,19 @@ final class Timers {
 
   void requestTimeout(boolean endsVoterChange) {
     int ms = driver.config.requestTimeoutMs();
-    Internals.age(driver.requests, Internals.Timeout.REQUEST, ms);
+    if (driver.host.settings.failingConnections) {
+      driver.network.disconnect();
+      driver.run();
+      driver.endBackoffs();
+    } else {
+      Internals.age(driver.requests, Internals.Timeout.REQUEST, ms);
+    }
     if (!driver.quorum.isLeader()) driver.network.expireFetches(ms);
     pass(Internals.Timeout.VOTER_CHANGE, endsVoterChange ? ms : 0);
+  }
+
+  void voterChangeExpires() {
+    pass(Internals.Timeout.VOTER_CHANGE, driver.config.requestTimeoutMs());
   }
 
   /**

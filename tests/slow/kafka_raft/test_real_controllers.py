@@ -1,4 +1,4 @@
-"""Real Kafka controllers, with their own threads, sockets and files, show the adapter's findings."""
+"""Real Kafka controllers, with their threads, sockets and files, show the adapter's findings."""
 
 from __future__ import annotations
 
