@@ -214,7 +214,9 @@ def with_names(
 
 def _place_in_report(cost: Cost) -> tuple[object, ...]:
     """Return a sort key. Damage to data that is only on record still comes before a crash."""
-    is_grave = cost.kind == "safety" or not {*DATA_DAMAGE.values()}.isdisjoint(cost.recorded_harm)
+    is_grave = cost.kind == "safety" or any(
+        damage in harm for damage in DATA_DAMAGE.values() for harm in cost.recorded_harm
+    )
     return not cost.fails, unknown_first(cost.known), not is_grave
 
 

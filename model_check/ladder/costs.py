@@ -30,6 +30,7 @@ from contextlib import closing
 from dataclasses import replace
 from typing import Any, Generic
 
+from model_check.drive.consequences import stale_members
 from model_check.drive.consequences.cause_names import violated_by
 from model_check.drive.consequences.causes import (
     all_causes,
@@ -267,6 +268,9 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
             if known := [
                 name for cause in filter(self._is_known, unsearched) for name in cause.names
             ]:
+                for cause in unsearched:  # a directed attempt is cheap enough for a known bug
+                    if stale_members.RULE in cause.violated and self._is_known(cause):
+                        self._search(cause, stale_members.STEPS)
                 self._cut_short.update(known)
                 self._done.update(known)
                 continue
@@ -340,7 +344,7 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
             counterexample=shortest.reported.counterexample,
         )
 
-    def _search(self, cause: PresumedCause[CounterexampleT]) -> None:
+    def _search(self, cause: PresumedCause[CounterexampleT], limit: int | None = None) -> None:
         """Run the search for one cause, unless a worker has already run it and found nothing."""
         planned, searched_names = self._plan_search(cause), frozenset(cause.names)
         if (steps := self._speculation.steps_if_fruitless(planned)) is not None:
@@ -348,7 +352,7 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
             return
         with planned.started(self._subject, self._before_move) as search:
             try:
-                self._add_worst_findings(search, searched_names, planned.steps)
+                self._add_worst_findings(search, searched_names, limit or planned.steps)
             except ExternalFailure as failed:
                 self._subject.stop_if_nondeterministic(failed, self._deadline)
                 self._failed |= dict.fromkeys(searched_names, _adapter_failure_text(failed))

@@ -24,6 +24,7 @@ from random import Random
 from typing import Generic, cast
 
 from model_check.drive.ages import earlier
+from model_check.drive.consequences import stale_members
 from model_check.drive.consequences.causes import are_liveness_rules
 from model_check.drive.consequences.guides import ClusterShape, Guide, GuideFollower
 from model_check.drive.consequences.monitor import ConsequenceChecker
@@ -127,10 +128,13 @@ class ConsequenceSearch(Generic[MessageT]):
         followed once without variation."""
         self._step_limit, untried_guides = steps, [*reversed(self._guides)]
         guided_share = GUIDED_SHARE * LONG_GUIDE / (LONG_GUIDE + self._extra_length)
+        untried_sizes = [*stale_members.SIZES] if stale_members.RULE in self._bug_rules else []
         while self.steps + self.charged_steps < self._step_limit:
             before = self.steps
             with suppress(RunEnded):
-                if untried_guides:
+                if untried_sizes:
+                    self._split_by_stale_members(untried_sizes.pop(0))
+                elif untried_guides:
                     self._follow(untried_guides.pop(), is_varied=False)
                 elif not self._buckets or self._chance.random() < guided_share:
                     self._follow(self._drawn_guide(), is_varied=True)
@@ -146,6 +150,18 @@ class ConsequenceSearch(Generic[MessageT]):
         self._step_limit = min(self._step_limit, self.steps + self.charged_steps + steps)
 
     # --- attempts ------------------------------------------------------------------------------
+
+    def _new_run(self, servers: Servers[MessageT]) -> Run[MessageT]:
+        run = Run(servers)
+        run.steps = []
+        checks = replace(servers.checks, baseline=self.avoided)
+        run.checker = ConsequenceChecker(checks, servers.initial, self._bug_rules, self._forbidden)
+        return run
+
+    def _split_by_stale_members(self, size: int) -> None:
+        if (servers := self._servers_of(ClusterShape(size, size))) is not None:
+            driver, _ = self._resume(self._new_run(servers), frozenset())
+            stale_members.split_by_stale_members(driver)
 
     def _drawn_guide(self) -> Guide:
         chance = self._chance
@@ -167,10 +183,7 @@ class ConsequenceSearch(Generic[MessageT]):
             # The cluster starts near a boundary such as term 2**32. The harm may need a leader or
             # an entry from before that boundary.
             servers = servers.aged(earlier(age, chance)) or servers
-        run = Run(servers)
-        run.steps = []
-        checks = replace(servers.checks, baseline=self.avoided)
-        run.checker = ConsequenceChecker(checks, servers.initial, self._bug_rules, self._forbidden)
+        run = self._new_run(servers)
         driver, strategies = self._resume(
             run, self._draw_slow_disks(run) if is_varied else frozenset(run.nodes)
         )

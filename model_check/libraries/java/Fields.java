@@ -35,6 +35,14 @@ final class Fields {
     return BY_CLASS.get(type);
   }
 
+  static void write(Field field, Object owner, long value) {
+    try {
+      field.setLong(owner, value);
+    } catch (IllegalAccessException cause) {
+      throw new Protocol.Failure(Protocol.Failure.MALFORMED, "cannot set a field: " + cause);
+    }
+  }
+
   static Object read(Field field, Object owner) {
     try {
       return field.get(owner);

@@ -20,6 +20,10 @@ final class Adapter implements Protocol.Server {
       var adapter = new Protocol.Description(
           "kafka-raft", (id, snapshot) -> new Adapter(new Host(id, settings, snapshot)));
       settings.declare(adapter);
+      if (cluster.voters().size() > 1) { // a sole voter leads at once
+        Ticks.sample(adapter, cluster.nodes().size(), random ->
+            new Driver(new Host(1, settings, new Protocol.Position(0, 0)), random).electionTimerMs());
+      }
       return adapter;
     });
   }
@@ -66,7 +70,7 @@ final class Adapter implements Protocol.Server {
       host.persist();
     } else if (driver.client.isRunning()) {
       host.finishFlush();
-      dispatch(event);
+      host.out.electionTimer = timers.effectOnElectionTimer(() -> dispatch(event));
     }
     if (!host.settings.slowDisk) host.log.finishFlush();
     if (!driver.hasPolled() || !driver.client.isRunning()) return;
@@ -77,10 +81,8 @@ final class Adapter implements Protocol.Server {
 
   private void restart(Protocol.Event event) {
     if (OwnEvent.close.name().equals(event.name)) {
-      host.finishFlush();
       timers.endShutdown();
       driver.close();
-      if (host.settings.splitWrites) host.out.messages.clear(); // lost with their connections
     }
     host.hasSecondListener ^= OwnEvent.changeListeners.name().equals(event.name);
     host.recover();
@@ -92,7 +94,10 @@ final class Adapter implements Protocol.Server {
   private void dispatch(Protocol.Event event) {
     switch (event.type) {
       case "deliver" -> deliver(event.from, Packet.decode(event.payload));
-      case "custom" -> cause(OwnEvent.valueOf(event.name), (int) event.argument, event.like);
+      case "custom" -> {
+        if (event.name.equals(Ticks.NAME)) timers.tick(event.argument);
+        else cause(OwnEvent.valueOf(event.name), (int) event.argument, event.like);
+      }
       case "propose" -> appends.append(event.command);
       case "change" -> admin.change(event.members);
       case "compact" -> driver.machine.takeSnapshot(event.index, true);
@@ -100,7 +105,10 @@ final class Adapter implements Protocol.Server {
       case "election_timeout" -> timers.electionTimeout();
       case "heartbeat_timeout" -> timers.heartbeatTimeout();
       case "quorum_check" -> timers.quorumCheck();
-      case "request_timeout" -> timers.requestTimeout(!appends.isWaiting());
+      case "request_timeout" -> {
+        if (host.settings.failingConnections) checks.onFailedFetch();
+        timers.requestTimeout(!appends.isWaiting());
+      }
       default -> throw new Protocol.Failure(
           Protocol.Failure.NOT_SUPPORTED, "no request " + event.type);
     }
@@ -189,7 +197,8 @@ final class Adapter implements Protocol.Server {
 
   @Override
   public String fingerprint() {
-    return new Fingerprint().of(host, driver, driver.role(), timers, appends, admin, checks,
-        Internals.listenerContext(driver.client, driver.machine));
+    return new Fingerprint(driver).of(host, driver, driver.role(), timers, appends, admin, checks,
+        Internals.listenerContext(driver.client, driver.machine),
+        driver.ticks.haveBegun() ? driver.clock.remainingWaits() : null);
   }
 }

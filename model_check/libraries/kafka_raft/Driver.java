@@ -1,6 +1,5 @@
 import java.util.List;
 import java.util.OptionalInt;
-import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import org.apache.kafka.common.metrics.Metrics;
 import org.apache.kafka.common.protocol.ApiMessage;
@@ -32,6 +31,7 @@ final class Driver {
   final transient KafkaRaftClient<String> client;
   final transient QuorumState quorum;
   final RequestManager requests;
+  final Ticks ticks;
   final Network network;
   final Machine machine;
   private final KRaftControlRecordStateMachine controlRecords;
@@ -39,8 +39,8 @@ final class Driver {
   private CompletableFuture<Void> shutdown, earlierShutdown;
   private boolean hasPolled;
 
-  /** Chooses the shortest election timeout, and the bootstrap servers in turn. */
-  private static final class Choices extends Random {
+  /** Chooses the bootstrap servers in turn. */
+  private static final class Choices extends Ticks {
     private static final long serialVersionUID = 1;
     private final int servers;
     private int turn;
@@ -52,11 +52,16 @@ final class Driver {
 
     @Override
     public int nextInt(int bound) {
-      return bound == servers ? turn = (turn + 1) % servers : 0;
+      return bound == servers ? turn = (turn + 1) % servers : super.nextInt(bound);
     }
   }
 
   Driver(Host host) {
+    this(host, new Choices(host.settings.cluster.nodes().size(), host.id));
+  }
+
+  Driver(Host host, Ticks ticks) {
+    this.ticks = ticks;
     this.host = host;
     Settings settings = host.settings;
     config = settings.config(host.id);
@@ -67,7 +72,7 @@ final class Driver {
         new StringSerde(), network, inbox, host.log, buffers, clock, clock,
         StoppedClock.FETCH_WAIT_MS, !host.isBroker(), Addresses.CLUSTER,
         settings.bootstrapServers(host.id), endpoints, Addresses.VERSIONS, Api.LOG_CONTEXT,
-        new Choices(settings.cluster.nodes().size(), host.id), config);
+        ticks, config);
     machine = new Machine(this, true);
     client.register(machine);
     client.initialize(settings.staticVoters, host, metrics, ignored -> {});
@@ -136,7 +141,7 @@ final class Driver {
   void close() {
     Promise.SHUTS_DOWN.check(shutdown == null || shutdown.isDone(), "its timeout does not end it");
     client.close();
-    host.finishFlush();
+    host.log.finishFlush();
     Promise.SECOND_SHUTDOWN.check(earlierShutdown == null || earlierShutdown.isDone(),
         "the first future is still open after close");
     Promise.SHUTS_DOWN.check(host.log.isFlushed(), "close leaves unflushed records");

@@ -25,6 +25,13 @@ final class Fingerprint extends StateHash {
       "KafkaRaftMetrics", "ExternalKRaftMetrics", "RecordSerde", "BufferSupplier", "Compression",
       "KafkaRaftClient", "BatchReader", "Runnable");
 
+  private final long oldestMs;
+
+  /** Apart from a tick, any event that ages a timestamp takes it past its only limit. */
+  Fingerprint(Driver driver) {
+    oldestMs = driver.ticks.haveBegun() ? driver.config.fetchTimeoutMs() : 1;
+  }
+
   @Override
   boolean isIgnored(Field field) {
     return IGNORED.contains(field.getType().getSimpleName());
@@ -35,10 +42,9 @@ final class Fingerprint extends StateHash {
     return false;
   }
 
-  /** Any event that ages a timestamp takes it past its only limit. */
   @Override
   long age(long timestamp) {
-    return timestamp < 0 ? -1 : Long.signum(StoppedClock.NOW - timestamp);
+    return timestamp < 0 ? -1 : Math.min(StoppedClock.NOW - timestamp, oldestMs);
   }
 
   @Override

@@ -136,7 +136,7 @@ final class Internals {
       for (String name : owner instanceof Timer ? TIMES : timeout.fields) {
         Field field = fieldsOf(owner).get(name);
         Object value = field == null ? null : Fields.read(field, owner);
-        if (value instanceof Long time) write(field, owner, earlier(time, ms));
+        if (value instanceof Long time) Fields.write(field, owner, earlier(time, ms));
         else age(value, timeout, ms);
       }
     }
@@ -167,14 +167,6 @@ final class Internals {
     Field field = fieldsOf(owner).get(name);
     if (field == null) throw unsupported(owner.getClass().getSimpleName() + " has no " + name);
     return Fields.read(field, owner);
-  }
-
-  private static void write(Field field, Object owner, long time) {
-    try {
-      field.setLong(owner, time);
-    } catch (IllegalAccessException cause) {
-      throw unsupported("cannot set " + field);
-    }
   }
 
   private static Protocol.Failure unsupported(String difference) {

@@ -99,12 +99,13 @@ final class Settings extends Options {
     adapter.settings.addAll(declared);
     adapter.harmlessKinds.addAll(Messages.HARMLESS);
     for (OwnEvent event : OwnEvent.values()) adapter.events.add(event.declaration);
+    adapter.events.add(Ticks.declaration());
     for (Promise promise : Promise.values()) adapter.promises.add(promise.declaration);
     Collections.addAll(adapter.features, "noop", "pre_vote", "check_quorum");
     Collections.addAll(adapter.reports,
         "applied", "answers", "quorum_check", "request_timeout", "initial_snapshot");
     Collections.addAll(adapter.reports,
-        "resends_snapshots", "answers_every_read", "no_unknown_fetches");
+        "resends_snapshots", "answers_every_read", "no_unknown_fetches", "election_timer");
     if (slowDisk) adapter.reports.add("disk");
     if (splitWrites) adapter.reports.add("split_writes");
     if (slowListener) adapter.reports.add("apply_turn");

@@ -42,7 +42,7 @@ final class StepChecks {
       isServed = Responses.acceptsFollower(packet.data());
       Promise.ELECTION_TIMER.checkEqual("the fetch timer after a successful response",
           driver.electionTimerMs(), (long) driver.config.fetchTimeoutMs());
-    } else if (role == before || isRefusedCandidacy(packet, before)) {
+    } else if (role == before && !packet.isRequest() || isRefusedCandidacy(packet, before)) {
       Promise.ELECTION_TIMER.check(driver.electionTimerMs() <= timerMs,
           "%s resets it in the state %s", ApiKeys.forId(packet.data().apiKey()), role.name());
     }
@@ -99,6 +99,10 @@ final class StepChecks {
     } else if (role instanceof LeaderState) {
       Promise.ANNOUNCES.check(driver.network.isBusyWithAllVoters(), "a voter is not told");
     }
+  }
+
+  void onFailedFetch() {
+    isServed = false;
   }
 
   /** Returns whether an observer has yet to reach a leader. raft-ref's goals are about members. */

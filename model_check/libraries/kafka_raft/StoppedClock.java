@@ -44,6 +44,15 @@ final class StoppedClock implements Time, ExpirationService {
     return future;
   }
 
+  /** Shortens all waits. */
+  void pass(long ms) {
+    waits.replaceAll(wait -> new Wait(wait.timeoutMs - ms, wait.future));
+  }
+
+  List<Long> remainingWaits() {
+    return waits.stream().filter(wait -> !wait.future.isDone()).map(Wait::timeoutMs).toList();
+  }
+
   /** Fails the futures that wait for at most this long. */
   void expire(long ms) {
     waits.removeIf(wait -> wait.future.isDone());

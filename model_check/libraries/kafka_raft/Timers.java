@@ -24,6 +24,17 @@ final class Timers {
     this.driver = driver;
   }
 
+  /** Lets a tenth of the fetch timeout pass for all timers. */
+  void tick(long argument) {
+    driver.ticks.begin(argument);
+    int ms = driver.config.fetchTimeoutMs() / Ticks.PER_TIMEOUT;
+    for (var timeout : Internals.Timeout.values()) Internals.age(driver.role(), timeout, ms);
+    Internals.age(driver.requests, Internals.Timeout.REQUEST, ms);
+    driver.clock.pass(ms);
+    driver.network.expireFetches(0);
+    driver.run();
+  }
+
   void electionTimeout() {
     QuorumState quorum = driver.quorum;
     if (quorum.isLeader()) return;
@@ -124,13 +135,27 @@ final class Timers {
     if (response == null || Responses.acceptsFollower(response)) heard.add(from);
   }
 
+  /** Runs an event, and tells its effect on the election timer in the words of the protocol. */
+  String effectOnElectionTimer(Runnable event) {
+    boolean wasFull = isElectionTimerFull();
+    long ms = driver.electionTimerMs();
+    EpochState before = driver.role();
+    event.run();
+    if (wasFull || driver.isStopping()) return "unknown";
+    // A new state may inherit the rest of the old timer.
+    long now = driver.electionTimerMs();
+    return now > ms || now != ms && driver.role() != before ? "reset" : "kept";
+  }
+
+  private boolean isElectionTimerFull() {
+    long ms = driver.electionTimerMs();
+    return ms == driver.config.fetchTimeoutMs() || ms == driver.config.electionTimeoutMs();
+  }
+
   /** Lets a millisecond pass for a new election timer, so that its next reset can be seen. */
   void afterStep() {
     noteVoters();
-    long ms = driver.electionTimerMs();
-    if (ms == driver.config.fetchTimeoutMs() || ms == driver.config.electionTimeoutMs()) {
-      Internals.age(driver.role(), Internals.Timeout.ELECTION, 1);
-    }
+    if (isElectionTimerFull()) Internals.age(driver.role(), Internals.Timeout.ELECTION, 1);
   }
 
   private void noteVoters() {

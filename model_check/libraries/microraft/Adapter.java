@@ -13,7 +13,6 @@ import io.microraft.report.RaftNodeReport.RaftNodeReportReason;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Random;
 
 /**
  * The adapter for MicroRaft: the program through which the checker raft-ref drives the library and
@@ -35,6 +34,7 @@ final class Adapter implements Protocol.Server {
       var adapter = new Protocol.Description(
           "microraft", (id, snapshot) -> new Adapter(id, settings, snapshot));
       settings.declare(adapter);
+      Ticks.sample(adapter, cluster.nodes().size(), SeparateNodes::electionTimeout);
       return adapter;
     });
   }
@@ -63,6 +63,8 @@ final class Adapter implements Protocol.Server {
     self = new Endpoint(id);
     this.settings = settings;
     if (snapshot.term() > 0) OldCluster.fill(store, self, settings, snapshot);
+    if (settings.splitWrites) store.splitWrites(settings.separateFiles);
+    store.mostTruncated = settings.config(id).getMaxPendingLogEntryCount() + 1;
     TaskFailures.rethrowAfter(() -> {
       start();
       checkStep(null);
@@ -80,6 +82,8 @@ final class Adapter implements Protocol.Server {
     String type = event.like == null ? event.type : event.like.type;
     boolean hadFailed = store.hasFailed();
     if (OwnEvent.terminate.name().equals(event.name)) terminate();
+    if (OwnEvent.terminateWithCalls.name().equals(event.name)) terminateWithCalls();
+    if (!type.equals("restart") && !type.equals("persist")) store.finishFlush(out.messages);
     if (type.equals("restart")) start();
     else if (type.equals("persist")) persist();
     else if (!isShutDown()) dispatch(event, received);
@@ -114,6 +118,16 @@ final class Adapter implements Protocol.Server {
     checkStep(null);
   }
 
+  /** Terminates the node, while calls of other threads wait behind that task. */
+  private void terminateWithCalls() {
+    executor.pause();
+    node.terminate();
+    var calls = SeparateNodes.callAll(node);
+    executor.resume();
+    SeparateNodes.checkRefused(calls, node);
+    terminate();
+  }
+
   /** Starts a new node from the durable content of the store, as after a crash. */
   private void start() {
     transport = new Messages(this::send);
@@ -121,19 +135,21 @@ final class Adapter implements Protocol.Server {
     reports = new Reports();
     executor = new SteppedExecutor();
     var clock = new ManualClock();
+    var ticks = new Ticks();
     var builder = RaftNode.newBuilder().setGroupId("g").setConfig(settings.config(self.id()))
-        .setExecutor(executor).setClock(clock).setRandom(new Random(0)).setStore(store)
+        .setExecutor(executor).setClock(clock).setRandom(ticks).setStore(store)
         .setTransport(transport).setStateMachine(machine).setRaftNodeReportListener(reports);
     store.recover().ifPresentOrElse(builder::setRestoredState,
         () -> builder.setLocalEndpoint(self).setInitialGroupMembers(settings.voters));
     node = (RaftNodeImpl) builder.build();
-    timers = new Timers(node, executor, clock);
+    timers = new Timers(node, executor, clock, ticks);
     fingerprint = new Fingerprint(node);
     futures = new Futures(node);
     requests = new Requests(node, futures);
     queries = new Queries(node, futures);
     checks = new StepChecks(node);
     futures.call("start", Promise.LIFECYCLE).check(node.start(), done -> {});
+    store.finishFlush(out.messages);
     machine.forgetInstalled();
     queries.afterEvent(null);
     timers.afterEvent();
@@ -142,8 +158,12 @@ final class Adapter implements Protocol.Server {
 
   private void dispatch(Protocol.Event event, RaftMessage received) {
     switch (event.type) {
-      case "deliver" -> deliver(received);
-      case "custom" -> cause(OwnEvent.valueOf(event.name), event.argument);
+      case "deliver" -> out.electionTimer = timers.effectOnElectionTimer(() -> deliver(received));
+      case "custom" -> {
+        if (event.name.equals(Ticks.NAME)) timers.tick(event.argument);
+        else if (event.name.equals(Settings.DISK_FAILS)) store.isBroken = true;
+        else cause(OwnEvent.valueOf(event.name), event.argument);
+      }
       case "propose" -> propose(event.command);
       case "read" -> queries.read(
           event.read, index -> out.readReady.add(new Protocol.AnsweredRead(event.read, index)));
@@ -154,6 +174,7 @@ final class Adapter implements Protocol.Server {
         // A sole voter would lead and fail within this step, unseen. SeparateNodes tries that.
         if (node.state().votingMemberCount() == 1) store.cancelFailure();
         timers.electionTimeout();
+        out.electionTimer = "unknown"; // each role has its own task
       }
       case "heartbeat_timeout" -> timers.heartbeatTimeout();
       case "contact_lost" -> timers.contactLost();
@@ -182,9 +203,15 @@ final class Adapter implements Protocol.Server {
         requests.makeInvalid();
         queries.makeInvalid();
       }
+      case oddRequests -> {
+        requests.makeOdd();
+        queries.makeOdd();
+      }
+      case chunkTimerIsLate -> timers.isChunkTimerLate = true;
       case idleTimers -> {
+        int sent = out.messages.size();
         timers.fireIdle();
-        Promise.TIMERS.check(out.messages.isEmpty(), "a timer with nothing to do sends a message");
+        Promise.TIMERS.check(out.messages.size() == sent, "an idle timer sends a message");
       }
       case chunkTimeout -> timers.chunkTimeout();
       case unreachable -> transport.unreachable = (int) argument;
@@ -194,19 +221,19 @@ final class Adapter implements Protocol.Server {
       }
       case storeRecovers -> store.cancelFailure();
       case checkSeparateNodes -> SeparateNodes.checkAll();
-      case terminate, replaceFailedNode -> throw new Protocol.Failure(
+      case terminate, terminateWithCalls, replaceFailedNode -> throw new Protocol.Failure(
           Protocol.Failure.MALFORMED, event + " must be like restart");
     }
   }
 
   private void send(RaftEndpoint target, RaftMessage message) {
     checks.onSend(target, message);
-    out.messages.add(Messages.view(target, message, settings.membership));
+    store.sendAfterFlush(Messages.view(target, message, settings.membership), out.messages);
   }
 
   private void deliver(RaftMessage message) {
     timers.beforeDelivery(message);
-    node.handle(message);
+    checks.aroundDelivery(message, () -> node.handle(message));
   }
 
   /**
@@ -244,8 +271,8 @@ final class Adapter implements Protocol.Server {
    * Completes the pending write: runs the node's flush task, or else flushes the store directly.
    */
   private void persist() {
-    if (hasFlushTask()) executor.runSubmitted();
-    else store.commit();
+    if (hasFlushTask() && !store.hasSplitWrites()) executor.runSubmitted();
+    else store.persist(out.messages);
   }
 
   private boolean hasFlushTask() {
@@ -287,9 +314,8 @@ final class Adapter implements Protocol.Server {
     state.transferee = transfer == null ? null : Endpoint.idOf(transfer.endpoint());
     long round = raft.leaderState() == null ? 0 : raft.leaderState().querySequenceNumber(true);
     state.reads = new Protocol.Reads(queries.pendingReads(), round, 0);
-    state.disk = new Protocol.Disk(store.durable(),
-        isWriting() ? List.of(new Protocol.Write(store.buffered(), List.of())) : List.of());
-    if (hasFailed) state.due = List.of(OwnEvent.replaceFailedNode.listed());
+    state.disk = store.disk(hasFlushTask());
+    if (hasFailed && !store.isBroken) state.due = List.of(OwnEvent.replaceFailedNode.listed());
     if (!isShutDown()) listOwnEvents(state);
     state.openCalls = futures.openCalls();
     return state;
@@ -300,11 +326,14 @@ final class Adapter implements Protocol.Server {
     state.offered = new ArrayList<>();
     if (queries.isWaiting()) state.offered.add(OwnEvent.waitTimeout.listed());
     if (timers.awaitsChunks()) state.offered.add(OwnEvent.chunkTimeout.listed());
+    if (timers.awaitsChunks() && !timers.isChunkTimerLate) {
+      state.offered.add(OwnEvent.chunkTimerIsLate.listed());
+    }
   }
 
   @Override
   public String fingerprint() {
     return fingerprint.of(node, queries.fingerprint(), futures.fingerprint(), store.isDirty(),
-        transport.unreachable);
+        transport.unreachable, timers.isChunkTimerLate);
   }
 }

@@ -11,7 +11,7 @@ import java.util.stream.Stream;
 final class Fingerprint extends StateHash {
   /** The fields that are left out: constants, statistics, and second references to an object. */
   private static final Set<String> IGNORED = Set.of("groupId", "localEndpointStr",
-      "config", "transport", "modelFactory", "raftNodeReportListener", "clock", "random",
+      "config", "transport", "modelFactory", "raftNodeReportListener", "clock",
       "leaderHeartbeatTimeoutMillis", "commitCountToTakeSnapshot", "appendEntriesRequestBatchSize",
       "maxPendingLogEntryCount", "maxLogEntryCountToKeepAfterSnapshot", "maxBackoffRounds",
       "terminalReport", "takeSnapshotCount", "installSnapshotCount", "lifecycleAwareComponents",

@@ -7,6 +7,10 @@ import java.util.function.Consumer;
  */
 enum OwnEvent {
   terminate("the application terminates the node, and starts a new one", e -> e.like = "restart"),
+  terminateWithCalls("as terminate, while calls wait behind that task", e -> {
+    e.like = "restart";
+    e.weight = 0.3;
+  }),
   queryEventual("an EVENTUAL_CONSISTENCY query for an index that many entries ahead", upTo(1)),
   queryLease("a LEADER_LEASE query", e -> {}),
   queryLeaseLate("a LEADER_LEASE query comes just before the timer", e -> {
@@ -17,8 +21,10 @@ enum OwnEvent {
   waitTimeout("the waiting clients time out", e -> e.listedOnly = true),
   getReport("the application asks for a report, and the periodic one is due", e -> {}),
   invalidRequests("the application makes calls that must be refused", e -> {}),
+  oddRequests("the application makes calls that are repeated or at a boundary", e -> {}),
   idleTimers("the timers fire that have nothing to do in this role", e -> {}),
   chunkTimeout("the requests for snapshot chunks time out", e -> e.listedOnly = true),
+  chunkTimerIsLate("the next offer of a snapshot precedes that timeout", e -> e.listedOnly = true),
   unreachable("from now on, isReachable is false for this server alone", e -> {
     e.argument = "server";
     e.roles = List.of("leader");

@@ -84,6 +84,17 @@ final class Queries {
     for (var policy : QueryPolicy.values()) query(policy, state.commitIndex() + 1, result -> {});
   }
 
+  /** Waits for indexes and durations at their boundaries. Each call must end at once. */
+  void makeOdd() {
+    for (long index : List.of(0L, state.lastApplied(), state.commitIndex() + 1, Long.MAX_VALUE)) {
+      for (Duration timeout : List.of(Duration.ZERO, Duration.ofSeconds(-1))) {
+        futures.call("waitFor", Promise.WAIT_ENDS)
+            .refusedIf(index > state.lastApplied(), LaggingCommitIndexException.class)
+            .check(node.waitFor(index, timeout), done -> checkMinimum(done.getCommitIndex(), index));
+      }
+    }
+  }
+
   private CompletableFuture<?> query(QueryPolicy policy, long minIndex, LongConsumer onResult) {
     boolean leads = state.role() == RaftRole.LEADER && state.isVotingMember(state.localEndpoint());
     var call = futures.call("query(" + policy + ")", Promise.QUERY_REFUSALS)

@@ -122,6 +122,13 @@ final class Requests {
         .refusedIf(true, IllegalStateException.class).check(node.start(), done -> {});
   }
 
+  /** Asks for a transfer to the node itself, and again for the one that is running. */
+  void makeOdd() {
+    transfer(state.localEndpoint());
+    var running = state.leadershipTransferState();
+    if (running != null) transfer(running.endpoint());
+  }
+
   /** Returns what is expected of any call that appends an entry. */
   private Futures.Call appending(String name, Promise refusals) {
     long pending = state.log().lastLogOrSnapshotIndex() - state.commitIndex();

@@ -14,6 +14,7 @@ import io.microraft.model.message.RaftMessage;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
@@ -47,13 +48,28 @@ final class SeparateNodes {
     new SeparateNodes().checkTimers();
   }
 
+  /** Returns the delay after which a new node repeats its first pre-votes. */
+  static long electionTimeout(Random random) {
+    var parts = new SeparateNodes();
+    parts.builder(3, 3).setRandom(random).build().start();
+    return parts.executor.lastDelayMillis(PreVoteTimeoutTask.class);
+  }
+
   /** Checks that a node which has not started, or has terminated, refuses all requests. */
   static void checkRefusesAll(RaftNode node) {
-    Protocol.fields("replicate", node.replicate("refused"), "takeSnapshot", node.takeSnapshot(),
-        "waitFor", node.waitFor(0, Duration.ZERO),
+    checkRefused(callAll(node), node);
+  }
+
+  /** Makes each kind of request, and returns the futures by name. */
+  static Map<String, Object> callAll(RaftNode node) {
+    return Protocol.fields("replicate", node.replicate("refused"),
+        "takeSnapshot", node.takeSnapshot(), "waitFor", node.waitFor(0, Duration.ZERO),
         "transferLeadership", node.transferLeadership(node.getLocalEndpoint()),
-        "changeMembership", node.changeMembership(PEER, MembershipChangeMode.ADD_LEARNER, 0)
-    ).forEach((call, future) -> Promise.LIFECYCLE.check(
+        "changeMembership", node.changeMembership(PEER, MembershipChangeMode.ADD_LEARNER, 0));
+  }
+
+  static void checkRefused(Map<String, Object> futures, RaftNode node) {
+    futures.forEach((call, future) -> Promise.LIFECYCLE.check(
         ((CompletableFuture<?>) future).isCompletedExceptionally(),
         "%s is not refused in the status %s", call, node.getStatus()));
   }

@@ -12,13 +12,14 @@ import java.util.TreeMap;
  * declares. Settings are the options that raft-ref draws for each run; library.toml has the others.
  */
 final class Settings extends Options {
+  static final String DISK_FAILS = "raft.disk_fails";
   private static final RaftConfig DEFAULTS = RaftConfig.DEFAULT_RAFT_CONFIG;
   /** A limit of pending entries that leaves room in the log for any short run. */
   private static final int AMPLE_PENDING = 500;
 
   final List<Integer> nodes;
   final List<RaftEndpoint> voters = new ArrayList<>();
-  final boolean membership, slowDisk, assertions;
+  final boolean membership, slowDisk, splitWrites, separateFiles, assertions;
   final int snapshotChunks;
   private final boolean transfer, snapshots, reads;
   private final Map<Integer, RaftConfig> configs = new TreeMap<>();
@@ -32,9 +33,12 @@ final class Settings extends Options {
     membership = flag("membership", true);
     reads = flag("reads", true);
     assertions = flag("assertions", false);
+    separateFiles = choice("separate_files", 10, "split writes overtake those of the unflushed log");
+    splitWrites = choice("split_writes", 6, "a node may crash after each storage operation")
+        || separateFiles;
     slowDisk = common(setting("slow_disk", false).fixed(true).draw(true, true, true, true, false)
         .about("other tasks overtake the flush task, and a crash loses unflushed writes"),
-        Settings::parseFlag);
+        Settings::parseFlag) || splitWrites;
     snapshotChunks = common(setting("snapshot_chunks", 2).draw(1, 2, 2, 3)
         .about("the number of chunks in a snapshot"), Settings::parseNumber);
     readConfigs(flag("wide_limits", false));
@@ -98,14 +102,20 @@ final class Settings extends Options {
     adapter.simulationSpeed = 18_000; // half the real speed: its many findings need the rest
     adapter.settings.addAll(declared);
     for (OwnEvent event : OwnEvent.values()) adapter.events.add(event.declaration);
+    adapter.events.add(Ticks.declaration());
+    var diskFails = new Protocol.CustomEvent(DISK_FAILS, "the store fails from now on");
+    diskFails.listedOnly = true;
+    adapter.events.add(diskFails);
     for (Promise promise : Promise.values()) adapter.promises.add(promise.declaration);
     Collections.addAll(adapter.features, "noop", "pre_vote", "sticky", "check_quorum");
     Collections.addAll(
         adapter.reports, "applied", "redirect", "contact_lost", "in_contact", "quorum_check");
     Collections.addAll(adapter.reports, "answers", "initial_snapshot", "wide_limits");
     Collections.addAll(adapter.reports,
-        "resends_snapshots", "answers_every_read", "no_unknown_fetches");
-    if (slowDisk) Collections.addAll(adapter.reports, "disk", "sole_voter_waits");
+        "resends_snapshots", "answers_every_read", "no_unknown_fetches", "election_timer");
+    if (slowDisk) adapter.reports.add("disk");
+    // A sole voter commits right after a flush, and a commit cannot be held back as a message can.
+    if (slowDisk) adapter.reports.add(splitWrites ? "split_writes" : "sole_voter_waits");
     if (transfer) declare(adapter, "transfer", "transfer", "transfer_timeout", "transferee");
     if (snapshots) declare(adapter, "snapshots", "compact");
     if (reads) declare(adapter, "read_index", "read");

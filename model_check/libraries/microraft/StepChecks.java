@@ -2,20 +2,29 @@ import io.microraft.RaftEndpoint;
 import io.microraft.RaftNodeStatus;
 import io.microraft.RaftRole;
 import io.microraft.impl.RaftNodeImpl;
+import io.microraft.impl.state.FollowerState;
 import io.microraft.impl.state.RaftState;
 import io.microraft.model.message.AppendEntriesRequest;
+import io.microraft.model.message.AppendEntriesSuccessResponse;
 import io.microraft.model.message.InstallSnapshotRequest;
 import io.microraft.model.message.PreVoteRequest;
 import io.microraft.model.message.RaftMessage;
 import io.microraft.model.message.VoteRequest;
+import io.microraft.model.message.VoteResponse;
 import io.microraft.report.RaftTerm;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 
 /** Checks the promises that hold for every message and after every step of a MicroRaft node. */
 final class StepChecks {
   private final RaftNodeImpl node;
   private final RaftState state;
   private RaftTerm beforeStep;
+  /** Whether the current delivery has had a positive answer. */
+  private boolean hasAgreed;
+  /** A leader's match indexes after the previous step. */
+  private Map<FollowerState, Long> matchIndexes = Map.of();
 
   StepChecks(RaftNodeImpl node) {
     this.node = node;
@@ -23,7 +32,36 @@ final class StepChecks {
     beforeStep = node.getTerm();
   }
 
+  void aroundDelivery(RaftMessage message, Runnable delivery) {
+    boolean mustAccept = message instanceof AppendEntriesRequest append && fitsLog(append);
+    boolean mustGrant = message instanceof VoteRequest request && isEligible(request);
+    hasAgreed = false;
+    delivery.run();
+    if (hasAgreed || RaftNodeStatus.isTerminal(node.getStatus())) return;
+    Promise.ACCEPTS_APPENDS.check(!mustAccept, "it does not accept that of %s", message.getSender());
+    Promise.GRANTS_VOTES.check(!mustGrant, "it does not vote for %s", message.getSender());
+  }
+
+  private boolean fitsLog(AppendEntriesRequest append) {
+    long index = append.getPreviousLogIndex();
+    var log = state.log();
+    // A node may refuse to compare an entry that its snapshot has replaced.
+    if (append.getTerm() < state.term() || index < log.snapshotIndex()) return false;
+    var previous = index == log.snapshotIndex() ? log.snapshotEntry() : log.getLogEntry(index);
+    return previous != null && previous.getTerm() == append.getPreviousLogTerm();
+  }
+
+  private boolean isEligible(VoteRequest request) {
+    var last = state.log().lastLogOrSnapshotEntry();
+    boolean isUpToDate = request.getLastLogTerm() == last.getTerm()
+        ? request.getLastLogIndex() >= last.getIndex() : request.getLastLogTerm() > last.getTerm();
+    boolean hasLeader = state.role() == RaftRole.LEADER || !node.isLeaderHeartbeatTimeoutElapsed();
+    return isUpToDate && request.getTerm() > state.term() && !(hasLeader && request.isSticky());
+  }
+
   void onSend(RaftEndpoint target, RaftMessage message) {
+    hasAgreed |= message instanceof AppendEntriesSuccessResponse
+        || message instanceof VoteResponse vote && vote.isGranted();
     var config = node.getConfig();
     if (message instanceof AppendEntriesRequest append && !append.getLogEntries().isEmpty()) {
       int size = append.getLogEntries().size(), limit = config.getAppendEntriesRequestBatchSize();
@@ -47,6 +85,7 @@ final class StepChecks {
   /** Checks a running node. The message is null if the step received none. */
   void afterStep(RaftMessage received) {
     checkLeader(received);
+    checkFollowers();
     long effective = node.getEffectiveMembers().getLogIndex(), commit = state.commitIndex();
     long committed = node.getCommittedMembers().getLogIndex();
     Promise.STATUS.checkEqual("the status", node.getStatus(),
@@ -56,6 +95,19 @@ final class StepChecks {
     long applied = state.lastApplied();
     long due = applied - applied % node.getConfig().getCommitCountToTakeSnapshot();
     Promise.SNAPSHOT_INTERVAL.check(state.log().snapshotIndex() >= due, "none covers index %s", due);
+  }
+
+  private void checkFollowers() {
+    if (state.leaderState() == null) return;
+    var before = matchIndexes;
+    matchIndexes = new HashMap<>();
+    state.leaderState().getFollowerStates().forEach((server, follower) -> {
+      long match = follower.matchIndex(), next = follower.nextIndex();
+      Promise.FOLLOWER_INDEXES.check(before.getOrDefault(follower, 0L) <= match && match < next
+              && next <= state.log().lastLogOrSnapshotIndex() + 1,
+          "server %s has the match index %s and the next index %s", server, match, next);
+      matchIndexes.put(follower, match);
+    });
   }
 
   private void checkLeader(RaftMessage received) {

@@ -15,6 +15,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.function.Consumer;
 
 /**
  * The simulated disk of the adapter, the program through which the checker raft-ref drives
@@ -22,15 +23,32 @@ import java.util.TreeMap;
  *
  * <p>Writes go to a buffered copy of the tables. A flush makes that copy durable, and a crash loses
  * it. As in MicroRaft's SQLite store, all writes share one transaction, which each flushing method
- * commits. A call that fails has no effect.
+ * commits. With split writes, there is no transaction. A call that fails has no effect.
  */
 final class Store extends Component implements RaftStore {
   static final RaftModelFactory MODELS = new DefaultRaftModelFactory();
 
-  /** The log and the sorted snapshot chunks: the part of the store whose writes are buffered. */
-  private record Tables(TreeMap<Long, LogEntry> entries, List<SnapshotChunk> chunks) {
-    Tables copy() {
-      return new Tables(new TreeMap<>(entries), new ArrayList<>(chunks));
+  /** The number of parts in which a call's entries may reach the disk. */
+  private static final int MOST_PARTS = 4;
+
+  /** The content of the store. The chunks are sorted. */
+  private static final class Tables {
+    final TreeMap<Long, LogEntry> entries = new TreeMap<>();
+    final List<SnapshotChunk> chunks = new ArrayList<>();
+    RaftEndpointPersistentState endpoint;
+    RaftGroupMembersView initialMembers;
+    RaftTermPersistentState term;
+
+    /** Returns a copy with one more write. */
+    Tables with(Consumer<Tables> write) {
+      var copy = new Tables();
+      copy.entries.putAll(entries);
+      copy.chunks.addAll(chunks);
+      copy.endpoint = endpoint;
+      copy.initialMembers = initialMembers;
+      copy.term = term;
+      write.accept(copy);
+      return copy;
     }
 
     /** Returns the latest snapshot that has all its chunks, or null. */
@@ -47,11 +65,13 @@ final class Store extends Component implements RaftStore {
     }
   }
 
-  private RaftEndpointPersistentState endpoint;
-  private RaftGroupMembersView initialMembers;
-  private RaftTermPersistentState term;
-  private Tables durable = new Tables(new TreeMap<>(), new ArrayList<>());
-  private Tables buffered = durable;
+  /** The tables at the last flush, and with all writes. */
+  private Tables flushed = new Tables(), buffered = flushed;
+  /** The writes that have yet to reach the disk; null unless they are split. */
+  private SplitWrites<Tables> split;
+  private boolean hasSeparateFiles;
+  /** The greatest number of entries that one call may truncate. */
+  transient long mostTruncated = Long.MAX_VALUE;
   /**
    * The last entry that compaction has discarded, which raft-ref needs. The node keeps some entries
    * before its snapshot, but not the term of this entry.
@@ -60,41 +80,47 @@ final class Store extends Component implements RaftStore {
   /** The number of calls that succeed before one fails, or -1 if none will fail. */
   private long callsBeforeFailure = -1;
   private boolean hasFailed;
+  /** Whether all calls fail, until the node is restarted. */
+  boolean isBroken;
+
+  /** Splits all later writes. In separate files, they overtake those of the unflushed log. */
+  void splitWrites(boolean hasSeparateFiles) {
+    this.hasSeparateFiles = hasSeparateFiles;
+    split = new SplitWrites<>(flushed);
+  }
 
   /** Simulates a crash: drops the unflushed writes, and returns the rest, if a term was stored. */
   Optional<RestoredRaftState> recover() {
     reopen();
     cancelFailure();
-    hasFailed = false;
-    buffered = durable;
-    if (term == null) return Optional.empty();
-    lastDiscarded = base(durable);
-    var entries = List.copyOf(durable.entries.values());
-    return Optional.of(
-        new RestoredRaftState(endpoint, initialMembers, term, durable.snapshot(), entries));
+    hasFailed = isBroken = false;
+    Tables kept = split == null ? flushed : split.crash();
+    buffered = flushed = kept;
+    if (kept.term == null) return Optional.empty();
+    lastDiscarded = base(kept);
+    var entries = List.copyOf(kept.entries.values());
+    return Optional.of(new RestoredRaftState(
+        kept.endpoint, kept.initialMembers, kept.term, kept.snapshot(), entries));
   }
 
   @Override
   public void persistAndFlushLocalEndpoint(RaftEndpointPersistentState endpoint)
       throws IOException {
     begin("RaftStore.persistAndFlushLocalEndpoint");
-    this.endpoint = endpoint;
-    commit();
+    writeAndFlush(tables -> tables.endpoint = endpoint);
   }
 
   @Override
   public void persistAndFlushInitialGroupMembers(RaftGroupMembersView members) throws IOException {
     begin("RaftStore.persistAndFlushInitialGroupMembers");
-    initialMembers = members;
+    writeAndFlush(tables -> tables.initialMembers = members);
     if (lastDiscarded == null) lastDiscarded = base(buffered);
-    commit();
   }
 
   @Override
   public void persistAndFlushTerm(RaftTermPersistentState term) throws IOException {
     begin("RaftStore.persistAndFlushTerm");
-    this.term = term;
-    commit();
+    writeAndFlush(tables -> tables.term = term);
   }
 
   @Override
@@ -104,7 +130,11 @@ final class Store extends Component implements RaftStore {
     last = Math.max(last, lastDiscarded.index());
     for (LogEntry entry : entries) {
       Promise.STORE_APPENDS.checkEqual("the next index", entry.getIndex(), ++last);
-      writable().entries.putIfAbsent(entry.getIndex(), entry);
+    }
+    int size = entries.size(), parts = Math.min(size, MOST_PARTS);
+    for (int i = 0; i < parts; i++) {
+      var part = List.copyOf(entries.subList(i * size / parts, (i + 1) * size / parts));
+      writeLog(tables -> part.forEach(entry -> tables.entries.putIfAbsent(entry.getIndex(), entry)));
     }
   }
 
@@ -113,28 +143,35 @@ final class Store extends Component implements RaftStore {
     begin("RaftStore.persistSnapshotChunk");
     var order = Comparator.comparingLong(SnapshotChunk::getIndex)
         .thenComparingInt(SnapshotChunk::getSnapshotChunkIndex);
-    int place = Collections.binarySearch(buffered.chunks, chunk, order);
-    if (place < 0) writable().chunks.add(-place - 1, chunk);
+    if (Collections.binarySearch(buffered.chunks, chunk, order) >= 0) return;
+    writeBesideLog(tables -> {
+      int place = Collections.binarySearch(tables.chunks, chunk, order);
+      if (place < 0) tables.chunks.add(-place - 1, chunk);
+    });
   }
 
   @Override
   public void truncateLogEntriesFrom(long index) throws IOException {
     begin("RaftStore.truncateLogEntriesFrom");
-    writable().entries.tailMap(index, true).clear();
+    int count = buffered.entries.tailMap(index, true).size();
+    Promise.STORE_TRUNCATION.check(count <= mostTruncated,
+        "%s entries are truncated, the bound is %s", count, mostTruncated);
+    writeLog(tables -> tables.entries.tailMap(index, true).clear());
   }
 
   @Override
   public void truncateLogEntriesUntil(long index) throws IOException {
     checkRunning("RaftStore.truncateLogEntriesUntil");
-    Promise.STORE_COMPACTION.check(index <= base(durable).index(), "none covers index %s", index);
-    var discarded = writable().entries.headMap(index, true);
-    for (LogEntry entry : discarded.values()) {
+    Promise.STORE_COMPACTION.check(index <= base(flushed).index(), "none covers index %s", index);
+    for (LogEntry entry : buffered.entries.headMap(index, true).values()) {
       if (entry.getIndex() > lastDiscarded.index()) lastDiscarded = Views.base(lastDiscarded, entry);
     }
     if (base(buffered).index() == index) lastDiscarded = base(buffered);
     if (failsNow()) throw new TaskFailures.Injected(); // only an optimization, so not fatal
-    discarded.clear();
-    writable().chunks.removeIf(chunk -> chunk.getIndex() < index);
+    writeLog(tables -> {
+      tables.entries.headMap(index, true).clear();
+      tables.chunks.removeIf(chunk -> chunk.getIndex() < index);
+    });
   }
 
   @Override
@@ -142,7 +179,7 @@ final class Store extends Component implements RaftStore {
     begin("RaftStore.deleteSnapshotChunks");
     Promise.STORE_CHUNKS.check(
         index != base(buffered).index(), "the latest complete snapshot, at %s, is deleted", index);
-    writable().chunks.removeIf(chunk -> chunk.getIndex() == index);
+    writeBesideLog(tables -> tables.chunks.removeIf(chunk -> chunk.getIndex() == index));
   }
 
   @Override
@@ -151,9 +188,30 @@ final class Store extends Component implements RaftStore {
     commit();
   }
 
-  /** Makes the buffered writes durable. */
-  void commit() {
-    durable = buffered;
+  private void commit() {
+    flushed = buffered;
+    if (split != null) split.flush();
+  }
+
+  /** Completes the oldest outstanding write, and sends the messages that have waited for it. */
+  void persist(List<Protocol.Message> sent) {
+    if (hasSplitWrites()) split.completeNext(sent);
+    else commit();
+  }
+
+  /** Completes the split writes for which the node's thread waits. */
+  void finishFlush(List<Protocol.Message> sent) {
+    if (split != null) split.completeAwaited(sent);
+  }
+
+  /** Sends a message once the writes for which the node's thread waits are complete. */
+  void sendAfterFlush(Protocol.Message message, List<Protocol.Message> sent) {
+    if (split == null) sent.add(message);
+    else split.send(message, split.awaited(), sent);
+  }
+
+  boolean hasSplitWrites() {
+    return split != null && !split.isIdle();
   }
 
   /** Lets one call fail, after that many others. */
@@ -175,15 +233,20 @@ final class Store extends Component implements RaftStore {
   }
 
   boolean isDirty() {
-    return buffered != durable;
+    return split == null ? buffered != flushed : hasSplitWrites();
   }
 
   Protocol.Base lastDiscarded() {
     return lastDiscarded;
   }
 
-  Protocol.Stored durable() {
-    return view(durable);
+  /** Returns the disk. A waiting flush task counts as the last write. */
+  Protocol.Disk disk(boolean hasFlushTask) {
+    var disk = split == null ? new Protocol.Disk(view(flushed), List.of()) : split.view(this::view);
+    if (!hasFlushTask && (split != null || !isDirty())) return disk;
+    var writes = new ArrayList<>(disk.writes());
+    writes.add(new Protocol.Write(buffered(), List.of()));
+    return new Protocol.Disk(disk.durable(), writes);
   }
 
   Protocol.Stored buffered() {
@@ -198,19 +261,41 @@ final class Store extends Component implements RaftStore {
   }
 
   private boolean failsNow() {
-    return willFail() && callsBeforeFailure-- == 0;
+    return isBroken || willFail() && callsBeforeFailure-- == 0;
   }
 
-  /** Returns the buffered tables, which are copied at the first write after a flush. */
-  private Tables writable() {
-    if (!isDirty()) buffered = durable.copy();
-    return buffered;
+  private void writeLog(Consumer<Tables> write) {
+    buffer(write);
+    if (split != null) split.add(tables -> tables.with(write));
+  }
+
+  private void writeBesideLog(Consumer<Tables> write) {
+    if (hasSeparateFiles) {
+      buffer(write);
+      split.addAhead(tables -> tables.with(write));
+    } else {
+      writeLog(write);
+    }
+  }
+
+  /** RaftStore asks only that "the provided data" of such a call becomes durable. */
+  private void writeAndFlush(Consumer<Tables> write) {
+    writeBesideLog(write);
+    if (hasSeparateFiles) split.flushAhead();
+    else commit();
+  }
+
+  /** Changes the buffered tables, which are copied at the first write after a flush. */
+  private void buffer(Consumer<Tables> write) {
+    if (buffered == flushed) buffered = flushed.with(write);
+    else write.accept(buffered);
   }
 
   /** Returns, in raft-ref's form, the state of a node that restarts from these tables. */
   private Protocol.Stored view(Tables tables) {
     Protocol.Base base = base(tables);
     var log = Views.entries(tables.entries.tailMap(base.index(), false).values());
+    RaftTermPersistentState term = tables.term;
     if (term == null) return new Protocol.Stored(0, null, base, log);
     return new Protocol.Stored(term.getTerm(), Endpoint.idOf(term.getVotedFor()), base, log);
   }
@@ -218,7 +303,7 @@ final class Store extends Component implements RaftStore {
   /** Returns the index, term and members of the latest snapshot, or those of an empty log. */
   private Protocol.Base base(Tables tables) {
     SnapshotEntry snapshot = tables.snapshot();
-    if (snapshot == null) return new Protocol.Base(0, 0, Views.members(initialMembers));
+    if (snapshot == null) return new Protocol.Base(0, 0, Views.members(buffered.initialMembers));
     var members = Views.members(snapshot.getGroupMembersView());
     return new Protocol.Base(snapshot.getIndex(), snapshot.getTerm(), members);
   }

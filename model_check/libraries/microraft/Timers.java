@@ -9,6 +9,8 @@ import io.microraft.impl.task.PreVoteTimeoutTask;
 import io.microraft.impl.task.TransferLeadershipTask;
 import io.microraft.model.message.InstallSnapshotRequest;
 import io.microraft.model.message.RaftMessage;
+import java.lang.reflect.Field;
+import java.util.stream.Stream;
 
 /**
  * Fires timeouts for the adapter, the program through which the checker raft-ref drives MicroRaft
@@ -18,22 +20,59 @@ import io.microraft.model.message.RaftMessage;
 final class Timers {
   /** How often MicroRaft runs the task that counts down a leader's backoff for its followers. */
   private static final long BACKOFF_ROUNDS_PER_SECOND = 4;
+  /** Null in a fork that has renamed it. */
+  private static final Field LAST_HEARTBEAT = Stream.of(Fields.of(RaftNodeImpl.class))
+      .filter(field -> field.getName().equals("lastLeaderHeartbeatTimestamp"))
+      .findAny().orElse(null);
 
   private final RaftNodeImpl node;
   private final RaftState state;
   private final SteppedExecutor executor;
   private final ManualClock clock;
+  private final Ticks ticks;
   private final long periodSeconds, timeoutSeconds;
+  boolean isChunkTimerLate;
   private boolean leads;
   private int transferRetries;
 
-  Timers(RaftNodeImpl node, SteppedExecutor executor, ManualClock clock) {
+  Timers(RaftNodeImpl node, SteppedExecutor executor, ManualClock clock, Ticks ticks) {
+    this.ticks = ticks;
     this.node = node;
     this.executor = executor;
     this.clock = clock;
     state = node.state();
     periodSeconds = node.getConfig().getLeaderHeartbeatPeriodSecs();
     timeoutSeconds = node.getConfig().getLeaderHeartbeatTimeoutSecs();
+  }
+
+  /** Lets a tenth of the heartbeat timeout pass for all tasks. */
+  void tick(long argument) {
+    ticks.begin(argument);
+    long round = 1000 / BACKOFF_ROUNDS_PER_SECOND;
+    for (long left = 1000 * timeoutSeconds / Ticks.PER_TIMEOUT; left > 0; left -= round) {
+      clock.advance(Math.min(left, round));
+      executor.pass(Math.min(left, round));
+    }
+  }
+
+  /**
+   * Runs a delivery, and tells in the words of the protocol whether it has renewed the leader's
+   * last heartbeat. That is made a millisecond older meanwhile, since the clock stands still.
+   */
+  String effectOnElectionTimer(Runnable delivery) {
+    if (LAST_HEARTBEAT == null) {
+      delivery.run();
+      return "unknown";
+    }
+    long before = (Long) Fields.read(LAST_HEARTBEAT, node);
+    long older = Math.min(before, clock.millis() - 1);
+    Fields.write(LAST_HEARTBEAT, node, older);
+    delivery.run();
+    long after = (Long) Fields.read(LAST_HEARTBEAT, node);
+    if (after == older) Fields.write(LAST_HEARTBEAT, node, before);
+    if (after > older) return "reset";
+    // Without a leader, no timer runs: the node asks for pre-votes in each heartbeat period.
+    return state.leader() == null ? "unknown" : "kept";
   }
 
   /** Lets the leader's last heartbeat expire at a non-leader, without starting an election. */
@@ -104,6 +143,7 @@ final class Timers {
   void afterEvent() {
     boolean led = leads;
     leads = state.role() == RaftRole.LEADER;
+    if (ticks.haveBegun()) return;
     // An election counts as an answer of all followers, which must be too old at the first check.
     if (leads && !led) passHalfTimeout();
     if (led && !leads) executor.fire(TransferLeadershipTask.class); // it finds nothing to do
@@ -119,9 +159,10 @@ final class Timers {
 
   /** Lets a follower's requests for chunks time out when its leader offers a snapshot again. */
   void beforeDelivery(RaftMessage message) {
-    if (message instanceof InstallSnapshotRequest offer
+    if (message instanceof InstallSnapshotRequest offer && !ticks.haveBegun()
         && offer.getSnapshotChunk() == null && offer.getTerm() == state.term()) {
-      chunkTimeout();
+      if (!isChunkTimerLate) chunkTimeout();
+      isChunkTimerLate = false;
     }
   }
 

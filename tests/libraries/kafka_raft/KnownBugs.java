@@ -1,6 +1,8 @@
 import java.io.IOException;
+import java.lang.management.ManagementFactory;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import org.apache.kafka.common.message.VotersRecord;
 import org.apache.kafka.raft.ControlRecord;
 import org.apache.kafka.server.common.OffsetAndEpoch;
@@ -30,6 +32,11 @@ final class KnownBugs {
     show("removed-leader-stays-after-a-timeout", 3, 3, KnownBugs::slowRemoval);
     show("removed-leader-skips-the-quorum-check", 2, 2, KnownBugs::isolatedLeader);
     show("cannot-encode-a-snapshot-error", 1, 2, KnownBugs::refusedSnapshot);
+    show("accepts-a-change-behind-a-change", 4, 4, KnownBugs::twoChanges);
+    show("observer-retries-a-dead-leader", 3, 4, KnownBugs::lostObserver);
+    show("observer-never-sleeps", 1, 2, KnownBugs::busyObserver);
+    show("second-shutdown-drops-the-first", 1, 1, KnownBugs::twoShutdowns);
+    show("differs-from-its-documentation", 1, 1, KnownBugs::details);
   }
 
   private static void show(String name, int voters, int size, Scenario scenario)
@@ -79,16 +86,17 @@ final class KnownBugs {
     q.settle(1, 2);
     q.at(1).remove(1);
     q.deliver(1, 2);
+    long offset = q.at(2).client.logEndOffset();
+    q.at(1).write("a");
     q.restart(2);
-    return role(q, 1) + ", " + role(q, 2);
+    return role(q, 1) + " with " + q.at(1).recordAt(offset)
+        + ", " + role(q, 2) + " with " + q.at(2).recordAt(offset);
   }
 
   /** S1 appends two records that nobody gets, and S2 replaces it as the leader. */
   private static void strandRecords(Quorum q) throws IOException {
     q.elect(1, 2, 3);
-    q.at(1).client.prepareAppend(1, List.of("a", "b"));
-    q.at(1).client.schedulePreparedAppend();
-    q.at(1).pass(25);
+    q.at(1).write("a", "b");
     q.restart(3);
     q.elect(2, 3);
   }
@@ -99,9 +107,86 @@ final class KnownBugs {
     q.settle(1, 2);
     q.at(2).remove(1);
     q.restart(3);
-    long end = q.at(1).client.logEndOffset();
     q.elect(1, 3);
-    return role(q, 1) + " from offset " + end + ", " + voters(q, 2);
+    q.at(1).write("x");
+    q.at(2).write("y");
+    q.settle(1, 3);
+    return lastCommit(q, 1) + ", " + lastCommit(q, 2);
+  }
+
+  private static String twoChanges(Quorum q) throws IOException {
+    q.settings = Map.of("controller.quorum.fetch.max.bytes", 1);
+    q.restart(2);
+    q.elect(1, 2, 3, 4);
+    q.at(1).client.prepareAppend(1, List.of("a"));
+    q.at(1).remove(4);
+    q.at(1).pass(2000);
+    q.at(1).remove(3);
+    q.at(1).write("x");
+    while (q.at(2).voters().size() == 4) {
+      q.deliver(2, 1);
+      q.deliver(1, 2);
+    }
+    q.settle(1, 4);
+    q.restart(3);
+    q.elect(2, 3);
+    q.at(2).write("y");
+    q.settle(2, 3);
+    return lastCommit(q, 1) + ", " + lastCommit(q, 2);
+  }
+
+  /** S1 dies. The observer S4 polls slowly for a minute, and then quickly. */
+  private static String lostObserver(Quorum q) throws IOException {
+    q.bootstrapServer = 2;
+    q.restart(4);
+    q.elect(1, 2, 3, 4);
+    q.restart(3);
+    q.elect(2, 3);
+    q.at(4).pollMs = 25;
+    q.kill(1);
+    for (int turn = 0; turn < 100; turn++) {
+      q.at(4).pass(600);
+      q.settle(2, 3, 4);
+    }
+    String slow = role(q, 4);
+    q.at(4).pollMs = 0;
+    q.at(4).poll();
+    q.settle(2, 3, 4);
+    return "with slow polls " + slow + ", with fast ones " + role(q, 4);
+  }
+
+  /** Counts how often the thread waits. The clock stands still, and no message arrives. */
+  private static String busyObserver(Quorum q) {
+    q.settle(1, 2);
+    q.at(2).pass(2000);
+    var threads = ManagementFactory.getThreadMXBean();
+    long thread = Thread.currentThread().getId();
+    long before = threads.getThreadInfo(thread).getWaitedCount();
+    for (int poll = 0; poll < 5; poll++) q.at(2).client.poll();
+    return "5 idle polls wait " + (threads.getThreadInfo(thread).getWaitedCount() - before) + " times";
+  }
+
+  private static String twoShutdowns(Quorum q) {
+    var client = q.at(1).client;
+    var first = client.shutdown(5000).toCompletableFuture();
+    var second = client.shutdown(5000).toCompletableFuture();
+    while (client.isRunning()) client.poll();
+    client.close();
+    return "the futures are done: " + first.isDone() + ", " + second.isDone();
+  }
+
+  private static String details(Quorum q) {
+    String time = "last fetch at " + q.at(1).describe().currentVoters().get(0).lastFetchTimestamp();
+    try {
+      return time + ", offset " + q.at(1).client.prepareAppend(2, List.of("a"));
+    } catch (RuntimeException thrown) {
+      return time + ", " + thrown.getClass().getSimpleName();
+    }
+  }
+
+  private static String lastCommit(Quorum q, int id) {
+    long offset = q.at(id).client.highWatermark().orElse(1) - 1;
+    return "S" + id + " commits " + q.at(id).recordAt(offset) + " at " + offset;
   }
 
   private static String wrongSnapshot(Quorum q) throws IOException {
@@ -134,7 +219,8 @@ final class KnownBugs {
     q.restart(3);
     q.elect(2, 3);
     q.settle(1, 2, 3);
-    return voters(q, 1);
+    waitForLeader(q, 1, 3);
+    return "S1 has the voters " + q.at(1).voters() + ", " + role(q, 1) + ", " + role(q, 3);
   }
 
   private static String noCandidate(Quorum q) throws IOException {

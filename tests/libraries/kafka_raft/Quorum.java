@@ -26,14 +26,18 @@ import org.apache.kafka.common.message.DescribeQuorumResponseData;
 import org.apache.kafka.common.metrics.Metrics;
 import org.apache.kafka.common.network.ListenerName;
 import org.apache.kafka.common.network.TransferableChannel;
+import org.apache.kafka.common.protocol.ApiKeys;
 import org.apache.kafka.common.protocol.ApiMessage;
 import org.apache.kafka.common.protocol.ByteBufferAccessor;
+import org.apache.kafka.common.protocol.Errors;
 import org.apache.kafka.common.protocol.SendBuilder;
 import org.apache.kafka.common.requests.ResponseHeader;
 import org.apache.kafka.common.utils.Time;
+import org.apache.kafka.common.utils.Utils;
 import org.apache.kafka.raft.Endpoints;
 import org.apache.kafka.raft.ExpirationService;
 import org.apache.kafka.raft.FileQuorumStateStore;
+import org.apache.kafka.raft.Isolation;
 import org.apache.kafka.raft.KafkaRaftClient;
 import org.apache.kafka.raft.MetadataLogConfig;
 import org.apache.kafka.raft.QuorumConfig;
@@ -64,6 +68,13 @@ final class Quorum {
 
   private final Map<Integer, Server> servers = new TreeMap<>();
   private final List<Message> inFlight = new ArrayList<>();
+  /** The server whose port refuses connections, or 0. */
+  private int dead;
+  /** For each request, the failure that its sender gets if the connection closes. */
+  private final List<Message> failures = new ArrayList<>();
+  /** The bootstrap server and the settings of the processes that start from now on. */
+  int bootstrapServer = 1;
+  Map<String, Object> settings = Map.of();
 
   Quorum(Path parent, int voters, int size) throws IOException {
     var nodes = new HashMap<Integer, VoterSet.VoterNode>();
@@ -108,6 +119,12 @@ final class Quorum {
     servers.put(id, new Server(id, at(id).directory));
   }
 
+  /** Closes all connections to a server, and refuses new ones. */
+  void kill(int id) {
+    dead = id;
+    failures.stream().filter(failure -> failure.to == id).forEach(failure -> failure.arrival.run());
+  }
+
   /** Delivers the messages of one link, in order. */
   void deliver(int from, int to) {
     for (Message message : List.copyOf(inFlight)) {
@@ -136,6 +153,8 @@ final class Quorum {
   final class Server extends Api.Channel implements Time, ExpirationService {
     final KafkaRaftLog log;
     final KafkaRaftClient<String> client;
+    /** The time that passes between two polls. */
+    long pollMs;
     private final int id;
     private final Path directory;
     private long now = 1_000_000;
@@ -151,19 +170,23 @@ final class Quorum {
           PARTITION, Uuid.METADATA_TOPIC_ID, directory.toFile(), this, scheduler, files, id);
       client = new KafkaRaftClient<>(OptionalInt.of(id), key(id).directoryId().orElseThrow(),
           new StringSerde(), this, log, this, this, Api.LOG_CONTEXT, true, "c",
-          List.of(address(1)), endpoints(id), VERSIONS,
-          new QuorumConfig(new AbstractConfig(QuorumConfig.CONFIG_DEF, Map.of())));
+          List.of(address(bootstrapServer)), endpoints(id), VERSIONS,
+          new QuorumConfig(new AbstractConfig(QuorumConfig.CONFIG_DEF, settings)));
       var store = new FileQuorumStateStore(directory.resolve("quorum-state").toFile());
       client.initialize(Map.of(), store, new Metrics(), ignored -> {});
       poll();
     }
 
-    /** Asks the server for the quorum. While that request is queued, poll does not sleep. */
     boolean leads() {
+      return describe().errorCode() == 0;
+    }
+
+    /** Asks the server for the quorum. While that request is queued, poll does not sleep. */
+    DescribeQuorumResponseData.PartitionData describe() {
       var response = handle(RaftUtil.singletonDescribeQuorumRequest(PARTITION));
-      while (!response.isDone()) client.poll();
+      for (; !response.isDone(); now += pollMs) client.poll();
       var data = (DescribeQuorumResponseData) response.join();
-      return data.topics().get(0).partitions().get(0).errorCode() == 0;
+      return data.topics().get(0).partitions().get(0);
     }
 
     void poll() {
@@ -182,6 +205,20 @@ final class Quorum {
     List<Integer> voters() {
       return servers.keySet().stream()
           .filter(each -> client.voterNode(each, LISTENER).isPresent()).toList();
+    }
+
+    void write(String... records) {
+      client.prepareAppend(epoch(), List.of(records));
+      client.schedulePreparedAppend();
+      pass(25);
+    }
+
+    /** Returns the epoch and the value of the first record of the batch at this offset. */
+    String recordAt(long offset) {
+      var batch = log.read(offset, Isolation.UNCOMMITTED, 1).records.batches().iterator().next();
+      String value = batch.isControlBatch() ? "a control record"
+          : Utils.utf8(batch.iterator().next().value());
+      return value + " of epoch " + batch.partitionLeaderEpoch();
     }
 
     void add(int voter) {
@@ -208,6 +245,11 @@ final class Quorum {
     @Override
     void send(RaftRequest.Outbound request, CompletableFuture<RaftResponse.Inbound> reply) {
       int to = request.destination().port();
+      var api = ApiKeys.forId(request.data().apiKey());
+      Runnable fail = () -> reply.complete(new RaftResponse.Inbound(request.correlationId(),
+          RaftUtil.errorResponse(api, Errors.BROKER_NOT_AVAILABLE), request.destination()));
+      if (to == dead) fail.run();
+      else failures.add(new Message(id, to, fail));
       inFlight.add(new Message(id, to, () -> at(to).handle(request.data()).thenAccept(data ->
           inFlight.add(new Message(to, id, () -> reply.complete(new RaftResponse.Inbound(
               request.correlationId(), received(data), request.destination())))))));

@@ -11,8 +11,11 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
 
-/** A store that tells at each flush what a crash would leave. A snapshot has one chunk. */
+/** A store that tells at each flush and truncation what a crash would leave. A snapshot has one chunk. */
 final class FlushRecorder implements RaftStore {
+  /** The state after the last truncation, if that reaches the disk at once, and its size. */
+  RestoredRaftState afterTruncation;
+  int truncated;
   private final Consumer<RestoredRaftState> onFlush;
   private final List<LogEntry> log = new ArrayList<>();
   private RaftEndpointPersistentState endpoint;
@@ -28,7 +31,6 @@ final class FlushRecorder implements RaftStore {
   @Override public void persistAndFlushInitialGroupMembers(RaftGroupMembersView m) { members = m; }
   @Override public void persistAndFlushTerm(RaftTermPersistentState t) { term = t; }
   @Override public void persistLogEntries(List<LogEntry> entries) { log.addAll(entries); }
-  @Override public void truncateLogEntriesFrom(long i) { log.removeIf(e -> e.getIndex() >= i); }
   @Override public void truncateLogEntriesUntil(long i) { log.removeIf(e -> e.getIndex() <= i); }
   @Override public void deleteSnapshotChunks(long index, int count) {}
 
@@ -41,6 +43,18 @@ final class FlushRecorder implements RaftStore {
 
   @Override
   public void flush() {
-    onFlush.accept(new RestoredRaftState(endpoint, members, term, snapshot, List.copyOf(log)));
+    onFlush.accept(state());
+  }
+
+  @Override
+  public void truncateLogEntriesFrom(long index) {
+    int size = log.size();
+    log.removeIf(entry -> entry.getIndex() >= index);
+    truncated = size - log.size();
+    afterTruncation = state();
+  }
+
+  RestoredRaftState state() {
+    return new RestoredRaftState(endpoint, members, term, snapshot, List.copyOf(log));
   }
 }

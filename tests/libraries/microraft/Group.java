@@ -1,3 +1,4 @@
+import io.microraft.MembershipChangeMode;
 import io.microraft.RaftEndpoint;
 import io.microraft.RaftNode;
 import io.microraft.executor.RaftNodeExecutor;
@@ -44,6 +45,15 @@ final class Group {
     run();
   }
 
+  /** Starts another node, and lets the first one add it as a learner. */
+  void addLearner() {
+    int id = servers.size() + 1;
+    servers.add(new Server(id));
+    server(id).node.start();
+    server(1).node.changeMembership(new Id(id), MembershipChangeMode.ADD_LEARNER, 0);
+    pass(5, 1);
+  }
+
   Server server(int id) {
     return servers.get(id - 1);
   }
@@ -86,17 +96,26 @@ final class Group {
     final Map<Long, Object> applied = new TreeMap<>();
     /** The state of the store at each flush. */
     final List<RestoredRaftState> flushed = new ArrayList<>();
+    final FlushRecorder store = new FlushRecorder(flushed::add);
     RaftNode node;
     private final List<Timer> timers = new ArrayList<>();
 
     Server(int id) {
       node = builder().setLocalEndpoint(new Id(id)).setInitialGroupMembers(members)
-          .setStore(new FlushRecorder(flushed::add)).build();
+          .setStore(store).build();
     }
 
     void restart(RestoredRaftState state) {
+      restart(builder().setRestoredState(state));
+    }
+
+    void restartOnItsStore() {
+      restart(builder().setRestoredState(store.state()).setStore(store));
+    }
+
+    private void restart(RaftNode.RaftNodeBuilder builder) {
       timers.clear();
-      node = builder().setRestoredState(state).build();
+      node = builder.build();
       node.start();
       run();
     }

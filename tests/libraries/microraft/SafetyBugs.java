@@ -8,6 +8,8 @@ final class SafetyBugs {
     System.out.println("half quorum: " + commitsOnHalfDuringAChange());
     System.out.println("own vote: " + removedServerCountsItsOwnVote());
     System.out.println("suffix: " + restoresAConflictingSuffix());
+    System.out.println("learner: " + learnerRestartsAsAVoter());
+    System.out.println("bound: " + truncatesBeyondTheBound());
   }
 
   static String commitsOnHalfDuringAChange() {
@@ -61,6 +63,49 @@ final class SafetyBugs {
     var log = report.join().getResult().getLog();
     return "a snapshot of term " + log.getLastSnapshotTerm() + " precedes an entry of term "
         + log.getLastLogOrSnapshotTerm();
+  }
+
+  static String learnerRestartsAsAVoter() {
+    var group = new Group(3);
+    group.addLearner();
+    group.connect(1, 4);
+    var promotion = MembershipChangeMode.ADD_OR_PROMOTE_TO_FOLLOWER;
+    group.server(1).node.changeMembership(new Group.Id(4), promotion, 2);
+    group.run();
+
+    group.connect(2, 3);
+    group.lose(AppendEntriesRequest.class, 3);
+    group.pass(13, 2);
+    group.connect(1, 2);
+    group.pass(3, 2);
+    long index = group.write(2, "x");
+    group.connect(1, 2, 4);
+    group.pass(3, 2);
+
+    group.connect(3, 4);
+    group.server(4).restart(group.server(4).store.afterTruncation);
+    group.pass(5, 4);
+    return "S2 committed index " + index + " in term 2, and " + view(group, 3);
+  }
+
+  static String truncatesBeyondTheBound() {
+    var group = new Group(3);
+    writeThousands(group);
+    group.connect(1, 2);
+    group.server(3).restartOnItsStore();
+    writeThousands(group);
+    group.server(1).node.takeSnapshot();
+    group.connect(1, 2, 3);
+    group.pass(5, 1);
+    return group.server(3).store.truncated + " entries are truncated, and at most "
+        + group.server(3).node.getConfig().getMaxPendingLogEntryCount() + " may be pending";
+  }
+
+  private static void writeThousands(Group group) {
+    for (int i = 1; i <= 6000; i++) {
+      group.server(1).node.replicate("x");
+      if (i % 1000 == 0) group.run();
+    }
   }
 
   private static String view(Group group, int id) {

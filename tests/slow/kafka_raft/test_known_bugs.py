@@ -20,15 +20,17 @@ SCHEDULES = shipped_schedules(LIBRARY)
 UNFIXED = {"stalls-after-a-leader-removes-itself"}
 """A candidate must be a voter throughout the library, so there is no small fix."""
 SYMPTOMS = {
-    "restarts-as-a-candidate": "S1 leads epoch 1, S2 leads epoch 1",
+    "restarts-as-a-candidate": (
+        "S1 leads epoch 1 with a of epoch 1, S2 leads epoch 1 with a control record of epoch 1"
+    ),
     "restarted-candidate-crashes": "Received unexpected invalid request error",
     "removed-candidate-cannot-restart": "must be in the set of voters",
     "misses-voters-after-a-truncation": (
-        "S1 leads epoch 3 from offset 5, S2 has the voters [2] at offset 6"
+        "S1 commits x of epoch 3 at 6, S2 commits y of epoch 2 at 6"
     ),
     "keeps-voters-after-a-snapshot": "[1, 2] at offset 4, S2 has the voters [1, 2, 3] at",
     "writes-old-voters-to-a-snapshot": "S1 writes [1, 2, 3], S2 writes [2, 3]",
-    "snapshot-forgets-the-voters": "S1 has the voters [] at",
+    "snapshot-forgets-the-voters": "S1 has the voters [], S1 is in epoch 2, S3 is in epoch 2",
     "stalls-after-a-leader-removes-itself": "S1 is in epoch 2, S2 is in epoch 2",
     "observer-refuses-pre-votes-for-ever": "S2 is in epoch 1, S3 is in epoch 1, S4 is in epoch 1",
     "crashes-without-the-leaders-address": "Expected to be Follower",
@@ -37,6 +39,11 @@ SYMPTOMS = {
     "removed-leader-stays-after-a-timeout": "leads epoch 1, S1 has the voters [2, 3] at offset 4",
     "removed-leader-skips-the-quorum-check": "S1 leads epoch 1",
     "cannot-encode-a-snapshot-error": '"this.unalignedRecords" is null',
+    "accepts-a-change-behind-a-change": "S1 commits x of epoch 1 at 6, S2 commits y of epoch 2 at 6",
+    "observer-retries-a-dead-leader": "S4 is in epoch 1, with fast ones S4 is in epoch 2",
+    "observer-never-sleeps": "5 idle polls wait 0 times",
+    "second-shutdown-drops-the-first": "false, true",
+    "differs-from-its-documentation": "last fetch at 1000000, IllegalArgumentException",
 }
 
 
@@ -62,8 +69,8 @@ def test_each_bug_shows_without_raft_ref(release, tmp_path):
 @pytest.mark.parametrize("release", RELEASES)
 @pytest.mark.parametrize("name", SCHEDULES)
 def test_a_schedule_shows_the_finding_that_it_names(name, release):
-    (finding,) = played_on(release, name).replay.findings
-    assert SCHEDULES[name].read_text("utf-8").startswith(f"# {finding.violation.property}:")
+    violated = report_on(release, "conform", "replay", name)["finding"]["property"]
+    assert SCHEDULES[name].read_text("utf-8").startswith(f"# {violated}:")
 
 
 @pytest.mark.parametrize("server", ["2", "3"])
@@ -100,6 +107,8 @@ def test_quick_names_all_that_it_finds():
     causes = report_on(NAME, "conform", "--depth=quick")["causes"]
     assert causes
     assert all(cause["known"] for cause in causes)
+    harm = {bug["name"]: cause["violated"] for cause in causes for bug in cause["known"]}
+    assert "LeaderCompleteness" in harm["misses-voters-after-a-truncation"]
 
 
 def test_with_all_fixes_quick_finds_nothing_else(fixed):

@@ -8,6 +8,8 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
+from model_check.libraries.catalogue import choose
+from model_check.libraries.known_bugs import known_bugs_of
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.foreign.promises import promise_findings
 from tests.support.edits import edited_release, read_edits
@@ -35,7 +37,8 @@ def test_each_promise_has_a_mutant_or_a_known_bug(source):
     adapter = Adapter(command=adapter_command(NAME, source), servers=1, step_timeout=60)
     with closing(adapter.start()) as cluster:
         declared = {promise.name for promise in cluster.init.promises}
-    assert declared == {*PROMISE_OF.values(), "encodable"}
+    known = {entry.key for bug in known_bugs_of(choose(NAME).library) for entry in bug.signatures}
+    assert declared == {*PROMISE_OF.values(), *(known & declared)}
 
 
 @pytest.mark.parametrize("run", sorted(path.name for path in FILES.glob("*.txt")))

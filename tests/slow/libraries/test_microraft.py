@@ -66,8 +66,9 @@ def test_an_overwritten_write_is_not_refused() -> None:
     assert report_on(NAME, "conform", "replay", run)["verdict"] == "played"
 
 
-def test_the_adapters_own_events_break_no_promise() -> None:
-    assert played_on(NAME, FILES / "safe/makes-every-call.txt").verdict == "played"
+@pytest.mark.parametrize("run", ["makes-every-call", "makes-odd-calls"])
+def test_the_adapters_own_events_break_no_promise(run: str) -> None:
+    assert played_on(NAME, FILES / f"safe/{run}.txt").verdict == "played"
 
 
 @pytest.mark.parametrize("calls", range(4))
@@ -143,6 +144,8 @@ def test_the_safety_bugs_show_on_the_public_api(tmp_path: Path) -> None:
         "half quorum: at 3, S4 applied x and S2 no-op",
         "own vote: S3 follows S2 in term 2, and S4 follows S1 in term 2",
         "suffix: a snapshot of term 2 precedes an entry of term 1",
+        "learner: S2 committed index 4 in term 2, and S3 follows S4 in term 3",
+        "bound: 6001 entries are truncated, and at most 5000 may be pending",
     ]
 
 

@@ -1,0 +1,56 @@
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Random;
+import java.util.function.ToLongFunction;
+
+/**
+ * The event by which the checker raft-ref lets a tenth of an election timeout pass under a lasting
+ * fault. An instance is a library's source of random timeouts, which the event's argument decides.
+ */
+class Ticks extends Random {
+  static final String NAME = "raft.tick";
+  static final int PER_TIMEOUT = 10;
+  private static final long serialVersionUID = 1;
+  private static final int RANGE = 1000, SAMPLE_SIZE = 20;
+  private static final List<Long> SAMPLES = new ArrayList<>();
+
+  private long argument;
+  private boolean haveBegun;
+
+  static Protocol.CustomEvent declaration() {
+    var event = new Protocol.CustomEvent(NAME, "a tenth of an election timeout passes");
+    event.argument = "number";
+    event.max = RANGE - 1;
+    event.listedOnly = true;
+    return event;
+  }
+
+  /** Declares election timeouts for evenly spread random numbers. A process samples only once. */
+  static void sample(Protocol.Description adapter, int servers, ToLongFunction<Ticks> timeoutWith) {
+    while (SAMPLES.size() < SAMPLE_SIZE) {
+      var random = new Ticks();
+      random.begin(SAMPLES.size() * RANGE / SAMPLE_SIZE);
+      try {
+        SAMPLES.add(timeoutWith.applyAsLong(random));
+      } catch (RuntimeException thrown) {
+        return; // the runs report a server that cannot start
+      }
+    }
+    adapter.electionTimeouts.addAll(Collections.nCopies(servers, SAMPLES));
+  }
+
+  void begin(long argument) {
+    this.argument = argument % RANGE;
+    haveBegun = true;
+  }
+
+  boolean haveBegun() {
+    return haveBegun;
+  }
+
+  @Override
+  public int nextInt(int bound) {
+    return (int) (bound * argument / RANGE);
+  }
+}
