@@ -512,7 +512,8 @@ final class Protocol {
       put("snapshot_index", stored.base.index);
       put("snapshot_term", stored.base.term);
     }
-    if (provided.contains("change")) put("snapshot_members", stored.base.members);
+    boolean hasMembers = provided.contains("change") || provided.contains("members");
+    if (hasMembers) put("snapshot_members", stored.base.members);
   }
 
   /** Entries of one term whose commands count up, as v7, v8, v9, are written as one. */
