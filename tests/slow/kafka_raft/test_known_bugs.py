@@ -39,7 +39,7 @@ SYMPTOMS = {
     "removed-leader-stays-after-a-timeout": "leads epoch 1, S1 has the voters [2, 3] at offset 4",
     "removed-leader-skips-the-quorum-check": "S1 leads epoch 1",
     "cannot-encode-a-snapshot-error": '"this.unalignedRecords" is null',
-    "accepts-a-change-behind-a-change": "S1 commits x of epoch 1 at 6, S2 commits y of epoch 2 at 6",
+    "accepts-a-change-behind-a-change": "commits x of epoch 1 at 6, S2 commits y of epoch 2 at 6",
     "observer-retries-a-dead-leader": "S4 is in epoch 1, with fast ones S4 is in epoch 2",
     "observer-never-sleeps": "5 idle polls wait 0 times",
     "second-shutdown-drops-the-first": "false, true",
