@@ -50,7 +50,7 @@ class AsyncioAdapter(AdapterServer):
 
     def _begin(self) -> None:
         self._process = self._machine.process
-        self._step = Step(self._process.state, self._process.state)
+        self._step = Step(self._process.first_state, self._process.first_state)
         self._continues: Json | None = None
         self._was_reset: bool | None = None
         self._stored: Snapshot | None = self._process.state

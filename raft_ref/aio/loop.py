@@ -206,7 +206,8 @@ class VirtualLoop(_AbstractLoop):  # type: ignore[misc]
         self._executor = executor
 
     def call_exception_handler(self, context: dict[str, Any]) -> None:
-        if "handle" in context:  # the other reports come whenever garbage is collected
+        # The other reports come whenever garbage is collected.
+        if "exception" in context and ("handle" in context or "transport" in context):
             self.errors.append(context["exception"])
 
     def is_running(self) -> bool:

@@ -15,6 +15,7 @@ from raft_ref.aio.process import Process
 from raft_ref.aio.sandbox.files import Files
 from raft_ref.aio.sandbox.randomness import reseed
 from raft_ref.aio.server import AsyncioServer
+from raft_ref.aio.states import INITIAL, Snapshot
 from raft_ref.aio.traits import Traits
 
 _Result = TypeVar("_Result")
@@ -39,15 +40,15 @@ class Machine:
         self.files, self._tokens = Files(), Counter[str]()
         self._starts = 0
         # The clocks differ, since a Raft may seed its generator with the time.
-        self._start({}, _UPTIME + 1.37 * node + 17.1 * seed)
+        self._start({}, _UPTIME + 1.37 * node + 17.1 * seed, INITIAL)
 
-    def _start(self, disk: dict[Any, Any], now: float) -> None:
+    def _start(self, disk: dict[Any, Any], now: float, before: Snapshot) -> None:
         setup, server = self.setup, self.setup.server_type()
         server.id, server.servers, server.options = self.node, [*setup.nodes], setup.options
         server.peers, server.disk = [each for each in setup.nodes if each != self.node], disk
         self._starts += 1
         self.process = Process(server, self.files, setup.traits, self._tokens, now)
-        self.run(Process.start)
+        self.run(Process.start, before)
 
     def run(self, event: Callable[..., _Result], *args: Any) -> _Result:
         """Call ``event`` with the process and ``args``."""
@@ -72,7 +73,7 @@ class Machine:
         self.process.crash()
         if loses_power:
             self.files.lose_power()
-        self._start(disk, self.process.loop.now + 1)
+        self._start(disk, self.process.loop.now + 1, self.process.state)
 
     def close(self) -> None:
         """Stop the server, and delete its files."""

@@ -33,6 +33,7 @@ _crashes = count(1)
 class Process:
     """Runs the code of ``server``, and records its steps. Use it inside `entered`."""
 
+    first_state: Snapshot
     state: Snapshot
     steps: StepRecorder
 
@@ -71,8 +72,9 @@ class Process:
                 sys.modules.pop(name, None)
             raise_refusal()
 
-    def start(self) -> None:
-        """Run until the server has a state, and listens if it ever does."""
+    def start(self, before: Snapshot) -> None:
+        """Run until the server has a state, and listens if it ever does. ``before`` is its state
+        before the crash."""
         main = self.loop.create_task(_awaited(self.server.start))
         problem = ""
         for _ in range(_MOST_STARTUP_TURNS):
@@ -85,14 +87,23 @@ class Process:
                 problem = f"state() fails with {error!r}: it must return a State"
             else:
                 if self.network.is_listening() or not self.traits.listens:
-                    self.steps = StepRecorder(self.server.id, self.state, self.outbox.messages)
-                    self._has_started = True
+                    self._begin_steps(before)
                     return
                 problem = "the server does not listen at self.address(self.id)"
             if (timer := self.loop.next_timer()) is None:
                 break
             self.loop.advance(timer.when)
         refuse(f"after {type(self.server).__name__}.start(), {problem}")
+
+    def _begin_steps(self, before: Snapshot) -> None:
+        """An election that begins at once, as a sole voter's may, is a step after the start."""
+        first = state = self.state
+        has_campaigned = state[:2] == (before.current_term + 1, self.server.id)
+        if has_campaigned and state.role != "follower":
+            first = Snapshot(*before[:2], "follower", state.log[: len(before.log)], 0)
+        self.first_state = self.state = first
+        self.steps = StepRecorder(self.server.id, first, self.outbox.messages)
+        self._has_started = True
 
     def propose(self, command: str) -> None:
         """Submit a command. An exception is a refusal, unless it shows a mistake."""

@@ -25,7 +25,7 @@ class State(NamedTuple):
     """A string, enum or object whose name has ``follower``, ``candidate`` or ``leader`` in it."""
     log: Any
     """The entries, in a sequence or in a dict by index. A sentinel of term 0 may come first."""
-    commit_index: int
+    commit_index: int | None
 
 
 class AsyncioServer(ABC):

@@ -39,7 +39,7 @@ def serve(server_type: type[AsyncioServer]) -> None:
 
     The Raft's prints and logging are dropped, unless ``--option output=FILE`` names a file.
     """
-    if not (isinstance(server_type, type) and issubclass(server_type, AsyncioServer)):
+    if AsyncioServer not in getattr(server_type, "__mro__", ()):
         raise TypeError(f"serve() takes a subclass of AsyncioServer, not {server_type!r}")
     install()
     Files.current = None

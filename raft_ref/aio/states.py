@@ -37,6 +37,9 @@ class Snapshot(NamedTuple):
         return None if index > len(self.log) else self.log[index - 1]["term"] if index > 0 else 0
 
 
+INITIAL = Snapshot(0, None, "follower", [], 0)
+
+
 class StateReader:
     """Reads the state of ``server``."""
 
@@ -44,7 +47,7 @@ class StateReader:
         self._server, self._traits = server, traits
         self.renamed = {normalized(old): normalized(new) for old, new in server.field_names.items()}
         self._raw: tuple[Any, ...] = ()
-        self._last = Snapshot(0, None, "follower", [], 0)
+        self._last = INITIAL
         self._names = {str(server.node_id(each)): each for each in server.servers}
 
     def read(self, *, thoroughly: bool = False) -> Snapshot:
@@ -57,7 +60,7 @@ class StateReader:
         if raw == self._raw and not thoroughly:
             return self._last
         is_known = self._raw and raw[3] == self._raw[3] and not thoroughly
-        is_like_ours = raw[3] == self._last.log
+        is_like_ours = raw[3] and type(raw[3][0]) is dict and raw[3] == self._last.log
         entries = self._last.log if is_known or is_like_ours else self.entries(raw[3])
         if commit is not None:
             self._traits.learn_offset("commit_index", -commit)
@@ -72,7 +75,7 @@ class StateReader:
         return entries[1:] if entries and entries[0]["term"] <= 0 else entries
 
     def _entry(self, raw: Any) -> Json:
-        if raw is None or raw == {}:
+        if raw is None or (type(raw) is dict and not raw):
             return {"term": 0, "command": None}
         entry = self._server.entry(raw)
         if isinstance(entry, str | bytes):

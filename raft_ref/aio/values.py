@@ -40,7 +40,7 @@ def fields_of(value: Any) -> Mapping[Any, Any] | None:
     elif hasattr(kind, "_fields"):
         names = kind._fields
     elif getattr(value, "__dict__", None):
-        return vars(value)
+        return {**vars(value)}
     else:
         names = [name for base in kind.__mro__ for name in vars(base).get("__slots__", ())]
     return {name: getattr(value, name, None) for name in names if name[:2] != "__"} or None

@@ -59,3 +59,17 @@ def test_the_exception_of_a_background_task_has_its_traceback(tmp_path):
         driver.init()
         with pytest.raises(AdapterError, match=r"(?s)13: OSError: full.*line 7, in background"):
             driver.event("propose", 1, command="v1")
+
+
+@pytest.mark.parametrize("transport", ["Lines", "Aiohttp", "Httpx"])
+def test_no_listener_hides_the_exception_of_a_handler(tmp_path, transport):
+    source = f"""
+    class Mine({transport}):
+        async def handle(self, method, request):
+            return request["misspelt"]
+    """
+    with driving_source(tmp_path, source) as driver:
+        driver.init()
+        driver.event("election_timeout", 1)
+        with pytest.raises(AdapterError, match="13: KeyError: 'misspelt'"):
+            driver.deliver(1, 2)

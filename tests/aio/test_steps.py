@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.aio.driver import PEER, driving
+from tests.aio.driver import PEER, driving, driving_source
 
 
 def started(directory, arguments):
@@ -76,3 +76,21 @@ def test_the_election_timer_is_measured(tmp_path, setting, effect, timeouts):
         driver.deliver(1, 2)
         driver.deliver(2, 1)
         assert driver.deliver(1, 2).get("election_timer", "kept") == effect
+
+
+def test_an_election_at_the_start_is_a_step_of_its_own(tmp_path):
+    source = """
+    class Mine(Calls):
+        async def listen(self, host, port):
+            await self.node.campaign()
+    """
+    with driving_source(tmp_path, source) as driver:
+        driver.init()
+        for term in 0, 1:
+            assert (driver.states[1]["current_term"], driver.states[1]["role"]) == (
+                term,
+                "follower",
+            )
+            (step,) = driver.finish(1)
+            assert (step["continues"], len(step["messages"])) == ({"type": "election_timeout"}, 2)
+            driver.event("restart", 1)
