@@ -46,6 +46,8 @@ def may_be_weaker(rule: str, step: ObservedStep) -> bool:
     """Whether a step may break a clause of a rule that its guard leaves out."""
     if rule in ("RESTART-TERM", "SNAPSHOT-KEEPS"):
         return step.after.disk is not None
+    if rule == "ACK-DURABLE" and (mismatch := RULES_BY_ID[rule].predicate(step)):
+        return mismatch.key == "deleted-entry"  # the proof's disk writes only whole logs
     before, after = step.before.state.log, step.after.state.log
     is_same = (before.base, before.entries) == (after.base, after.entries)
     # That is for SNAPSHOT-MEMBERS and RESTART-LOG to forbid, unless the members are the same.

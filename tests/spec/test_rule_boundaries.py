@@ -18,7 +18,7 @@ from raft_ref import (
     Restart,
 )
 from raft_ref.disk import AsyncDisk, Write
-from spec.extensions.disk.rules import vote_stored_with_term
+from spec.extensions.disk.rules import ack_durable, vote_stored_with_term
 from spec.monitor.checker import STRICT
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import ObservedStep
@@ -157,6 +157,25 @@ def test_a_disk_stores_a_vote_only_with_its_term_and_never_replaces_it(
     )
     changes_in_memory = vote_once.check(seen) is not None
     assert (vote_stored_with_term.check(seen) is None and not changes_in_memory) == is_allowed
+
+
+@pytest.mark.parametrize(
+    ("outstanding", "written", "is_allowed"),
+    [
+        ([], [(A,), (A, C)], True),
+        ([], [(), (A, C)], False),
+        ([], [(A,), (A, B, C)], False),
+        ([(A, B)], [(A,), (A, B, C)], True),  # B may have been replaced and brought back meanwhile
+    ],
+)
+def test_a_disk_deletes_only_entries_that_the_log_has_lost(outstanding, written, is_allowed):
+    def known(logs) -> MonitorState:
+        states = [PersistentState(2, None, Log(log)) for log in ((A, B), *logs)]
+        disk = AsyncDisk(states[0], tuple(map(Write, states[1:])))
+        return MonitorState(1, Members.all_voting((1, 2, 3)), NodeState(states[-1]), disk=disk)
+
+    seen = ObservedStep(known(outstanding), TICK, known(written), ())
+    assert (ack_durable.check(seen) is None) == is_allowed
 
 
 @pytest.mark.parametrize(("first_vote", "is_allowed"), [(2, True), (3, False)])

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from itertools import chain, pairwise
 
-from raft_ref import disk, election, role_name
+from raft_ref import ApplyTurn, disk, election, role_name
 from raft_ref.messages import (
     AppendEntries,
     AppendEntriesReply,
@@ -90,7 +90,8 @@ def vote_request_durable(step: ObservedStep) -> Mismatch | None:
 )
 def ack_durable(step: ObservedStep) -> Mismatch | None:
     """An acknowledgement of entries leaves a server only once its term is durable, and these
-    entries, unless it knows them to be committed."""
+    entries, unless it knows them to be committed. No write deletes stored entries that the log
+    keeps, even to write them again."""
     # An answer to a heartbeat may confirm a read. It says that the server has not voted in a later
     # term, and no crash makes that false.
     for reply, made_in in step.maybe_leaving(AppendEntriesReply):
@@ -105,7 +106,7 @@ def ack_durable(step: ObservedStep) -> Mismatch | None:
         )
         if mismatch is not None and step.has_left(reply):
             return mismatch
-    return None
+    return _deleted_entry(step)
 
 
 @rule(
@@ -190,6 +191,22 @@ def _unwritten_entry(
         )
     held = f"{entry_text(acknowledged)}, as acknowledged"
     return Mismatch(f"entry {first} on disk", held, entry_at(durable, first), key="stored-entry")
+
+
+def _deleted_entry(step: ObservedStep) -> Mismatch | None:
+    """The first entry that an idle disk is asked to delete, although the log keeps it."""
+    old, new = step.before.disk, step.after.disk
+    # While work waits, one leader may replace an entry and the next bring it back. Then it must be
+    # deleted and written again. SNAPSHOT-KEEPS judges the writes of a snapshot.
+    if old is None or new is None or old.writes or not new.writes or step.advances_base:
+        return None
+    stored, log = old.durable.log, step.after.state.log
+    lost = min(write.persistent.log.last_index for write in new.writes) + 1
+    if lost > stored.last_index or isinstance(step.event, ApplyTurn):
+        return None
+    if stored != step.before.state.log or lost > last_common_index(stored, log):
+        return None
+    return Mismatch(f"entry {lost} on disk", "kept, as in the log", "deleted", key="deleted-entry")
 
 
 def _torn_vote(
