@@ -33,6 +33,7 @@ FAULTS = [
     ("vote state entries sync send apply", "crash-within-vote", "VOTE-STORED-WITH-TERM"),
     ("state sync entries send sync apply", "crash-before-entry", "ACK-DURABLE"),
     ("state send-after-save entries apply-after-save", "crash-before-entry", "ACK-DURABLE"),
+    ("state rewrite-log entries sync send apply", "split-writes", "ACK-DURABLE"),
     ("apply state entries sync send", "crash-of-sole-voter", "LeaderCompleteness"),
     ("state entries send-after-save apply", "crash-of-sole-voter", "COMMIT-QUORUM"),
 ]
@@ -142,6 +143,24 @@ def test_a_panic_in_the_first_work_of_a_server_is_a_finding(play, language):
         pytest.skip("the kit for Rust reports it as a failure to start")
     code, text = play(f"{CORRECT} first-panic", "timeout 1")
     assert (code, "cannot bootstrap" in text) == (1, True), text
+
+
+@pytest.mark.parametrize(
+    ("calls", "steps", "code"),
+    [
+        ("state last-index entries sync send apply", "crash 2", 1),
+        ("state entries last-index sync send apply", "write 2; crash 2", 0),
+        (f"{CORRECT} empty", "custom 1 EmptyCommand; expect last 1 = 2", 0),
+        (f"{CORRECT} empty", "custom 1 EmptyJointChange 1", 0),
+        (f"{CORRECT} empty", "custom 1 EmptyJointChange 0", 1),
+    ],
+)
+def test_a_quiet_write_is_split_off_and_requests_may_be_empty(play, language, calls, steps, code):
+    if language != "go":
+        pytest.skip("only the variants in Go have these calls")
+    start = f"option split_writes=true; {ASKED}; write 2; deliver 2 -> 1; heartbeat 1; settle"
+    found, text = play(calls, f"{start}; {steps}")
+    assert (found, "panic at" in text) == (code, code == 1), text
 
 
 def test_a_library_that_applies_at_once_sees_its_state_machine(play):

@@ -18,6 +18,8 @@ func main() {
 	switch {
 	case has("removals"):
 		runWith(func(v variant) *removable { return &removable{v} })
+	case has("empty"):
+		runWith(func(v variant) *joint { return &joint{v} })
 	case has("wrong-signature"):
 		runWith(func(v variant) *nearReader { return &nearReader{v} })
 	case has("no-pointer"):
@@ -37,12 +39,16 @@ func runWith[N kit.Node[Message]](wrap func(variant) N) {
 		if has("resume") {
 			h.Resume(h.Disk().LastIndex())
 		}
+		if last, _ := h.Disk().Data.(uint64); last > h.Disk().LastIndex() {
+			panic("the stored index is beyond the log")
+		}
 		return wrap(v)
 	}
 	library.Features = func(s kit.Settings) kit.Features {
 		f := features(s)
 		f.MembersOnApply, f.StopsWhenRemoved, f.Sticky = true, true, has("unequal-features") && s.ID == 2
 		f.AppliesAtOnce, f.FollowerReads = has("at-once"), has("read-last")
+		f.EmptyCommands, f.EmptyChanges = has("empty"), has("empty")
 		return f
 	}
 	library.DescribeEntry = func(e Entry, before kit.Members) kit.Entry {
@@ -96,6 +102,10 @@ func (v variant) perform(call string, ready *Ready) {
 	switch h := v.host; call {
 	case "state":
 		h.SaveState(ready.Term, ready.Vote, 0)
+	case "last-index":
+		if len(ready.Entries) > 0 {
+			h.SaveData(ready.Entries[len(ready.Entries)-1].Index)
+		}
 	case "term":
 		if ready.Term != h.Disk().Term {
 			h.SaveState(ready.Term, 0, 0)
@@ -173,6 +183,12 @@ func (r *removable) Read(id uint64) {
 		r.host.ReadReady(id, r.raft.Commit)
 	}
 }
+
+// joint assumes that a joint change is never empty.
+type joint struct{ variant }
+
+func (*joint) EnterJoint(changes []kit.Change) { _ = changes[0] }
+func (*joint) LeaveJoint()                     {}
 
 type nearReader struct{ variant }
 

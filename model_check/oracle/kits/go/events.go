@@ -46,6 +46,17 @@ func (s *setup[M, E]) builtInEvents() (events []customEvent[M, E]) {
 	add(is[Changer](node),
 		declared{Name: "RedundantChange", Argument: "server", Roles: atLeader, Description: "makes a server what it already is"},
 		func(h *Host[M, E], e protocol.Event) { h.changeNothing(e.Argument) })
+	add(s.features.EmptyChanges && is[JointChanger](node),
+		declared{Name: "EmptyJointChange", Argument: "number", Max: 1, Roles: atLeader, Description: "EnterJoint with this many redundant changes"},
+		func(h *Host[M, E], e protocol.Event) {
+			if h.leads() {
+				changes := []Change{{h.lastMembers().Voters[0], Voter, Voter}}
+				h.node.(JointChanger).EnterJoint(changes[:min(e.Argument, 1)])
+			}
+		})
+	add(s.features.EmptyCommands,
+		declared{Name: "EmptyCommand", Description: "a proposal without data"},
+		func(h *Host[M, E], _ protocol.Event) { h.node.Propose(nil) })
 	add(is[BatchProposer](node),
 		declared{Name: "BatchOfCommands", Like: "propose", Description: "one call has the command and an empty entry"},
 		func(h *Host[M, E], e protocol.Event) {

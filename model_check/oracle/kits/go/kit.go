@@ -160,9 +160,11 @@ type Features struct {
 	ReadRetries   bool // the application may repeat Read with the same id
 	MayLoseReads  bool // an established leader may drop a read without notice, but not every read
 	OwnAnswers    bool // the library answers its clients, through Host.Answer
+	EmptyCommands bool // Propose may get a command without data
 
 	MembersOnApply   bool // a change takes effect when it is applied, not when it is appended
 	AutoLeave        bool // the library leaves a joint configuration by itself
+	EmptyChanges     bool // EnterJoint may get no changes, or one that changes nothing
 	UniqueIDs        bool // a removed server must never be added again
 	StopsWhenRemoved bool // the application stops a removed server; the kit does so, but late
 	// Bootstraps is whether the first members are entries that the library appends. The initial

@@ -49,6 +49,9 @@ func (h *Host[M, E]) lastOf(entries []E) Position {
 
 // save queues a write that leads to this content.
 func (h *Host[M, E]) save(next Disk[E]) {
+	if len(h.writes) == 0 && h.splitsWrites && !h.isAtomic {
+		h.durable = h.saved // a quiet save ends first, so that a crash can come between the two
+	}
 	isFull := len(h.writes) >= maxWrites && len(h.writes) > h.blocking
 	if len(h.writes) == 0 || !h.isWriteOpen && !isFull {
 		h.writes = append(h.writes, &write[M, E]{})
