@@ -14,6 +14,7 @@ from typing import TypeAlias
 
 from model_check.drive.choosers.custom import SUBSET_SIZES
 from model_check.findings.stall import HealingWorkload
+from model_check.oracle.adapter.declarations import SPLIT_WRITES
 from model_check.oracle.adapter.simulation import ActionTarget, MixPart, SimulatedAction
 from model_check.raft.custom_events import EventDeclaration
 
@@ -205,14 +206,15 @@ _DEPOSE = (
     *_settled("propose", "any_leader"),
     *_settled("elect", "chosen"),
 )
-SPLIT_WRITE_SCRIPTS: Mapping[SimulationScript, float] = {
-    **SCRIPTS,
+_SPLIT_WRITES: Mapping[SimulationScript, float] = {
     # The leader would repair the crashed server's disk. So it is cut off, and the server campaigns.
     **{before + _at_once("crash_in_write", at) + _DEPOSE: 2 for before, at in _BEFORE_WRITES},
     _at_once("custom") + _begun("crash_in_write"): 2,
     _begun("crash_in_write", "other"): 4,
 }
-"""The scripts for an adapter that declares ``split_writes``."""
+_LAGGING = _FOLLOWER + _at_once("pause_apply") + _COMMIT + _ISOLATE
+_OVERTAKEN = _LAGGING + _SNAPSHOT + _ANNOUNCE + _begun("resume")
+"""An apply thread resumes after its server has stored a later snapshot."""
 
 _THEMES: Sequence[set[str]] = (
     set(),
@@ -242,6 +244,15 @@ _WORKLOADS: Mapping[HealingWorkload | None, float] = {
     "transfer": 0.5,
 }
 """How often a run ends with each kind of fault-free phase, or with none."""
+
+
+def scripts_for(provided: frozenset[str]) -> Mapping[SimulationScript, float]:
+    """Return `SCRIPTS`, and those that need some of the ``provided`` events and capabilities."""
+    return {
+        **SCRIPTS,
+        **(_SPLIT_WRITES if SPLIT_WRITES in provided else {}),
+        **({_OVERTAKEN: 0.5} if provided >= {"apply_turn", "compact"} else {}),
+    }
 
 
 def draw_mix(

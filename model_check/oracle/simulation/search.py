@@ -22,7 +22,7 @@ from model_check.oracle.adapter.replies import InitOk
 from model_check.oracle.adapter.requests import SimulateRequest
 from model_check.oracle.adapter.simulation import ReturnedRun
 from model_check.oracle.guided.adapter import AdapterServers
-from model_check.oracle.simulation.mixes import SCRIPTS, SPLIT_WRITE_SCRIPTS, draw_mix
+from model_check.oracle.simulation.mixes import draw_mix, scripts_for
 from model_check.oracle.simulation.replay import replayed_moves
 from model_check.oracle.simulation.requests import TRACED, SimulationRequests
 from model_check.oracle.wire.messages import ForeignMessage
@@ -67,7 +67,7 @@ def drawn_request(
 ) -> SimulateRequest:
     """Return a request to simulate, with a random seed and random rates."""
     size, events = len(servers.initial), servers.custom_events.values()
-    scripts = SPLIT_WRITE_SCRIPTS if servers.splits_writes else SCRIPTS
+    scripts = scripts_for(servers.reader.init.provided)
     return SimulateRequest(
         msg_id=0,
         seed=chance.getrandbits(48),

@@ -130,8 +130,10 @@ final class SimulationHistory extends SimulationHashes {
       kinds.observe(step, "restore", 0, order(step.out.restored.index(), previous));
       previous = step.out.restored.index();
     }
+    // The entries of a step that restores a snapshot may have come before it.
+    long restored = step.out.restored == null ? 0 : step.out.restored.index();
     for (Protocol.Applied entry : step.out.applied) {
-      kinds.observe(step, "apply", 0, hash(order(entry.index(), previous + 1),
+      kinds.observe(step, "apply", restored > 0 ? 1 : 0, hash(order(entry.index(), previous + 1),
           bits(entry.index() > now.commit, previous <= now.snapshot.index())));
       previous = entry.index();
       if (entry.command() != null) lastApplied = Math.max(lastApplied, entry.index());
@@ -139,7 +141,7 @@ final class SimulationHistory extends SimulationHashes {
         contradiction("different entries", step);
       }
     }
-    appliedAt[step.node] = previous;
+    appliedAt[step.node] = Math.max(previous, restored);
   }
 
   private void classifyReads(SimulationRun.Step step) {

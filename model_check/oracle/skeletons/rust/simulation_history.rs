@@ -168,9 +168,12 @@ impl Run<'_> {
             self.observe(step, "restore", 0, order(restored.index, applied));
             applied = restored.index;
         }
+        // The entries of a step that restores a snapshot may have come before it.
+        let restored = step.out.restored.map_or(0, |last| last.index);
         for &Applied { index, ref entry } in &step.out.applied {
             let place = bits([index > now.commit, applied <= now.snapshot.index]);
-            self.observe(step, "apply", 0, hash([order(index, applied.saturating_add(1)), place]));
+            let outcome = hash([order(index, applied.saturating_add(1)), place]);
+            self.observe(step, "apply", bits([restored > 0]), outcome);
             applied = index;
             if entry.command.is_some() {
                 self.history.last_applied = self.history.last_applied.max(index);
@@ -180,7 +183,7 @@ impl Run<'_> {
                 self.contradiction("different entries", step);
             }
         }
-        self.history.servers[step.node].applied = applied;
+        self.history.servers[step.node].applied = applied.max(restored);
     }
 
     fn classify_reads(&mut self, step: &Step) {
