@@ -54,6 +54,7 @@ def test_the_core_refuses_the_vote_that_servers_without_the_rule_grant() -> None
 
 
 UNRECORDED = {
+    "etcd-raft-broken-promises",
     "hashicorp-raft",
     "kafka-raft-observer-retries-a-dead-leader",
     "microraft-waits-for-a-snapshot-that-nobody-sends",

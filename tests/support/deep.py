@@ -19,9 +19,11 @@ _LEFT_OUT = sized(_LONG_SIMULATIONS[1:], full=[])
 RUNGS = tuple(rung for rung in plan.WITH_SIMULATIONS if rung not in _LEFT_OUT)
 
 
-def assert_conforms_with_all_fixes(library: str, seed: int, directory: Path) -> None:
+def assert_conforms_with_all_fixes(library: str, seed: int, directory: Path, *options: str) -> None:
     """Write the fixed library to ``directory``, and require that `RUNGS` find nothing in it."""
     source = edited_release(library, directory, read_edits(library).values())
     with patch.object(plan, "WITH_SIMULATIONS", RUNGS):
-        done = run_on(library, "conform", "--source", source, "--depth=deep", f"--seed={seed}")
+        done = run_on(
+            library, "conform", "--source", source, "--depth=deep", f"--seed={seed}", *options
+        )
     assert done.returncode == 0, done.stdout

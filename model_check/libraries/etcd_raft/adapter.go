@@ -82,8 +82,9 @@ type volatile struct {
 	writes []write
 	// applyQueue has the messages with committed entries that wait for the apply thread.
 	applyQueue []pbMessage
-	// overtaken counts those at its front that a snapshot has made needless.
-	overtaken int
+	// overtaken has an element for each of those at its front that a snapshot has made needless: the
+	// entries that the thread applies all the same.
+	overtaken [][]Applied
 	machine   stateMachine
 	reads     reads
 	faults    faults
@@ -132,7 +133,7 @@ func (s *server) dispatch(event Event) {
 	case "compact":
 		s.compact(event.Index)
 	case "persist":
-		s.completeWrite()
+		s.persist()
 	case "apply_turn":
 		s.applyNext()
 	case "election_timeout":

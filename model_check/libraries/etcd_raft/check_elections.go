@@ -22,7 +22,7 @@ var (
 	answersVotes = promise("answers-votes", "doc.go, MsgVote; raft.go, raft.Step",
 		"A request for a vote is answered unless it is stale or the server has a recent leader; one for a pre-vote even if it is stale.")
 	restoresSnapshot = promise("restores-snapshot", "doc.go, MsgSnap; raft.go, raft.restore",
-		"A follower that has applied its changes commits a snapshot that names it, and hands its content on unchanged. It ignores other snapshots.")
+		"A follower without unapplied changes or an open MsgStorageApply commits a snapshot that names it, and hands its content on unchanged. It ignores other snapshots.")
 	countsVotes = promise("counts-votes", "doc.go, MsgVoteResp",
 		"A candidacy ends when a quorum has granted its vote or no longer can, and not on other replies of its term.")
 	grantsVotes = promise("grants-votes", "doc.go, MsgVote and MsgPreVote",
@@ -133,7 +133,7 @@ func (s *server) checkSnapshot(o *observation) {
 	index, members := offered.applied, offered.members
 	if !slices.Contains(slices.Concat(members.Voters, members.Outgoing, members.Learners), s.config.ID) {
 		s.require(restoresSnapshot, o.after.first <= max(o.before.first, o.before.applied+1), "snapshot %d does not name the server, and is restored", index)
-	} else if !slices.ContainsFunc(s.entriesIn(o.after.applied, o.after.commit), isChange) {
+	} else if isApplying := s.isAsync && len(s.applyQueue) > 0; !isApplying && !slices.ContainsFunc(s.entriesIn(o.after.applied, o.after.commit), isChange) {
 		isAcknowledged := o.grants(pb.MsgAppResp) && get(o.lastSent(pb.MsgAppResp, o.from).Index) >= index
 		s.require(restoresSnapshot, o.after.commit >= index && isAcknowledged, "snapshot %d is not committed and acknowledged", index)
 	}
@@ -159,7 +159,7 @@ func (s *server) checkCampaign(o *observation) {
 	isAble := o.before.isVoter(s.config.ID) && raft.IsEmptySnap(s.unstable().snapshot) &&
 		!slices.ContainsFunc(s.entriesIn(o.before.applied, o.before.commit), isChange)
 	hasBegun := len(o.sent) > 0 || o.after.leads()
-	s.require(campaigns, hasBegun || !isAble, "no election begins")
+	s.require(campaigns, hasBegun || !isAble || s.countChangesAfter(o.before.commit) > 1, "no election begins")
 	s.require(campaigns, !hasBegun || isAble, "an election begins at a server that must not campaign")
 }
 
@@ -192,7 +192,7 @@ func (s *server) checkVote(o *observation) {
 		lastTerm = s.inMemory().Base().Term
 	}
 	mayIgnore := s.config.CheckQuorum && (s.inContact() || o.after.leads()) && !o.isTransfer
-	isDue := choose(o.term < o.before.term, o.kind == pb.MsgPreVote, !mayIgnore)
+	isDue := choose(o.term < o.before.term, o.kind == pb.MsgPreVote, !mayIgnore && o.after.term > 0) // a refusal cannot have term 0
 	s.require(answersVotes, !isDue || o.lastSent(reply, o.from) != nil, "%v of server %d gets no answer", o.kind, o.from)
 	isFree := o.term > o.before.term && !mayIgnore ||
 		o.term == o.before.term && o.kind == pb.MsgVote && o.before.Lead == raft.None && (o.before.vote == raft.None || o.before.vote == o.from)

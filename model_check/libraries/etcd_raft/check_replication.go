@@ -23,6 +23,8 @@ var (
 		"In StateSnapshot, a follower gets no entries and no further snapshot.")
 	snapshotNeeded = promise("snapshot-needed", "tracker/state.go, StateSnapshot; raft.go, maybeSendSnapshot",
 		"A snapshot goes only to a recently active follower that may need compacted entries.")
+	emptyAck = promise("empty-acknowledgement", "design.md, Progress; tracker/state.go, StateSnapshot",
+		"A reply that acknowledges no entry does not make a leader replace its probe with a snapshot.")
 	resumesReplication = promise("resumes-replication", "tracker/progress.go, Progress.MsgAppFlowPaused; tracker/state.go, StateProbe",
 		"The answer to a heartbeat ends a pause in the appends, and a follower that keeps answering in StateProbe gets one.")
 	sendsEntries = promise("sends-entries", "doc.go, MsgProp and MsgVoteResp; tracker/state.go, StateReplicate",
@@ -153,6 +155,8 @@ func (s *server) checkProgress(f followerStep) {
 	if m := f.lastSent(pb.MsgSnap, f.id); m != nil {
 		index := lastIncluded(snapshotIn(pass(m))).Index
 		s.require(snapshotPauses, state != tracker.StateSnapshot, "server %d gets a second snapshot", f.id)
+		s.require(emptyAck, !f.isAck() || f.index > 0 || f.old.Next < f.after.first,
+			"server %d gets a snapshot, although the log has its next entry %d", f.id, f.old.Next)
 		s.require(snapshotNeeded, isActive && (lowest < f.after.first || isBefore36),
 			"server %d (%t for RecentActive) needs entry %d, and the log begins at %d", f.id, isActive, lowest, f.after.first)
 		s.require(progressStates, f.new.State == tracker.StateSnapshot && f.new.PendingSnapshot == index &&
@@ -185,6 +189,7 @@ func (f followerStep) transition() (state tracker.StateType, lowest, highest uin
 	switch {
 	case f.rejectsProbe(): // checkReplication compares Next with Match
 		return state, 1, max(min(f.index, f.hint+1), old.Match+1)
+	case f.isAck() && f.index == 0 && f.new.State == state: // it may answer a request of an earlier term
 	case state == tracker.StateProbe && (isNew || f.isAck() && f.index == old.Match && !isBefore36),
 		state == tracker.StateSnapshot && isNew && reconnects:
 		state, next = tracker.StateReplicate, f.index+1

@@ -31,6 +31,10 @@ var (
 		"A leader replaces a change with an empty entry only if it validates changes, and this one is invalid or another may be pending.")
 	autoLeave = promise("auto-leave", "raftpb/raft.proto, ConfChangeTransition; tracker/tracker.go, Config.AutoLeave",
 		"AutoLeave is set for the transitions that ask for it, and the leader then appends one entry to leave; it adds no others unasked.")
+	leavesJoint = promise("leaves-joint", "raftpb/raft.proto, ConfChangeTransitionJointImplicit",
+		"With AutoLeave, a leader that has applied its log and has no transfer proposes to leave by its next heartbeat.")
+	jointOfOne = promise("joint-of-one", "raft.go, ReadOnlySafe",
+		"A leader that is a quorum of both halves by itself confirms its reads by its next heartbeat.")
 	transfers = promise("transfers", "raft.go, raft.leadTransferee; node.go, Node.TransferLeadership",
 		"A transfer to the voter that was last asked for runs until a timeout.")
 	statusIsCurrent = promise("status", "status.go, Status and getStatus",
@@ -65,13 +69,26 @@ func (s *server) checkRequests(o *observation) {
 	}
 	s.checkAppended(o, s.entriesAfter(o.before.last))
 	s.checkTransfer(o)
+	if o.kind == pb.MsgBeat && len(s.tracker().Voters[1]) > 0 {
+		s.checkJoint(&o.after)
+	}
+}
+
+// checkJoint checks that the leader of a joint configuration waits for nothing that may never come.
+func (s *server) checkJoint(now *view) {
+	if now.applied < max(now.last, s.monitor.dropped) {
+		return
+	}
+	s.require(leavesJoint, !s.tracker().AutoLeave || now.transferee != raft.None, "the configuration stays joint")
+	_, waits := s.reads.Retryable()
+	s.require(jointOfOne, !waits || len(s.unreturnedReads()) > 0 || !s.members().IsSoleVoter(s.config.ID), "a read waits for a server without a vote")
 }
 
 // checkAppended checks the entries that a leader has appended in a call.
 func (s *server) checkAppended(o *observation, appended []pbEntry) {
 	if slices.ContainsFunc(appended, isChange) {
-		changes := slices.DeleteFunc(s.entriesAfter(o.after.applied), func(entry pbEntry) bool { return !isChange(entry) })
-		s.require(oneChange, len(changes) <= 1, "%d changes are unapplied", len(changes))
+		changes := s.countChangesAfter(o.after.applied)
+		s.require(oneChange, changes <= 1, "%d changes are unapplied", changes)
 	}
 	isMember := o.before.member(s.config.ID).exists
 	isOpen := isMember && o.before.transferee == raft.None
@@ -99,6 +116,10 @@ func (s *server) checkAppended(o *observation, appended []pbEntry) {
 		s.require(acceptsChange, isChange(appended[0]), "entry %d is empty", o.after.last)
 	}
 	s.monitor.proposed += size
+}
+
+func (s *server) countChangesAfter(index uint64) int {
+	return len(slices.DeleteFunc(s.entriesAfter(index), func(entry pbEntry) bool { return !isChange(entry) }))
 }
 
 func (s *server) checkTransfer(o *observation) {

@@ -62,6 +62,15 @@ var eventTable = []customEvent{
 		"change", func(s *server, e Event) { s.changeNothing(pb.ConfChangeUpdateNode, e.Argument, nil) }},
 	{CustomEvent{Name: "ProposeConfChange.cancelled", Argument: "server", Roles: atLeader, Description: "an addition that is cancelled when it is applied"},
 		"change", func(s *server, e Event) { s.changeNothing(pb.ConfChangeAddNode, e.Argument, []byte("never")) }},
+	{CustomEvent{Name: "ProposeConfChange.padded", Like: "change", Argument: "number", Max: 2,
+		Description: "a joint change with this transition, and with repeated and void parts"},
+		"change", func(s *server, e Event) { s.changePadded(Members(e.Like.Members), e.Argument) }},
+	{CustomEvent{Name: "ProposeConfChange.empty", Argument: "number", Max: 2, ListedOnly: true, Description: "no changes, with this transition"},
+		"change", func(s *server, e Event) { s.changeEmpty(e.Argument) }},
+	{CustomEvent{Name: "Propose.empty", Weight: 0.5, Description: "a proposal without data"},
+		"", func(s *server, _ Event) {
+			s.observe(call{kind: pb.MsgProp, tellsDrops: true}, func() error { return s.node.Propose(nil) })
+		}},
 
 	{CustomEvent{Name: "Ready.late", Arms: true, Weight: 2, Description: "the application takes no Ready until an empty write ends"},
 		"", func(s *server, _ Event) { s.pause() }},
@@ -73,6 +82,8 @@ var eventTable = []customEvent{
 		"compact", func(s *server, _ Event) { s.faults.racing = "FirstIndex" }},
 	{CustomEvent{Name: "Snapshot.unavailable", Arms: true, Roles: atLeader, Description: "the next Snapshot returns ErrSnapshotTemporarilyUnavailable"},
 		"compact", func(s *server, _ Event) { s.faults.delaysSnapshot = true }},
+	{CustomEvent{Name: "Config.Applied", Like: "restart", Weight: 0.25, Description: "the state machine survives the crash"},
+		"compact", func(s *server, _ Event) { s.restartWithMachine() }},
 	{CustomEvent{Name: "Stop", Like: "restart", Description: "a Node gets every call after Stop, and the server restarts"},
 		"", func(s *server, _ Event) {
 			if n, isNode := s.node.(threadedNode); isNode {
@@ -87,6 +98,8 @@ var eventTable = []customEvent{
 		"", func(s *server, _ Event) { s.stepInvalid() }},
 	{CustomEvent{Name: "NewRawNode", Weight: 0.5, Description: "separate nodes get invalid settings, storage errors, Bootstrap and single ticks"},
 		"", untilPassed(func(s *server, _ Event) { s.checkSeparateNodes() })},
+	{CustomEvent{Name: "UnknownFields", Weight: 0.25, Description: "separate nodes get the data of a later version"},
+		"", untilPassed(func(s *server, _ Event) { s.checkUnknownFields() })},
 	{CustomEvent{Name: "MemoryStorage", Argument: "number", Max: 999, Weight: 0.5, Description: "a separate storage gets random calls from this seed"},
 		"", untilPassed(withSeed((*server).checkMemoryStorage))},
 	{CustomEvent{Name: "Progress", Argument: "number", Max: 999, Weight: 0.5, Description: "a separate leader gets replies in a random order from this seed"},
@@ -132,6 +145,11 @@ func (s *server) offered() (events []ListedEvent) {
 	if s.hasSnapshots {
 		for _, id := range s.followers(func(p tracker.Progress) bool { return p.State == tracker.StateSnapshot }) {
 			events = append(events, ListedEvent{Name: "ReportSnapshot.finish", Argument: id}, ListedEvent{Name: "ReportSnapshot.failure", Argument: id})
+		}
+	}
+	if s.hasMembership && s.leads() && len(s.machine.members.Outgoing) > 0 { // elsewhere, the library refuses it
+		for transition := range uint64(len(pb.ConfChangeTransition_name)) {
+			events = append(events, ListedEvent{Name: "ProposeConfChange.empty", Argument: transition})
 		}
 	}
 	if _, canRetry := s.reads.Retryable(); canRetry {

@@ -81,26 +81,34 @@ func (s *server) refreshSnapshot() {
 	}
 }
 
-// restore loads a leader's snapshot. The apply thread finishes its entries first, or skips them later.
+// restore loads a leader's snapshot. The apply thread finishes its entries first, or skips them
+// later, or knows nothing of the snapshot.
 func (s *server) restore(snapshot pbSnapshot) {
-	if !s.snapshotOvertakes {
+	if !s.snapshotOvertakes && !s.hasUnorderedThreads {
 		s.applyAll()
 	}
-	s.overtaken = len(s.applyQueue)
+	members := s.machine.members
+	for _, m := range s.applyQueue[len(s.overtaken):] {
+		var late []Applied
+		for _, entry := range choose(s.hasUnorderedThreads, m.Entries, nil) {
+			late = append(late, Applied{Index: get(entry.Index), Entry: describeEntry(entry, members).Report(&members)})
+		}
+		s.overtaken = append(s.overtaken, late)
+	}
 	last := lastIncluded(snapshot)
 	s.machine, s.out.Restored = machineIn(snapshot), &last
 }
 
 // compact takes a snapshot of all applied entries, and discards those up to index.
 func (s *server) compact(index uint64) {
-	// The library leaves both checks to its caller. It does not start from a snapshot that is ahead
-	// of the stored commit index.
+	// MemoryStorage.Compact leaves the first check to its caller. For the second, see
+	// findings/applied-ahead-of-commit.txt.
 	if index > s.machine.applied || s.machine.applied > s.written.Commit {
 		return
 	}
 	s.storage.createSnapshot(s.machine)
 	kit.Check(s.storage.Compact(index))
 	s.written = diskImage{s.written.Compacted(kit.Snapshot{}, index), s.machine}
-	s.durable = s.written
+	s.sync()
 	s.readBack(0)
 }

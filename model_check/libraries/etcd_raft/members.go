@@ -49,6 +49,38 @@ func (s *server) changeNothing(kind pb.ConfChangeType, id uint64, context []byte
 	}
 }
 
+// changePadded enters a joint configuration, even of equal halves. Each change comes twice, and two
+// more have no effect.
+func (s *server) changePadded(wanted Members, transition uint64) {
+	old := s.lastMembers()
+	if !s.leads() || !slices.Equal(kit.Union(wanted.Outgoing), old.Voters) {
+		s.change(wanted)
+		return
+	}
+	change := &pb.ConfChangeV2{Transition: set(s.allowedTransition(transition))}
+	add := func(kind pb.ConfChangeType, id uint64) {
+		change.Changes = append(change.Changes, changeV1(kind, id, nil).AsV2().Changes...)
+	}
+	add(pb.ConfChangeRemoveNode, 0)
+	add(pb.ConfChangeUpdateNode, s.config.ID)
+	for _, each := range slices.Repeat(old.ChangesTo(wanted), 2) {
+		add(changeTypes[each.To], each.ID)
+	}
+	s.proposeChange(change)
+}
+
+// changeEmpty proposes a change without parts.
+func (s *server) changeEmpty(transition uint64) {
+	if s.leads() {
+		s.proposeChange(&pb.ConfChangeV2{Transition: set(s.allowedTransition(transition))})
+	}
+}
+
+// allowedTransition returns the transition of this number; without auto_leave, the explicit one.
+func (s *server) allowedTransition(number uint64) pb.ConfChangeTransition {
+	return choose(s.autoLeaves, pb.ConfChangeTransition(number), pb.ConfChangeTransitionJointExplicit)
+}
+
 // proposeChange proposes a change, if there is one. The library decides whether it may begin now,
 // and appends an empty entry if not. With DisableConfChangeValidation, the application decides.
 func (s *server) proposeChange(change pb.ConfChangeI) {
@@ -62,7 +94,7 @@ func (s *server) proposeChange(change pb.ConfChangeI) {
 func (s *server) isValid(change pb.ConfChangeI) bool {
 	isPending := func(entry pbEntry) bool { return isChange(entry) || get(entry.Term) < s.current.term }
 	isJoint, leaves := len(s.lastMembers().Outgoing) > 0, len(change.AsV2().Changes) == 0
-	return s.leads() && isJoint == leaves && !slices.ContainsFunc(s.entriesAfter(s.current.applied), isPending)
+	return s.leads() && isJoint == leaves && !entersEmpty(change) && !slices.ContainsFunc(s.entriesAfter(s.current.applied), isPending)
 }
 
 // lastMembers returns the last configuration in the log.
@@ -123,7 +155,7 @@ var changeTypes = []pb.ConfChangeType{
 
 // membersAfter returns the members after a change. An empty change ends a joint configuration.
 func membersAfter(m Members, change pb.ConfChangeI) Members {
-	if cancels(m, change) {
+	if cancels(m, change) || entersEmpty(change) && len(m.Outgoing) > 0 { // the second has no valid result
 		return m
 	}
 	next := choose(entersJoint(change), m.EnterJoint(), m.LeaveJoint())
@@ -167,6 +199,10 @@ func quorumIndex(m Members, indexOf func(id uint64) uint64) (highest uint64) {
 
 func entersJoint(change pb.ConfChangeI) bool {
 	return get(change.AsV2().Transition) != pb.ConfChangeTransitionAuto || len(change.AsV2().Changes) > 1
+}
+
+func entersEmpty(change pb.ConfChangeI) bool {
+	return entersJoint(change) && len(change.AsV2().Changes) == 0
 }
 
 func isChange(entry pbEntry) bool { return get(entry.Type) != pb.EntryNormal }

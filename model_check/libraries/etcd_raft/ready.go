@@ -19,6 +19,9 @@ import (
 // write is a Ready or a MsgStorageAppend that waits for the disk.
 type write struct {
 	update
+	// parts are the states of the disk within the write, of which it has passed the first `done`.
+	parts    []partialWrite
+	done     int
 	mustSync bool
 	// isPause marks an empty write, before whose end the application takes no Ready.
 	isPause bool
@@ -97,10 +100,7 @@ func (s *server) queue(ready raft.Ready) {
 	if s.sendsEarly && s.monitor.soft.RaftState == raft.StateLeader {
 		s.out.Messages, w.messages = append(s.out.Messages, w.messages...), []Message{}
 	}
-	if s.splitsSnapshot && !raft.IsEmptySnap(w.snapshot) {
-		s.writes = append(s.writes, write{update: update{snapshot: w.snapshot}, mustSync: true, messages: []Message{}})
-		w.update = update{hard: w.hard, entries: w.entries}
-	}
+	w.parts = s.partsOf(w.update)
 	s.writes = append(s.writes, w)
 }
 
@@ -130,7 +130,10 @@ func (s *server) writeFor(m pbMessage) write {
 	u := update{hard, snapshotIn(m), slices.Clip(m.Entries)}
 	responses := slices.Clip(responsesIn(m))
 	isCommitAlone := len(responses) == 0 && get(m.Term) == s.durable.Term && voteIn(m) == s.durable.Vote
-	return write{update: u, mustSync: !u.isEmpty() && !(s.skipsSyncs && isCommitAlone), checksum: checksum(m.Entries),
+	if s.losesUnsynced && len(responses) == 0 {
+		u.hard = pass[pb.HardState](nil)
+	}
+	return write{update: u, parts: s.partsOf(u), mustSync: !u.isEmpty() && !(s.skipsSyncs && isCommitAlone), checksum: checksum(m.Entries),
 		messages: s.encodeAll(responses, nil), responses: responses}
 }
 
@@ -175,7 +178,7 @@ func (s *server) completeWrite() {
 	s.written = s.written.with(w.update)
 	s.readBack(w.lastKept())
 	if w.mustSync || len(w.responses) > 0 {
-		s.durable = s.written
+		s.sync()
 	}
 	s.out.Messages = append(s.out.Messages, w.messages...)
 	if w.ready != nil {
@@ -207,8 +210,8 @@ func (s *server) applyAll() {
 func (s *server) applyNext() {
 	m := s.applyQueue[0]
 	s.applyQueue = s.applyQueue[1:]
-	if s.overtaken > 0 {
-		s.overtaken--
+	if len(s.overtaken) > 0 {
+		s.out.Applied, s.overtaken = append(s.out.Applied, s.overtaken[0]...), s.overtaken[1:]
 	} else {
 		s.apply(m.Entries)
 	}

@@ -34,6 +34,8 @@ type settings struct {
 	usesNode, bootstraps, hasSlowDisk, usesChangeV1, forgetsLeader  bool
 	sendsEarly, advancesEarly, defersChanges, skipsSyncs            bool
 	hasShortReads, snapshotOvertakes, snapshotsLate, splitsSnapshot bool
+	splitsWrites, splitsAppends, storesSnapshotLast                 bool
+	hasUnorderedThreads, losesUnsynced                              bool
 	// hasWorkarounds is whether the application does more than the library's documentation asks for;
 	// see routeAsync and applyChange.
 	hasWorkarounds bool
@@ -44,6 +46,7 @@ const (
 	often    = "true true true false"
 	half     = "true false"
 	seldom   = "true false false false"
+	rarely   = seldom + " false false false false"
 )
 
 // newSettings returns the settings of the options' server, or an error for an invalid option.
@@ -77,7 +80,7 @@ func (s *settings) readModes(o *options) {
 	o.isOn(setting{option: "disable_proposal_forwarding", name: "DisableProposalForwarding", draw: seldom, fixed: "false false false true"})
 	s.stepsDown = o.isOn(setting{option: "step_down_on_removal", name: "StepDownOnRemoval", draw: half, fixed: "false true"})
 	s.disablesValidation = o.isOn(setting{option: "disable_conf_change_validation", name: "DisableConfChangeValidation",
-		draw: seldom + " false false false false", isShared: true})
+		draw: rarely, isShared: true})
 	s.hasLeases = read(o, setting{option: "read_only_option", name: "ReadOnlyOption", standard: "ReadOnlySafe", isShared: true},
 		"ReadOnlySafe or ReadOnlyLeaseBased", parseReadOnlyOption) == raft.ReadOnlyLeaseBased
 }
@@ -119,9 +122,17 @@ func (s *settings) readChoices(o *options) {
 	s.advancesEarly = o.isOn(setting{option: "early_advance", about: "Advance before commands are applied", draw: seldom, etcd: "true"})
 	s.hasShortReads = o.isOn(setting{option: "short_reads", about: "the Storage counts entries at twice their size", draw: seldom})
 	s.snapshotsLate = o.isOn(setting{option: "late_snapshots", about: "the stored snapshot names new members only after a failed attempt", draw: seldom})
-	// With these two, the application neglects a duty, so they are not drawn.
+	// The findings of these two would end most runs, so they are not drawn.
 	s.defersChanges = o.isOn(setting{option: "advance_before_changes", about: "Advance even before changes are applied"})
-	s.splitsSnapshot = o.isOn(setting{option: "split_snapshot_write", about: "a snapshot is stored before its HardState"})
+	s.losesUnsynced = o.isOn(setting{option: "unsynced_hard_state", about: "a HardState without responses never becomes durable", isMissing: isBefore36})
+
+	s.splitsWrites = o.isOn(setting{option: "split_writes", about: "a crash can come between the entries and their HardState",
+		draw: seldom, isShared: true}) && s.hasSlowDisk
+	s.splitsAppends = o.isOn(setting{option: "partial_appends", about: "with split_writes, also after a truncation, and between entries", draw: half})
+	s.storesSnapshotLast = o.isOn(setting{option: "snapshot_last", about: "with split_writes, a snapshot is stored after its HardState", draw: seldom})
+	s.splitsSnapshot = o.isOn(setting{option: "split_snapshot_write", about: "a snapshot is stored before its HardState", draw: rarely})
+	s.hasUnorderedThreads = o.isOn(setting{option: "unordered_threads", about: "with AsyncStorageWrites, the apply thread ignores snapshots",
+		draw: seldom, isMissing: isBefore36}) && s.isAsync
 
 	s.forgetsLeader = o.isOn(setting{option: "forget_leader", about: "ForgetLeader ends a follower's contact",
 		draw: seldom, fixed: "false false true", isMissing: !hasForgetLeader})
@@ -163,6 +174,7 @@ func (s *settings) declarations(hasPreVote bool) Adapter {
 	declare(true, "", "resends_snapshots answers_every_read no_unknown_fetches")
 	declare(s.hasSlowDisk, "", "disk apply_turn")
 	declare(s.hasSlowDisk && !isBefore36, "", "sole_voter_waits")
+	declare(s.splitsWrites, "", "split_writes")
 	declare(hasPreVote, "pre_vote", "")
 	declare(s.config.CheckQuorum, "sticky check_quorum", "contact_lost quorum_check in_contact")
 	declare(s.hasTransfer, "transfer", "transfer transfer_timeout transferee")

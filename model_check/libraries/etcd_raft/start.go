@@ -44,6 +44,14 @@ func newServer(settings *settings, voters []uint64, snapshot Position) *server {
 // restart discards the volatile state, and starts a new node from the disk.
 func (s *server) restart() { s.start(nil) }
 
+// restartWithMachine is restart for an application whose state machine has reached its own disk.
+func (s *server) restartWithMachine() {
+	if s.machine.applied > s.durable.snapshot.applied {
+		s.durable.snapshot = s.machine
+	}
+	s.restart()
+}
+
 // start starts a node from the disk, and bootstraps it if there are peers.
 func (s *server) start(peers []raft.Peer) {
 	s.volatile = volatile{storage: s.durable.load(), written: s.durable, stable: s.durable.View(), machine: s.durable.snapshot,

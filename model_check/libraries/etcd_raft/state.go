@@ -51,11 +51,18 @@ func (s *server) inMemory() logView { return s.unstable().logAfter(s.stable) }
 func (s *server) describeDisk(inMemory Stored) *Disk {
 	disk := &Disk{Durable: s.durable.View().Report(s.durable.Term, s.durable.Vote, s.hasMembership), Writes: []Write{}}
 	log, term, vote := s.written.View(), s.written.Term, s.written.Vote
-	for _, w := range s.writes {
-		if log = w.logAfter(log); !raft.IsEmptyHardState(w.hard) {
-			term, vote = get(w.hard.Term), get(w.hard.Vote)
+	add := func(after logView, hard pbHardState, messages []Message) {
+		if !raft.IsEmptyHardState(hard) {
+			term, vote = get(hard.Term), get(hard.Vote)
 		}
-		disk.Writes = append(disk.Writes, Write{Durable: log.Report(term, vote, s.hasMembership), Messages: w.messages})
+		disk.Writes = append(disk.Writes, Write{Durable: after.Report(term, vote, s.hasMembership), Messages: messages})
+	}
+	for _, w := range s.writes {
+		for _, part := range w.parts[w.done:] {
+			add(part.logAfter(log.Truncated(part.kept)), part.hard, []Message{})
+		}
+		log = w.logAfter(log)
+		add(log, w.hard, w.messages)
 	}
 	if s.isBusy() { // all that the node does until then becomes one more write
 		messages := s.nextMessages()

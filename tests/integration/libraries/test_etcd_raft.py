@@ -130,6 +130,8 @@ def test_a_wrong_option_is_named(options: dict[str, str]) -> None:
         (NEW, "removed-leader-gives-a-read-index", "READ-REPLY", "READ-REPLY"),
         (NEW, "sole-voter-reads", "LinearizableReads", "READ-OWN-TERM"),
         (NEW, "lease-read", "LinearizableReads", "LEASE-GRANT"),
+        (NEW, "entries-without-commit", "LeaderCompleteness", "MEMBERS-KNOWN-COMMITTED"),
+        (NEW, "hard-state-over-old-entries", "StateMachineSafety", "COMMIT-CONFIRMED"),
         (OLD, "repeated-read", "LinearizableReads", "READ-CONFIRMED"),
     ],
 )
@@ -159,14 +161,14 @@ def test_a_remedy_removes_the_finding(name: str, option: str, verdict: str) -> N
 
 
 @pytest.mark.parametrize(
-    ("library", "api", "fixed"), [(NEW, 0, ["TestRepeatedRead"]), (OLD, 1, [])]
+    ("library", "api", "fixed"), [(NEW, 0, ["TestRepeatedRead"]), (OLD, 1, ["TestUnknownField"])]
 )
 def test_the_bugs_show_without_raft_ref(library: str, api: int, fixed: list[str]) -> None:
     tests, choice = {path.name: path for path in FILES.glob("*_test.go")}, choose(library)
     with project(library, tests, api) as tools:
         tools.run("go", "mod", "edit", f"-require={choice.library.package}@v{choice.version}")
         printed = tools.run("go", "test", "-v", f"-skip={'|'.join(fixed)}", "api.go", *tests)
-    assert printed.count("--- PASS") == 8 - len(fixed)
+    assert printed.count("--- PASS") == 19 - len(fixed)
 
 
 def test_the_name_that_a_finding_prints_leads_to_its_option():

@@ -1,8 +1,9 @@
-// The grave bugs of etcd raft, without raft-ref. Each test passes if the library has the bug.
+// The bugs of etcd raft, without raft-ref. Each test passes if the library has the bug.
 
 package main
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -40,10 +41,7 @@ func TestChangeAfterSnapshot(t *testing.T) {
 	ok(s1.ProposeConfChange(changeV1(pb.ConfChangeAddLearnerNode, 1, nil)))
 	n.run(s1, s2)
 
-	n.inFlight = nil
-	_, err := s1.disk.CreateSnapshot(s1.Status().Applied, s1.conf, nil)
-	ok(err)
-	ok(s1.disk.Compact(s1.Status().Applied))
+	n.compact(s1)
 	s1.Tick()
 	n.run(s1, s3)
 	s3.applyStalls = false
@@ -130,11 +128,7 @@ func TestZeroMessageSize(t *testing.T) {
 	s1 := n.peers[0]
 	s1.config.MaxSizePerMsg = 0
 	s1.restart()
-	defer func() {
-		if cause, _ := recover().(string); !strings.Contains(cause, "not positive") {
-			t.Fatalf("the first commit ends with %q", cause)
-		}
-	}()
+	defer wantPanic(t, "not positive")
 	n.elect(s1)
 }
 
@@ -157,6 +151,92 @@ func TestMemberInALaterTerm(t *testing.T) {
 	wantCommands(t, s3)
 }
 
+func TestApplyAfterSnapshot(t *testing.T) {
+	n := newNetwork(3, raft.Config{AsyncStorageWrites: true})
+	s1, s2, s3 := n.peers[0], n.peers[1], n.peers[2]
+	n.elect(s1, s2, s3)
+	s3.applyStalls = true
+	n.propose("old", s1, s2, s3)
+	n.propose("new", s1, s2)
+	n.compact(s1)
+	s1.Tick()
+	n.run(s1, s3)
+	s3.applyStalls = false
+	n.run(s3)
+	wantCommands(t, s3, "old", "new", "old")
+}
+
+func TestEmptyChangeEntersJoint(t *testing.T) {
+	n := newNetwork(2, raft.Config{})
+	n.elect(n.peers...)
+	ok(n.peers[0].ProposeConfChange(jointDemotion(2, pb.ConfChangeTransitionJointExplicit)))
+	n.run(n.peers...)
+	ok(n.peers[0].ProposeConfChange(&pb.ConfChangeV2{Transition: set(pb.ConfChangeTransitionJointExplicit)}))
+	defer wantPanic(t, "already joint")
+	n.run(n.peers...)
+}
+
+func TestUnknownField(t *testing.T) {
+	s1, conf := newNetwork(1, raft.Config{}).peers[0], &pb.ConfState{}
+	ok(unmarshal([]byte{0x08, 1, 0xc0, 0x3e, 1}, conf)) // voter 1, and field 1000
+	stored := &pb.SnapshotMetadata{Index: set[uint64](2), Term: set[uint64](1), ConfState: pass(conf)}
+	s1.save(pass(&pb.HardState{Term: stored.Term, Commit: stored.Index}), pass(&pb.Snapshot{Metadata: pass(stored)}), nil)
+	defer wantPanic(t, "not equivalent")
+	s1.restart()
+}
+
+func TestAcknowledgesIndex0(t *testing.T) {
+	n := newNetwork(2, raft.Config{PreVote: true})
+	s1, s2 := n.peers[0], n.peers[1]
+	n.elect(s1, s2)
+	s1.Tick()
+	n.run(s1)
+	old := n.take(sent(pb.MsgHeartbeat, 2))
+	s1.restart()
+	ok(s1.Campaign())
+	n.runUntil(sent(pb.MsgApp, 2), s1, s2)
+	ok(s2.Step(old))
+	n.runUntil(sent(pb.MsgSnap, 2), s1, s2)
+}
+
+func TestReadInAJointOfOne(t *testing.T) {
+	n := newNetwork(2, raft.Config{})
+	s1 := n.peers[0]
+	n.elect(n.peers...)
+	ok(s1.ProposeConfChange(changeV1(pb.ConfChangeAddLearnerNode, 2, nil)))
+	n.run(n.peers...)
+	ok(s1.ProposeConfChange(jointDemotion(2, pb.ConfChangeTransitionJointExplicit)))
+	n.propose("alone", s1)
+	wantCommands(t, s1, "alone")
+	for range 10 * electionTick {
+		s1.ReadIndex([]byte("read"))
+		s1.Tick()
+		n.run(s1)
+	}
+	if len(s1.readIndex) > 0 {
+		t.Fatal("the read is answered")
+	}
+}
+
+func TestJointAfterAFailedTransfer(t *testing.T) {
+	n := newNetwork(3, raft.Config{})
+	s1, s2 := n.peers[0], n.peers[1]
+	n.elect(n.peers...)
+	ok(s1.ProposeConfChange(jointDemotion(3, pb.ConfChangeTransitionJointImplicit)))
+	s1.TransferLeader(3)
+	for range 10 * electionTick {
+		s1.Tick()
+		n.run(s1, s2)
+	}
+	if len(s1.conf.VotersOutgoing) == 0 || s1.Status().LeadTransferee != raft.None {
+		t.Fatal("the joint configuration is left, or the transfer still runs")
+	}
+}
+
+func jointDemotion(id uint64, transition pb.ConfChangeTransition) *pb.ConfChangeV2 {
+	return &pb.ConfChangeV2{Transition: set(transition), Changes: changeV1(pb.ConfChangeAddLearnerNode, id, nil).AsV2().Changes}
+}
+
 // elect lets the first of these peers campaign among them.
 func (n *network) elect(peers ...*peer) {
 	ok(peers[0].Campaign())
@@ -167,6 +247,21 @@ func (n *network) elect(peers ...*peer) {
 func (n *network) propose(command string, peers ...*peer) {
 	ok(peers[0].Propose([]byte(command)))
 	n.run(peers...)
+}
+
+// compact discards the applied entries of a peer, and the messages in flight.
+func (n *network) compact(p *peer) {
+	n.inFlight = nil
+	_, err := p.disk.CreateSnapshot(p.Status().Applied, p.conf, []byte(strings.Join(p.commands, " ")))
+	ok(err)
+	ok(p.disk.Compact(p.Status().Applied))
+}
+
+// wantPanic must be deferred.
+func wantPanic(t *testing.T, text string) {
+	if cause := fmt.Sprint(recover()); !strings.Contains(cause, text) {
+		t.Fatalf("the test ends with %q", cause)
+	}
 }
 
 func sent(kind pb.MessageType, to uint64) func(pbMessage) bool {

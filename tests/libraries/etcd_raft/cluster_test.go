@@ -7,6 +7,7 @@ import (
 	"io"
 	"log"
 	"slices"
+	"strings"
 
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -53,9 +54,17 @@ func newNetwork(size uint64, config raft.Config) *network {
 }
 
 // run lets these peers work and exchange messages until they are idle. Other messages stay in flight.
-func (n *network) run(peers ...*peer) {
+func (n *network) run(peers ...*peer) { n.runExcept(func(pbMessage) bool { return false }, peers) }
+
+// runUntil is run, but holds back the matching messages, and takes the first. There must be one.
+func (n *network) runUntil(matches func(pbMessage) bool, peers ...*peer) pbMessage {
+	n.runExcept(matches, peers)
+	return n.take(matches)
+}
+
+func (n *network) runExcept(isHeld func(pbMessage) bool, peers []*peer) {
 	isAmong := func(m pbMessage) bool {
-		return slices.Contains(peers, n.peers[get(m.From)-1]) && slices.Contains(peers, n.peers[get(m.To)-1])
+		return !isHeld(m) && slices.Contains(peers, n.peers[get(m.From)-1]) && slices.Contains(peers, n.peers[get(m.To)-1])
 	}
 	for {
 		for _, p := range peers {
@@ -136,6 +145,7 @@ func (p *peer) write() (responses []pbMessage) {
 func (p *peer) save(hard pbHardState, snapshot pbSnapshot, entries []pbEntry) {
 	if !raft.IsEmptySnap(snapshot) {
 		ok(p.disk.ApplySnapshot(snapshot))
+		p.commands = strings.Fields(string(snapshot.Data))
 	}
 	ok(p.disk.Append(entries))
 	if !raft.IsEmptyHardState(hard) {
@@ -154,6 +164,10 @@ func (p *peer) applyEntries(entries []pbEntry) {
 	for _, entry := range entries {
 		if get(entry.Type) == pb.EntryConfChange {
 			change := &pb.ConfChange{}
+			ok(unmarshal(entry.Data, change))
+			p.conf = p.ApplyConfChange(change)
+		} else if get(entry.Type) == pb.EntryConfChangeV2 {
+			change := &pb.ConfChangeV2{}
 			ok(unmarshal(entry.Data, change))
 			p.conf = p.ApplyConfChange(change)
 		} else if len(entry.Data) > 0 {

@@ -11,6 +11,7 @@ from model_check.libraries.catalogue import choose
 from model_check.libraries.known_bugs import known_bugs_of
 from model_check.libraries.processes import run_tool
 from model_check.libraries.release import temporary_project
+from tests.slow.etcd_raft import ATOMIC_SNAPSHOT_FLAGS
 from tests.support.edits import edited_release, read_edits
 from tests.support.libraries import played_on, report_on, run_on
 
@@ -53,7 +54,7 @@ def test_the_fixes_change_only_the_listed_tests_of_the_library(library, fixes, t
 def test_with_all_fixes_the_library_conforms(tmp_path):
     source = edited_release(NAME, tmp_path / "fixed", FIXES.values())
     options = "--source", source, "--depth=quick", "--coverage", tmp_path / "profile"
-    report = report_on(NAME, "conform", *options)
+    report = report_on(NAME, "conform", *options, *ATOMIC_SNAPSHOT_FLAGS)
     assert report["verdict"] == "conforms"
     assert report["code_coverage"]["covered"] >= 0.95 * report["code_coverage"]["total"]
 

@@ -18,6 +18,7 @@ from model_check.oracle.setup import ForeignSetup
 from model_check.oracle.simulation.search import SimulationSearch
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
+from tests.slow.etcd_raft import ATOMIC_SNAPSHOTS
 from tests.support.edits import edited_release, read_edits
 from tests.support.libraries import LIBRARIES, adapter_command, played_on
 
@@ -25,7 +26,14 @@ NAME = "etcd-raft"
 MUTANTS = read_edits(NAME, "mutants.toml")
 TIMER_BUGS = read_edits(NAME, "timers.toml")
 TIMING = read_edits(NAME, "timing.toml")
-BROKEN_IN_THE_RELEASE = {"status-auto-leave", "conf-state-not-nil"}
+BROKEN_IN_THE_RELEASE = {
+    "status-auto-leave",
+    "conf-state-not-nil",
+    "unknown-fields",
+    "empty-acknowledgement",
+    "joint-of-one",
+    "leaves-joint",
+}
 EVERY_CALL = LIBRARIES / "etcd_raft/every-call.txt"
 LATE_READY = LIBRARIES / "etcd_raft/late-ready.txt"
 OTHER_RUNS = {
@@ -68,7 +76,9 @@ def retimed(tmp_path_factory) -> tuple[str, ...]:
 
 def setup_of(command):
     return ForeignSetup(
-        adapter=Adapter(command=command, servers=4, voters=3, step_timeout=60),
+        adapter=Adapter(
+            command=command, servers=4, voters=3, options=ATOMIC_SNAPSHOTS, step_timeout=60
+        ),
         space=Setup(bounds=Bounds(servers=4, voters=3), rules=True),
         profile=first_profile(None, choose(NAME)),
     )

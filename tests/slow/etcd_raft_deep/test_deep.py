@@ -2,9 +2,10 @@
 
 import pytest
 
+from tests.slow.etcd_raft import ATOMIC_SNAPSHOT_FLAGS
 from tests.support.deep import SEEDS, assert_conforms_with_all_fixes
 
 
 @pytest.mark.parametrize("seed", SEEDS)
 def test_the_fixed_library_conforms(seed, tmp_path):
-    assert_conforms_with_all_fixes("etcd-raft", seed, tmp_path)
+    assert_conforms_with_all_fixes("etcd-raft", seed, tmp_path, *ATOMIC_SNAPSHOT_FLAGS)
