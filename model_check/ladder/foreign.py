@@ -56,6 +56,7 @@ from model_check.oracle.wire.messages import ForeignMessage
 from model_check.raft.age import age_of
 from model_check.raft.bounds import ASYNC_DISK, Bounds
 from raft_ref import ContactLost, NodeState
+from raft_ref.entry import CLASS_ADAPTER
 from spec.milestones import RaftMilestone, reachable_milestones
 from spec.monitor.checker import RuleChecker
 from spec.monitor.profiles import Profile
@@ -85,6 +86,7 @@ class ForeignSubject(Subject[Finding]):
         self.features = self.given.features.union([ASYNC_DISK] if self._has_disk else [])
         self.simulates = can_simulate(self.init, self.given.space)
         self.fixed_servers = self.init.fixed_servers
+        self.stops_at_harmless = CLASS_ADAPTER in self.given.adapter.command  # in a unit test
         if NO_MESSAGE in self.tested.shortfalls:
             self.why_unsearchable = (
                 f"nothing was searched, since in the self-test {NO_MESSAGE}, and its reply must "

@@ -73,6 +73,8 @@ class Subject(ABC, Generic[CounterexampleT]):
     """Whether its adapter takes random runs by itself; see `model_check.oracle.simulation`."""
     fixed_servers: int | None = None
     """The only number of servers with which it may be started; None for any."""
+    stops_at_harmless: bool = False
+    """Whether ``stop_at_first`` also ends the check at once at a finding that risks no data."""
     why_unsearchable: str | None = None
     """The reason why no search could test it, if that is known beforehand."""
     network: NetworkName = "replayable"
@@ -336,7 +338,8 @@ class Subject(ABC, Generic[CounterexampleT]):
                     findings += new
                     known = known.union(*(finding.labels for finding in last.findings))
                     unsafe = (finding for finding in new if not finding.is_safe)
-                    is_found = stop_at_first and not all(map(self.accepts, unsafe))
+                    ending = new if self.stops_at_harmless else unsafe
+                    is_found = stop_at_first and not all(map(self.accepts, ending))
                     if is_found or last.has_gone_on or not new:
                         break
                     deadline.check()

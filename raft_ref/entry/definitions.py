@@ -52,9 +52,9 @@ def definitions(server: type) -> Definitions:
         if file and not is_library(file):
             found.files.append(file)
             add(name, module)
-    for name in dir(server):  # a test may override what the class inherits
-        if not name.startswith("__"):
-            found.code[f"{server.__name__}.{name}"] = _described(getattr(server, name, None))
+    # A test may also override what the class inherits.
+    for name in (name for name in dir(server) if not name.startswith("__")):
+        found.code[f"{server.__name__}.{name}"] = _described(getattr(server, name, None))
     return found
 
 

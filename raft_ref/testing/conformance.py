@@ -66,10 +66,12 @@ def assert_conforms(
     chosen = SESSION_OPTIONS | {name: value for name, value in given.items() if value is not None}
     words = [f"--{name}={value}" for name, value in chosen.items()]
     words += [f"--option={name}={value}" for name, value in option_pairs(options or {})]
+    if fail_on in (None, "any"):  # or the first finding might be one that is tolerated
+        words.append("--stop-at-first")
     words += ["--", *class_command(server)]
     with TemporaryDirectory(prefix="raft-ref-") as folder:
         schedule = Path(folder, "run.json")
-        done = run_command("conform", "--stop-at-first", f"--save-schedule={schedule}", *words)
+        done = run_command("conform", f"--save-schedule={schedule}", *words)
         failure = _traceback_in(schedule)
     # pytest puts an "E" before each line, so only a command of one line can be copied.
     answer = re.sub(r" \\\n +", " ", done.stdout)
