@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import re
 import shutil
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -65,7 +66,7 @@ _APPLICABLE = frozenset(
     }
 )
 """The parameters of ``raft-ref conform`` that apply to such a library. All others are refused."""
-_LARGEST_SEED = 1 << 62
+_LARGEST_SEED = (1 << 63) - 1
 
 
 class _Options(Protocol):
@@ -162,17 +163,21 @@ def _annotate(report: ThreadedReport, texts: Sequence[str], *, err: bool) -> Non
             click.echo(line, err=err)
 
 
-def replay_threads(library: LibraryChoice, name: str, sinks: Sinks) -> int:
-    """Show a run of the known bug of this ``name``, and return the exit code.
+def replay_threads(
+    library: LibraryChoice, name: str, sinks: Sinks, options: Iterable[tuple[str, str]] = ()
+) -> int:
+    """Show a run of the known bug of this ``name``, or that of a seed, and return the exit code.
 
     The bug's recorded seed is tried first. An edit of the library changes the run of a seed, so
     further runs follow if need be.
     """
+    if re.fullmatch("[0-9]{1,19}", name) and int(name) <= _LARGEST_SEED:
+        return _replay_seed(library, int(name), sinks, dict(options))
     bugs = {bug.name: bug for bug in known_bugs_of(library.library)}
     if (bug := bugs.get(name)) is None:
         raise click.UsageError(
-            f"{library.name} owns its threads, so it takes no schedule: give the --seed of a run "
-            f"to raft-ref conform, or replay one of the known bugs {', '.join(bugs)}"
+            f"{library.name} owns its threads, so it takes no schedule: give the seed of a run, "
+            f"or one of the known bugs {', '.join(bugs)}"
         )
     _require_applicable(library)
     refuse(given("baseline_path", "adapter_options"), f"does not apply to a replay of {name}")
@@ -193,6 +198,25 @@ def replay_threads(library: LibraryChoice, name: str, sinks: Sinks) -> int:
     if write_json(report, sinks.json_path):
         show_lines(partial(threaded_answer, report, outcome), threaded_lines(report, outcome))
     return exit_code(is_wrong=bool(outcome.causes), is_unfinished=not outcome.causes)
+
+
+def _replay_seed(library: LibraryChoice, seed: int, sinks: Sinks, options: dict[str, str]) -> int:
+    """Show the one run of ``seed`` in full, and return the exit code."""
+    _require_applicable(library)
+    refuse(given("baseline_path"), "does not apply to the replay of a seed")
+    require_writable(sinks.json_path)
+    plan = ThreadedPlan(
+        harness=Path(library_command(library)[0]),
+        unusual=frozenset(library.library.unusual_conditions),
+        runs=1,
+        seed=seed,
+        options=options,
+    )
+    outcome = _carried_out(plan, library, Deadline())
+    report = threaded_report(outcome, library)
+    if write_json(report, sinks.json_path):
+        click.echo("\n".join(threaded_lines(report, outcome)))
+    return exit_code(is_wrong=bool(report.causes), is_unfinished=report.verdict == "inconclusive")
 
 
 def _carried_out(plan: ThreadedPlan, library: LibraryChoice, deadline: Deadline) -> ThreadedOutcome:

@@ -135,6 +135,7 @@ def conform_replay_command(
     one in the schedule. If the run has several findings, the saved one is shown.
 
     With --library, FILE may also be the name of a known bug; --library list -v has the names.
+    For hashicorp-raft, it may be the seed of a run.
 
     Exit codes: 0 it no longer violates anything, 1 it still does, 2 usage error, 3 the adapter
     failed, 4 inconclusive: the implementation does not take the run to its end.
@@ -143,7 +144,7 @@ def conform_replay_command(
     if library is not None and library.library.has_threads:
         from model_check.cli.conform_threads import replay_threads  # few replays need it
 
-        return replay_threads(library, str(path), sinks)
+        return replay_threads(library, str(path), sinks, judged.adapter.adapter_options)
     known = BaselineOptions(baseline_path=baseline_path, update_baseline=False).read(
         library, sinks.json_path, sinks.html_path
     )

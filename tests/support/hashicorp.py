@@ -13,10 +13,10 @@ RELEASE = f"{NAME}@{VERSION}"
 FIXES = read_edits(NAME)
 MUTANTS = read_edits(NAME, "mutants.toml")
 BROKEN_PROMISES = read_edits(NAME, "broken_promises.toml")
+BROKEN_PARTS = read_edits(NAME, "broken_parts.toml")
 
 
 def edited_copy(directory: Path, names: Iterable[str]) -> Path:
     """Write the release to ``directory``, with these fixes and mutants."""
-    return edited_release(
-        RELEASE, directory, ((MUTANTS | BROKEN_PROMISES | FIXES)[name] for name in names)
-    )
+    edits = MUTANTS | BROKEN_PROMISES | BROKEN_PARTS | FIXES
+    return edited_release(RELEASE, directory, (edits[name] for name in names))

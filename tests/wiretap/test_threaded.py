@@ -15,6 +15,7 @@ from model_check.findings.baseline_file import read_baseline
 from model_check.findings.rates import max_rate
 from model_check.kernel.deadline import Deadline
 from model_check.wiretap.threaded import plan
+from model_check.wiretap.threaded.against import ThreadedBase
 from model_check.wiretap.threaded.causes import FindingTally
 from spec import formats
 from tests.support.answers import flat, replay_in
@@ -129,6 +130,36 @@ def test_a_finding_names_its_settings_and_replays_with_its_options(harness, answ
     text = answer(1, f"{CONFORM} --option batch=true")
     assert "with BatchApplyCh=true" in flat(text)
     assert "--option=batch=true" in replay_in(text)
+
+
+def limit():
+    texts = dict.fromkeys(["fault", "outcome", "mechanism", "cure"], "some words")
+    return "finding", {**finding("Progress", "limit/hung")[1], "limit": {"name": "hung", **texts}}
+
+
+def test_a_limit_of_availability_passes_and_replays(checked, answer, capsys):
+    report = checked(0, given(), given(limit()), options="--option batch=true")
+    (found,) = report["availability_limits"]
+    assert "can stall" in answer(0, CONFORM)
+    assert found["replay"].endswith("--option=batch=true")
+    assert run(shlex.split(found["replay"])[1:]) == 0
+    assert "limit of availability: hung" in capsys.readouterr().out
+
+
+def test_a_limit_hides_no_later_finding(checked):
+    assert names(checked(1, given(limit(), finding("COMMIT-STABLE", line=9)))) == ["COMMIT-STABLE"]
+
+
+@pytest.mark.parametrize("base_stalls", [False, True])
+def test_a_limit_fails_only_if_the_base_makes_progress(base_stalls, tmp_path):
+    stalling = recorded_program(tmp_path / "stalling", {"other": given(limit())})
+    base = ThreadedBase("base", stalling if base_stalls else recorded_program(tmp_path / "b", {}))
+    runs = plan.ThreadedPlan(
+        harness=stalling, unusual=frozenset(), runs=2, base=base, keep=tmp_path
+    )
+    outcome = plan.carry_out(runs, Deadline())
+    assert (len(outcome.causes), len(outcome.limits)) == (not base_stalls, base_stalls)
+    assert not outcome.old
 
 
 def test_refused_options_are_an_error(harness, capsys):

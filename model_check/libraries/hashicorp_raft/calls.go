@@ -72,7 +72,7 @@ func (node *life) enter(site string, least time.Duration, act func()) {
 		least += node.units(0.5, 4)
 	}
 	node.isNewInRole = false
-	if delay := least + drawPause() + node.provoke(site); delay > 0 && !node.isDown {
+	if delay := least + drawPause() + node.provoke(site) + node.raceShutdownAt(site); delay > 0 && !node.isDown {
 		node.delayed++
 		node.disturb(delay)
 		mu.Unlock()
@@ -82,10 +82,11 @@ func (node *life) enter(site string, least time.Duration, act func()) {
 		node.observe()
 		node.observeSoon()
 	}
-	isDown := node.isDown
-	if !isDown {
+	if !node.isDown {
+		node.checkUntouched(site)
 		act()
 	}
+	isDown := node.isDown
 	mu.Unlock()
 	if isDown {
 		park()
@@ -133,7 +134,11 @@ func (node *life) read(site string, act func()) (err error) {
 // write is enter for a call that changes the disk. It adds latency, and may crash the server first.
 func (node *life) write(site string, act func()) {
 	var latency time.Duration
+	node.awaitDisk(site)
 	locked(func() {
+		if node.wroteAt.Equal(time.Now()) {
+			node.splits(node.wrote + ", " + site)
+		}
 		if chance(node.local.stall) {
 			latency = node.units(0.5, 3)
 		} else if node.hasSlowDisks {
@@ -143,14 +148,23 @@ func (node *life) write(site string, act func()) {
 			node.restart(node.server, node.units(0, pick(0, 2)))
 		}
 	})
-	node.enter(site, latency, act)
+	node.enter(site, latency, func() {
+		node.wrote, node.wroteAt = site, time.Now()
+		act()
+	})
 }
 
 // failure draws the error of a call of a store, mostly nil. An error is likeliest if the call
 // isPart of a larger step, which it leaves half done: an append after a truncation, for example.
 // The caller holds mu.
 func (node *life) failure(method string, isPart bool) error {
+	if node.lasting.fails && node.isOnFaultyDisk(method) {
+		return node.fail(method)
+	}
 	rate := node.local.failure
+	if node.avoidsKnownBugs && isPart && method == "StoreLogs" {
+		return nil
+	}
 	if node.hasStoreErrors && !node.isFaultFree && isPart || node.isRecovering {
 		rate = 0.15
 	}
@@ -160,8 +174,13 @@ func (node *life) failure(method string, isPart bool) error {
 	for count := pick(0, 3); count > 0 && !node.isRecovering; count-- { // further requests overtake the refusal
 		time.AfterFunc(between(0, 3*time.Millisecond), func() { locked(func() { node.propose(1) }) })
 	}
+	return node.fail(method)
+}
+
+// fail notes and returns an injected error.
+func (node *life) fail(method string) error {
 	noteCondition("store error")
-	node.remember("failure", "gets an error from %s", method)
+	node.remember("failure", "gets an error from its call for %s", method)
 	node.failures++
 	node.disturb(0)
 	return errDisk

@@ -167,6 +167,9 @@ func (node *life) checkApplied(log *raft.Log, after uint64) {
 	case applied != nil && applied.command != commandOf(log):
 		node.report("StateMachineSafety", "applies-other-command", "applies a command at %v that is not the stored one", positionOf(log))
 	case applied != nil && applied.previous.lastCommand != after:
+		if after < applied.previous.lastCommand {
+			node.noteSkip()
+		}
 		node.report("StateMachineOrder", "applies-out-of-order", "applies the command at index %d after that at index %d", log.Index, after)
 	}
 	node.noteApplied(string(log.Data))
@@ -190,6 +193,7 @@ func (node *life) checkSnapshot(taken *snapshot) {
 	}
 	node.classifySnapshot(pos, taken.isLocal)
 	if inside.Index != last.lastCommand {
+		node.noteSkip()
 		node.report("SNAPSHOT-APPLIED", "snapshot-last-command", "stores a snapshot up to %v whose last command is that at index %d", pos, inside.Index)
 	}
 	if members := describe(taken.meta.Configuration); members != describe(last.members) {

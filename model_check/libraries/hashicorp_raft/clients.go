@@ -114,8 +114,13 @@ func (node *life) flood() {
 	}
 	gap := time.Duration(pick(0, 12)) * time.Millisecond // with a gap, each is a batch of its own
 	node.hasFlooded, node.machine.stalledUntil = true, time.Now().Add(floodSize*gap+unit)
+	node.burst(floodSize, gap)
+}
+
+// burst begins count writes that are no part of the history.
+func (node *life) burst(count int, gap time.Duration) {
 	go func() {
-		for range floodSize {
+		for range count {
 			go node.apply("z=", unit)
 			time.Sleep(gap)
 		}
@@ -141,8 +146,19 @@ func (node *life) apply(command string, timeout time.Duration) (raft.ApplyFuture
 
 func (node *life) barrier() error {
 	timeout := node.drawTimeout()
-	_, err := ask(node, "Barrier", timeout, func() raft.Future { return node.raft.Barrier(timeout) })
+	future, err := ask(node, "Barrier", timeout, func() raft.Future { return node.raft.Barrier(timeout) })
+	if indexed, hasIndex := future.(raft.IndexFuture); err == nil && hasIndex && node.scenario != undirected {
+		locked(func() { node.checkBarrier(indexed.Index()) })
+	}
 	return err
+}
+
+// checkBarrier checks that the state machine has all commands before a Barrier that has succeeded.
+func (node *life) checkBarrier(index uint64) {
+	if !node.isDown && index < uint64(len(node.committed)) && node.machine.Index < node.committed[index].lastCommand {
+		node.noteSkip()
+		node.report("ClientAnswers", "early-barrier", "completes Barrier without the command at index %d", node.committed[index].lastCommand)
+	}
 }
 
 // drawTimeout returns the timeout of a call; 0 stands for none.

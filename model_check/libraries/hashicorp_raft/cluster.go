@@ -26,6 +26,9 @@ type cluster struct {
 	lives       []*life // by server: its latest life
 	disks       []*disk
 	local       localFaults
+	lasting     lastingFault
+	race        *shutdownRace
+	favourite   favourite
 	isFaultFree bool // whether the faults have ended
 	isRewritten bool // whether Restore or RecoverCluster has put the rules of Raft out of force
 	visits      map[callSite]int
@@ -261,7 +264,7 @@ func (node *life) crash(downtime time.Duration) {
 // startAgain begins the server's next life, as soon as it need not stay down.
 func (node *life) startAgain() {
 	var waits bool
-	if locked(func() { waits = node.staysDown() }); waits {
+	if locked(func() { waits = node.staysDown() || node.lasting.fails && node.isOnFaultyDisk(termKey) }); waits {
 		time.AfterFunc(unit, node.startAgain)
 	} else {
 		node.start(node.server, raft.Configuration{})

@@ -103,5 +103,8 @@ func (node *life) noteFinding(name, key string, fields map[string]any, format st
 	}
 	fields["key"], fields["line"], fields["steps"] = key, lines, steps
 	fields["summary"], fields["format"] = who+fmt.Sprintf(format, values...), "server %d "+format
+	if fault := node.lasting.text; fault != "" && name == progress {
+		fields["summary"] = fmt.Sprintf("%v, while %v", fields["summary"], fault)
+	}
 	note("finding", asJSON(fields))
 }

@@ -115,6 +115,7 @@ func (node *life) shutDown(downtime time.Duration) {
 	}
 	locked(func() {
 		node.checkAbandoned()
+		node.checkExited()
 		node.crash(downtime)
 	})
 }

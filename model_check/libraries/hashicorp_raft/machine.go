@@ -134,6 +134,7 @@ func (m *machine) checkGivenBefore(next *entry) {
 	node := m.node
 	takesThem := node.machineKind != "FSM" && node.config.ProtocolVersion > 2 && !node.isRewritten
 	if takesThem && next != nil && next.previous.membersIndex > m.membersIndex {
+		node.noteSkip()
 		node.breaks(givesConfigurations, "missing", "does not give its state machine the configuration at index %d", next.previous.membersIndex)
 	}
 }

@@ -9,6 +9,7 @@
 // README.md lists what is exercised and checked.
 //
 //	main.go       the faults and phases of a run; settings.go has its settings
+//	scenarios.go  directed runs: shutdowns.go, lasting.go, splits.go and parts.go
 //	cluster.go    the servers and their lives; calls.go has the faults at their calls
 //	transport.go  sends requests, and requests.go receives them; pipeline.go is the AppendPipeline
 //	disk.go       what survives a crash; stores.go and snapshots.go are the stores on it
@@ -35,6 +36,10 @@ var unit = time.Second
 // so that a bug of one feature does not hide the bugs of the others (Groce et al., "Swarm Testing",
 // 2012).
 type features struct {
+	scenario scenario
+	// avoidsKnownBugs: the run leaves out the faults that only the known races need. After such a race,
+	// nothing else in a run can be told from its consequences.
+	avoidsKnownBugs bool
 	// voters is the size of the initial configuration. spares counts the servers that may join
 	// later.
 	voters, spares int
@@ -97,15 +102,31 @@ func drawFeatures() features {
 	if f.hasChanges {
 		f.voters, f.spares = int(pick(1, 2, 3, 3, 3)), int(pick(1, 2, 2))
 	}
+	f.direct()
 	return f
 }
 
 func main() {
+	if setting("TIMEOUTS") != "" {
+		noteTimeouts()
+		return
+	}
 	rand.Seed(seed)               // for the library's timeouts
 	random.Seed(seed % (1 << 40)) // the higher bits vary only the schedule
 	f := drawFeatures()
-	c := newCluster(f, drawSettings(f.preset, f.hasSnapshots))
+	c := newCluster(f, drawSettings(f))
 	random.Seed(seed)
+	if c.scenario == partsAlone {
+		c.checkParts()
+	} else {
+		c.runCluster()
+	}
+	note("done", "")
+	os.Exit(0)
+}
+
+// runCluster makes a run of the cluster. It returns with mu held, so that nothing more is recorded.
+func (c *cluster) runCluster() {
 	c.bootstrap()
 	go c.monitor()
 	for phase := 0; phase < c.phases && !isClosed(); phase++ {
@@ -113,19 +134,18 @@ func main() {
 	}
 	locked(func() {
 		c.heal()
-		c.isFaultFree, c.local = true, localFaults{}
+		c.isFaultFree, c.local, c.favourite = true, localFaults{}, favourite{}
 	})
-	isRecovered := c.recover()
+	isRecovered := c.finishScenario()
 	locked(c.noteHistory)
 	if isRecovered {
+		locked(func() { note("recovered", "") })
 		c.rewriteHistory()
 	}
 	mu.Lock()
 	if isRecovered && chance(0.1) {
 		c.lives[0].checkContracts()
 	}
-	note("done", "")
-	os.Exit(0)
 }
 
 // phase runs the cluster for four to nine election timeouts, with newly drawn rates of faults,

@@ -93,6 +93,27 @@ func (node *life) callAll() {
 	if chance(0.5) {
 		node.askInvalid()
 	}
+	if node.scenario != undirected && chance(0.5) {
+		node.askOdd()
+	}
+}
+
+// askOdd proposes a command that is empty, or comes with fields that ApplyLog must ignore. Its timeout
+// is negative, which stands for none.
+func (node *life) askOdd() {
+	log := raft.Log{}
+	if chance(0.5) {
+		log = raft.Log{Index: 1, Term: 99, Type: raft.LogBarrier, Data: []byte("z=")}
+	}
+	node.begin(func() error {
+		future, err := ask(node, "Apply", 0, func() raft.ApplyFuture { return node.raft.ApplyLog(log, -unit) })
+		locked(func() {
+			if err == nil && !node.isDown {
+				node.checkWritten(string(log.Data), future.Index(), future.Response())
+			}
+		})
+		return err
+	})
 }
 
 // askInvalid makes a request that must fail in any state.

@@ -97,7 +97,7 @@ var (
 	takesEntries = promise{"takes-entries", "minor", "raft.go, Raft.appendEntries; Figure 2 of the paper",
 		"A server accepts a request of the current leader if it has the previous entry."}
 	reportsErrors = promise{"rpc-errors", "minor", "transport.go, RPCResponse; config.go, ProtocolVersion and SnapshotVersion",
-		"The response to a request of an unsupported version, or to a snapshot that cannot be installed, has an error."}
+		"The response to a request of an unsupported version, or to a snapshot that cannot be installed, has an error. The sender gets its text."}
 	nonVoterWaits = promise{"non-voter-waits", "minor", "api.go, Raft.AddNonvoter and Raft.DemoteVoter",
 		"A non-voter takes no part in elections."}
 	stopsReplication = promise{"stops-replication", "minor", "replication.go, followerReplication.stopCh and Raft.replicateTo",
@@ -127,5 +127,25 @@ var (
 	snapshotResult = promise{"snapshot-result", "minor", "api.go, Raft.Snapshot",
 		"When Snapshot succeeds, its future opens a snapshot with all that was applied before the call."}
 	ownStores = promise{"own-stores", "safety", "log.go, LogStore; stable.go, StableStore; snapshot.go, SnapshotStore",
-		"LogCache and the in-memory stores return what was stored, and nothing else."}
+		"The library's own stores return what was stored, and nothing else."}
+)
+
+// The promises that only parts.go checks.
+var (
+	ownTransports = promise{"own-transports", "progress", "transport.go, Transport and AppendPipeline",
+		"The library's own transports deliver a request and its response unchanged, or return an error in time."}
+	transportSettings = promise{"transport-settings", "minor", "net_transport.go, NetworkTransportConfig",
+		"A NetworkTransport obeys its settings."}
+	closesConnections = promise{"closes-connections", "minor", "net_transport.go, MaxPool and CloseStreams; transport.go, WithClose",
+		"A NetworkTransport reuses up to MaxPool connections, and closes them on CloseStreams and Close."}
+	restoresState = promise{"restores-state", "safety", "api.go, NewRaft",
+		"NewRaft restores all stored state, or returns an error."}
+	starts = promise{"starts", "progress", "api.go, NewRaft, BootstrapCluster and GetConfiguration",
+		"NewRaft returns a running server, and a bootstrapped sole voter comes to lead."}
+	mixedVersions = promise{"mixed-versions", "progress", "config.go, ProtocolVersion and SnapshotVersion",
+		"Servers of neighbouring protocol versions work together, also with snapshots of version 0."}
+	pacesReplication = promise{"paces-replication", "minor", "commands.go, AppendEntriesResponse; replication.go, followerReplication",
+		"A leader sends new and missing entries at once, uses the hint LastLog, and backs off after failures."}
+	timeoutsVary = promise{"timeouts-vary", "minor", "util.go, randomTimeout; section 5.2 of the paper",
+		"Election timeouts differ between elections, and between processes."}
 )

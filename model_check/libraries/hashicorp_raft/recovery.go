@@ -25,13 +25,9 @@ const progress = "Progress"
 
 // recover checks one goal after the other, and reports whether all are reached.
 func (c *cluster) recover() bool {
-	isRecovered := c.surviveOutage() && c.awaitShutdowns() && c.catchUp() && c.keepLeader() && c.awaitOpenCalls() &&
+	return c.surviveOutage() && c.awaitShutdowns() && c.catchUp() && c.keepLeader() && c.awaitOpenCalls() &&
 		c.leadInTurn() && c.serveOtherCalls() && c.replaceLeader() &&
 		c.changeMember() && c.changeMember() && c.awaitOpenCalls() && c.restartAll()
-	if isRecovered {
-		locked(func() { note("recovered", "") })
-	}
-	return isRecovered
 }
 
 // await polls isReached under the global lock mu, and reports whether it became true. It calls

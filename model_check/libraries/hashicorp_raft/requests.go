@@ -61,6 +61,9 @@ func (node *life) handle(sent *exchange) any {
 	}
 	request, rpc := node.arrive(sent)
 	isFast := sent.method == heartbeat && node.hasFastPath && node.onHeartbeat != nil
+	if node.avoidsKnownBugs && !node.isStopping && (sent.term > node.term || node.role != raft.Follower || node.delayed > 0 && !node.lasting.hangs) {
+		isFast = false
+	}
 	if !isFast {
 		node.queued = append(node.queued, request)
 		node.requests <- rpc

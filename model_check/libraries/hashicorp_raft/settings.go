@@ -61,6 +61,11 @@ var options = []option{
 // snapshotOptions are drawn only for runs with snapshots.
 var snapshotOptions = []string{"trailing_logs", "snapshot_interval", "snapshot_threshold", "retained_snapshots"}
 
+// leavesOut reports whether the features keep an option at its default.
+func (f features) leavesOut(o option) bool {
+	return !f.hasSnapshots && slices.Contains(snapshotOptions, o.option) || f.avoidsKnownBugs && o.field == "RestoreCommittedLogs"
+}
+
 // settings holds the values of a run.
 type settings struct {
 	template                             raft.Config
@@ -79,8 +84,8 @@ type settings struct {
 // drawSettings returns the settings of the run, and notes them with their defaults.
 // The preset is "default", "vault", or empty for random values. The draws depend neither on the
 // user's options nor on the library's version.
-func drawSettings(preset string, hasSnapshots bool) settings {
-	pinned := pinnedOptions()
+func drawSettings(f features) settings {
+	preset, pinned := f.preset, pinnedOptions()
 	if named, isNamed := pinned["settings"]; isNamed {
 		preset = named
 	}
@@ -92,7 +97,7 @@ func drawSettings(preset string, hasSnapshots bool) settings {
 			value = given
 		} else if preset == "vault" && o.vault != "" {
 			value = o.vault
-		} else if preset != "" || value == "-" || !hasSnapshots && slices.Contains(snapshotOptions, o.option) {
+		} else if preset != "" || value == "-" || f.leavesOut(o) {
 			value = o.defaultValue()
 		}
 		if err := o.assign(config, value); err == nil {
@@ -230,6 +235,7 @@ func (node *life) drawConfig() raft.Config {
 	if chance(0.4) && node.hasSlowServers {
 		config.HeartbeatTimeout, config.ElectionTimeout, config.LeaderLeaseTimeout = slowness*unit, slowness*unit, unit
 	}
+	node.skewClock(&config)
 	if node.tracksCommits && node.disk.commit > 0 {
 		noteCondition("stored commit index")
 	}

@@ -22,6 +22,8 @@ var errNotFound = errors.New("not found")
 // lastWrites describes a server's latest writes, so that a fault can be aimed between two that
 // belong together. Such writes follow each other at the same virtual time.
 type lastWrites struct {
+	wrote           string // the site of its last write
+	wroteAt         time.Time
 	deletedAt       time.Time // its last DeleteRange
 	storedAt        time.Time // its last write of a part of a vote
 	storedKey       string    // the key of that write
@@ -103,6 +105,9 @@ func (s logStore) StoreLogs(logs []*raft.Log) (err error) {
 			err = fmt.Errorf("index %d does not follow index %d", logs[0].Index, d.last)
 			return
 		}
+		if node.splitsAppend(logs) {
+			return
+		}
 		node.remember("StoreLogs", "stores the entries from index %d up to %v", logs[0].Index, positionOf(logs[len(logs)-1]))
 		for _, log := range logs {
 			node.checkStored(log)
@@ -133,7 +138,9 @@ func (s logStore) DeleteRange(first, last uint64) (err error) {
 		for index := max(first, d.first); index <= min(last, d.last); index++ {
 			node.checkDeleted(position{index, d.termAt(index)})
 		}
-		node.checkTrailing(last)
+		if node.checkTrailing(last); node.splitsDeletion(first, last) {
+			return
+		}
 		if last > d.base().index {
 			node.deletedAt = time.Now()
 		}
@@ -213,12 +220,18 @@ func (s stableStore) set(key string, value any, act func()) (err error) {
 		}
 	})
 	node.write(key, func() {
-		// The library panics on purpose if it cannot store a term. The second write of a vote takes
-		// effect even if it fails, since it would otherwise tear the vote as a crash does.
+		// The library panics on purpose if it cannot store a term. If the second write of a vote
+		// fails, it mostly takes effect, since it otherwise tears the vote as a crash does.
 		if key != termKey {
-			if err = node.failure("the write of "+key, false); err != nil && !node.isBetweenWrites {
+			mayTear := node.hasTornWrites && node.scenario != undirected
+			if err = node.failure(key, false); err != nil && (!node.isBetweenWrites || mayTear) {
+				if node.isBetweenWrites {
+					noteCondition("torn write")
+				}
 				node.lostVote = node.term
 				return
+			} else if err != nil && key == voteTermKey { // the library gives up before the candidate
+				noteCondition("torn write")
 			}
 		}
 		node.remember(key, "stores %s = %v", key, value)

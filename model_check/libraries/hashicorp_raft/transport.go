@@ -359,13 +359,19 @@ func (sent *exchange) deliverIn(c *cluster) func(flight) any {
 	return func(arrived flight) any {
 		var node *life
 		locked(func() {
-			if c.reaches(arrived) {
+			if c.reaches(arrived) && !c.lasting.isCut(arrived.from, arrived.to) && !c.favourite.blocks(arrived) {
 				node = c.lives[arrived.to]
 			}
 		})
 		if node == nil {
 			return nil
 		}
-		return node.handle(sent)
+		answer := node.handle(sent)
+		locked(func() {
+			if c.lasting.isCut(arrived.to, arrived.from) && !c.lasting.sparesReplies {
+				answer = nil
+			}
+		})
+		return answer
 	}
 }

@@ -6,7 +6,7 @@ event of a message or a server. The *notes* have a line ``KIND<tab>TEXT`` for ea
 the program itself, such as ``deadlock``, or ``done`` at the regular end.
 
 Most programs run in *virtual time*: the clock jumps ahead whenever all goroutines sleep. A
-goroutine that never sleeps stops that clock, so a watchdog checks that the wire keeps growing.
+goroutine that never sleeps stops that clock, so a watchdog checks that these files keep growing.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ from threading import Event
 from model_check.libraries.processes import kill_group
 
 STANDSTILL = 10.0
-"""Seconds without a new line of the wire, after which a virtual clock is taken to stand still."""
+"""Seconds without a new line in the files, after which a virtual clock is taken to stand still."""
 TEST_LIMIT = 150
 """The time limit for a test of the lab, in seconds on the test's own clock. The lab allows 120."""
 RUN_LIMIT = 400.0
@@ -156,7 +156,7 @@ def run_once(
         ) as process,
     ):
         try:
-            stopped_by = _watch(process, wire if program.is_virtual else None, printed, stop)
+            stopped_by = _watch(process, (wire, notes) if program.is_virtual else (), printed, stop)
         finally:
             kill_group(process)
     shutil.rmtree(directory, ignore_errors=True)
@@ -175,10 +175,12 @@ def run_once(
     )
 
 
-def _watch(process: subprocess.Popen[bytes], wire: Path | None, printed: Path, stop: Event) -> str:
+def _watch(
+    process: subprocess.Popen[bytes], records: tuple[Path, ...], printed: Path, stop: Event
+) -> str:
     """Wait for the process. Return the reason to kill it, or an empty text once it has ended.
 
-    ``wire`` is the file that must keep growing; None in real time.
+    One of the ``records`` must keep growing; there are none in real time.
     """
     began = last_growth = time.monotonic()
     size = 0
@@ -186,8 +188,8 @@ def _watch(process: subprocess.Popen[bytes], wire: Path | None, printed: Path, s
         if _ends_within(process, 0.1):
             return ""
         now = time.monotonic()
-        earlier_size, size = size, 0 if wire is None else wire.stat().st_size
-        if wire is None or size > earlier_size:
+        earlier_size, size = size, sum(path.stat().st_size for path in records)
+        if not records or size > earlier_size:
             last_growth = now
         if printed.stat().st_size > MOST_OUTPUT:
             return f"it has printed more than {MOST_OUTPUT >> 20} MiB"

@@ -21,7 +21,7 @@ base has never shown a kind, and cannot be judged on that kind's seeds, the chec
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Container, Iterable, Sequence
 from dataclasses import dataclass, field
 from itertools import count, cycle, islice
 from pathlib import Path
@@ -98,6 +98,8 @@ class _KindRecord:
     seeds: list[int] = field(default_factory=list)
     is_known: bool = True
     """Whether all its findings fit known bugs."""
+    is_limit: bool = False
+    """Whether it is a limit of availability, which is no violation unless the test finds it new."""
     is_judged: bool = False
     why_new: str = ""
     is_absent: bool = False
@@ -125,14 +127,19 @@ class FrequencyComparison:
         """The findings of all runs of the base, by seed."""
         self._variations = count(1)
 
-    def add(self, seed: int, findings: Iterable[Signature]) -> None:
-        """Note a run of the changed build."""
+    def add(
+        self, seed: int, findings: Iterable[Signature], limits: Container[Signature] = ()
+    ) -> None:
+        """Note a run of the changed build. Some of its ``findings`` may be ``limits``."""
         self._seeds.append(seed)
         for found in findings:
             record = self._kinds[self._kind_of(found)]
             # Count a seed once, even if its run has several findings of this kind.
             record.seeds += [seed] * (seed not in record.seeds[-1:])
-            record.is_known &= any(accepts(bug, found, self._unusual) for bug in self._base.known)
+            record.is_limit = found in limits
+            record.is_known &= record.is_limit or any(
+                accepts(bug, found, self._unusual) for bug in self._base.known
+            )
 
     def why_new(self, found: Signature) -> str:
         """Return the evidence that a finding is new; empty if it is old, or was not judged."""
@@ -144,7 +151,7 @@ class FrequencyComparison:
         ("same run"), with another seed ("similar run"), or never ("presumed")."""
         old: OldViolations = Counter()
         for kind, record in self._kinds.items():
-            if self._is_undecided(kind, record):
+            if record.is_limit or self._is_undecided(kind, record):
                 continue
             other: OldEvidence = "similar run" if self._in_base(kind, self._of_base) else "presumed"
             for seed in record.seeds if record.is_judged and not record.why_new else ():

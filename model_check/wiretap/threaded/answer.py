@@ -28,6 +28,7 @@ from model_check.present.text.answer import (
     ShortAnswer,
     word_without_findings,
 )
+from model_check.present.text.availability import availability_caveat, availability_lines
 from model_check.present.text.baseline import baseline_rows
 from model_check.present.text.known import known_caveat, marked
 from model_check.present.text.layout import MOST_FURTHER
@@ -65,6 +66,7 @@ def threaded_answer(report: ThreadedReport, outcome: ThreadedOutcome) -> ShortAn
             *unnamed,
             known_caveat(part.known for part in report.causes),
             *against_caveats(report.against),
+            availability_caveat(report.availability_limits),
             *_caveats(report, outcome),
         ],
         advice=advice,
@@ -89,6 +91,7 @@ def threaded_lines(report: ThreadedReport, outcome: ThreadedOutcome) -> Iterator
     caveats = ((label, text) for label, text, *_ in _caveats(report, outcome))
     yield from as_rows([("checked", _describe_scope(report)), ("reached", reached), *caveats])
     yield from as_rows(against_rows(report.against))
+    yield from availability_lines(report.availability_limits)
     for number, text in enumerate(cause_texts(report, outcome), start=1):
         yield from ("", *f"[{number}] {text}".splitlines())
 

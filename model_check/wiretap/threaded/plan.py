@@ -24,6 +24,7 @@ from itertools import chain, count, islice, repeat
 from pathlib import Path
 from typing import TypeVar
 
+from model_check.findings.availability import AvailabilityLimit
 from model_check.findings.base import OldViolations
 from model_check.findings.races import accepts
 from model_check.findings.signature import Baseline, Signature
@@ -41,6 +42,9 @@ RUNS = {"quick": 500, "standard": 4_000, "deep": 40_000}
 """The number of runs, by the value of ``--depth``."""
 REDUCING_RUNS = 100, 50, 25, 6
 """The most runs for reducing the settings of the first cause, the second, and so on."""
+DIRECTED = 1 << 62
+"""The seeds above this one give *directed* runs, each of which aims at one kind of fault."""
+_DIRECTED_ONE_IN = 3
 _QUEUED_PER_WORKER = 4
 """The number of runs that are submitted ahead for each worker, so that no worker is idle."""
 
@@ -92,17 +96,21 @@ class ThreadedOutcome:
     """The findings that the base has too."""
     findings: frozenset[Signature] = frozenset()
     """The signatures of the findings of all runs."""
+    limits: Sequence[tuple[AvailabilityLimit, HarnessRun]] = ()
+    """The limits of availability that are no `causes`, each with a run whose files are gone."""
 
 
 def seeds_from(seed: int) -> Iterator[int]:
     """Yield the seeds of a plan: ``seed``, and then always a hash of the previous seed.
 
     So the seed of any run begins a plan with that run. Unlike with consecutive numbers, the plans
-    of ``--seed 1`` and ``--seed 2`` do not overlap.
+    of ``--seed 1`` and ``--seed 2`` do not overlap. A third of the hashes get the bit `DIRECTED`.
     """
     while True:
         yield seed
-        seed = int.from_bytes(hashlib.sha256(str(seed).encode()).digest()[:5], "big")
+        seed = int.from_bytes(hashlib.sha256(str(seed % DIRECTED).encode()).digest()[:5], "big")
+        if seed % _DIRECTED_ONE_IN == 0:
+            seed += DIRECTED
 
 
 def carry_out(
@@ -117,7 +125,7 @@ def carry_out(
     tally, reached = FindingTally(plan.baseline, plan.unusual), Counter[str]()
     progress = RunProgress(planned=plan.runs)
     reasons, unjudged = list[str](), list[str]()
-    comparison = None
+    comparison, limits = None, dict[str, tuple[AvailabilityLimit, HarnessRun]]()
     with tempfile.TemporaryDirectory(prefix="raft-ref-runs-", ignore_cleanup_errors=True) as name:
         try:
             with ExitStack() as stack:
@@ -129,6 +137,7 @@ def carry_out(
                     )
                 for run in progress.track(runner.planned(), deadline, on_progress):
                     reached.update(run.reached)
+                    _note_limits(run, limits)
                     if run.inconclusive_reason:
                         unjudged.append(f"with seed {run.seed}, {run.inconclusive_reason}")
                     if _counts_as_last(run, plan, tally, comparison):
@@ -160,6 +169,7 @@ def carry_out(
             }
             # Delete the files within `finishing`, where the deadline cannot interrupt the deletion.
             shutil.rmtree(name, ignore_errors=True)
+            new = {cause.finding.limit.name for cause in causes if cause.finding.limit}
             return ThreadedOutcome(
                 plan=plan,
                 runs=progress.done,
@@ -171,7 +181,16 @@ def carry_out(
                 unrepeated=frozenset(unrepeated),
                 old=comparison.old if comparison else Counter(),
                 findings=tally.findings,
+                limits=[limits[name] for name in sorted(limits.keys() - new)],
             )
+
+
+def _note_limits(run: HarnessRun, limits: dict[str, tuple[AvailabilityLimit, HarnessRun]]) -> None:
+    """Keep for each name of a limit the run that is nearest to the default settings."""
+    for limit in (finding.limit for finding in run.findings if finding.limit):
+        _, kept = limits.setdefault(limit.name, (limit, run))
+        if len(run.changed_options) < len(kept.changed_options):
+            limits[limit.name] = limit, run
 
 
 def _counts_as_last(
@@ -190,11 +209,16 @@ def _counts_as_last(
     if plan.wanted:
         wanted = [finding for finding in run.findings if is_wanted(finding.signature)]
         run = replace(run, findings=wanted)
-    tally.add(run)
     if comparison is None:
+        tally.add(replace(run, findings=[found for found in run.findings if not found.limit]))
         return plan.stop_at_first and tally.has_new_finding
+    tally.add(run)
     signatures = (finding.signature for finding in run.findings)
-    comparison.add(run.seed, (found for found in signatures if not is_among(plan.baseline, found)))
+    comparison.add(
+        run.seed,
+        (found for found in signatures if not is_among(plan.baseline, found)),
+        limits={finding.signature for finding in run.findings if finding.limit},
+    )
     return plan.stop_at_first and comparison.has_new_kind()
 
 

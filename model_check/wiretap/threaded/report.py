@@ -13,12 +13,16 @@ conditions that precede them.
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Mapping, Sequence
 from typing import Literal
 
+from msgspec import structs
+
+from model_check.findings.availability import AvailabilityLimit
 from model_check.findings.known import KnownMatch
 from model_check.findings.promises import LibraryPromise
-from model_check.findings.settings import SettingValue, changed_settings
+from model_check.findings.settings import SettingValue, changed_settings, settings_phrase
 from model_check.libraries.catalogue import LibraryChoice
 from model_check.libraries.coverage.meter import CodeCoverage
 from model_check.libraries.locating.location import CauseLocation
@@ -29,6 +33,7 @@ from model_check.present.text.against import nothing_new
 from model_check.present.text.summary import count
 from model_check.wiretap.threaded.causes import FoundCause
 from model_check.wiretap.threaded.plan import ThreadedOutcome
+from model_check.wiretap.threaded.runs import HarnessRun
 from model_check.wiretap.threaded.sources import FindingSource
 
 
@@ -103,6 +108,8 @@ class ThreadedReport(Report, frozen=True, kw_only=True):
     against: AgainstPart | None = None
     locations: Sequence[CauseLocation] = ()
     code_coverage: CodeCoverage | None = None
+    availability_limits: Sequence[AvailabilityLimit] = ()
+    """The stalls under a lasting fault that the library does not promise to avoid."""
 
 
 def threaded_report(outcome: ThreadedOutcome, library: LibraryChoice) -> ThreadedReport:
@@ -134,7 +141,20 @@ def threaded_report(outcome: ThreadedOutcome, library: LibraryChoice) -> Threade
         against=against,
         doubts=outcome.inconclusive_reasons,
         baseline=known_parts(outcome.plan.baseline, outcome.seen),
+        availability_limits=[_with_run(limit, run, library) for limit, run in outcome.limits],
     )
+
+
+def _with_run(
+    limit: AvailabilityLimit, run: HarnessRun, library: LibraryChoice
+) -> AvailabilityLimit:
+    """Return ``limit`` with the settings of its run, and the command that repeats it."""
+    replay = ["raft-ref", "conform", "replay", str(run.seed), *library.arguments, *_options(run)]
+    return structs.replace(limit, settings=settings_phrase(run.settings), replay=shlex.join(replay))
+
+
+def _options(run: HarnessRun) -> list[str]:
+    return [f"--option={name}={value}" for name, value in run.options.items()]
 
 
 def _cause_part(
@@ -152,7 +172,7 @@ def _cause_part(
         replay = ["linearizable", files["history"]]
     elif finding.judge == "harness" and seed not in outcome.unrepeated:
         replay = ["conform", *library.arguments, "--seed", str(seed), "--stop-at-first"]
-        replay += (f"--option={name}={value}" for name, value in cause.run.options.items())
+        replay += _options(cause.run)
     mark = finding.symptom or " and ".join(sorted(cause.signature.needs))
     if finding.promise:
         mark = ", ".join([finding.signature.key, *sorted(cause.needs & cause.run.unusual)])

@@ -173,7 +173,8 @@ def run_and_check(
 
 def _corrupts(finding: RunFinding) -> bool:
     """Return whether correct code may break further rules after this finding."""
-    return not (risks_no_data(finding.rule) or is_promise(finding.rule) or finding.rule in _LATENT)
+    rule = finding.rule
+    return not (risks_no_data(rule) or is_promise(rule) or rule in _LATENT or finding.limit)
 
 
 def _time_order(finding: RunFinding) -> tuple[int, ...]:

@@ -18,6 +18,7 @@ from typing import Literal, TypeAlias
 
 import msgspec
 
+from model_check.findings.availability import AvailabilityLimit
 from model_check.findings.promises import LibraryPromise
 from model_check.findings.severity import severity_of
 from model_check.findings.signature import Signature
@@ -49,8 +50,8 @@ _FRAME = re.compile(
 """Matches a frame of the library in a Go traceback. The groups are function, file and line."""
 _MOST_FRAMES = 5
 _GOAL = (
-    "After the faults have ended, any majority commits, each member catches up, each call ends, "
-    "and each voter can lead."
+    "A healthy, connected majority commits. After the faults have ended, each member catches up, "
+    "each call ends, and each voter can lead."
 )
 """The requirement that is shown with a finding of no progress."""
 
@@ -73,6 +74,9 @@ class RunFinding:
     """The harness's name for a finding that it recognises directly, and not by a rare condition
     that precedes it."""
     promise: LibraryPromise | None = None
+    limit: AvailabilityLimit | None = None
+    """Set for a stall that the library does not promise to avoid. It counts only if it is new
+    against a base."""
 
     @property
     def rule(self) -> str:
@@ -102,6 +106,7 @@ class _NotedFinding(msgspec.Struct):
     promise: LibraryPromise | None = None
     """The promise that is broken instead of a rule. `key` then tells its parts apart."""
     symptom: str = ""
+    limit: AvailabilityLimit | None = None
     stack: list[_NotedFrame] = []
     """Where a goroutine is blocked, the innermost call first."""
 
@@ -146,6 +151,7 @@ def harness_findings(ended: EndedRun) -> Iterator[RunFinding]:
             line=noted.line,
             symptom=symptom,
             promise=promise,
+            limit=noted.limit,
             cause=AnswerCause(
                 severity=severity_of([rule]), title=noted.summary, rows=rows, steps=steps
             ),

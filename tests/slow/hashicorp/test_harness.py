@@ -12,8 +12,10 @@ from model_check.findings.settings import changed_settings
 from model_check.libraries.build import adapter_variants, built
 from model_check.libraries.catalogue import choose
 from model_check.libraries.checkout import mirror, read_files
+from model_check.libraries.known_bugs import known_bugs_of
+from model_check.wiretap.threaded.plan import DIRECTED
 from model_check.wiretap.threaded.runs import RefusedSettings, run_and_check, varied
-from tests.support.hashicorp import BROKEN_PROMISES, NAME, RELEASE, edited_copy
+from tests.support.hashicorp import BROKEN_PARTS, BROKEN_PROMISES, NAME, RELEASE, edited_copy
 from tests.support.libraries import LIBRARIES, require_tools
 
 
@@ -33,6 +35,21 @@ def test_each_clause_that_it_checks_itself(tmp_path):
     subprocess.run(command, cwd=tmp_path, env=os.environ | records, check=True)  # noqa: S603
 
 
+@pytest.mark.parametrize("version", choose(NAME).library.versions)
+def test_findings_are_confirmed_without_the_harness(version, tmp_path):
+    require_tools(NAME)
+    library = choose(NAME).library
+    module = {name: (library.directory / name).read_bytes() for name in ("go.mod", "go.sum")}
+    mirror({**module, **read_files(LIBRARIES / "hashicorp_raft" / "native")}, tmp_path)
+    absent = (bug.name for bug in known_bugs_of(library) if version not in bug.versions)
+    skipped = "|".join(name.title().replace("-", "") for name in absent)
+    for command in (
+        ["go", "mod", "edit", f"-require={library.package}@v{version}"],
+        ["go", "test", "-mod=mod", "-trimpath", "-vet=off", f"-skip={skipped}", "."],
+    ):
+        subprocess.run(command, cwd=tmp_path, check=True)  # noqa: S603
+
+
 def test_each_broken_promise_is_reported_under_its_key(tmp_path):
     harness = Path(built(choose(NAME, edited_copy(tmp_path / "broken", BROKEN_PROMISES)))[0])
     missing = {*BROKEN_PROMISES}
@@ -42,6 +59,12 @@ def test_each_broken_promise_is_reported_under_its_key(tmp_path):
         if not (missing := missing - {finding.signature.key for finding in run.findings}):
             break
     assert missing == set()
+
+
+def test_each_broken_part_is_reported_under_its_key(tmp_path):
+    harness = Path(built(choose(NAME, edited_copy(tmp_path / "broken", BROKEN_PARTS)))[0])
+    run = run_and_check(harness, DIRECTED + 15, tmp_path, frozenset())  # see scenarios.go
+    assert {*BROKEN_PARTS} - {finding.signature.key for finding in run.findings} == set()
 
 
 def test_options_pin_settings_and_leave_the_others(run_with):

@@ -32,6 +32,7 @@ def known_names(report):
 def test_the_reported_bugs_are_found_and_each_cause_replays(version, tmp_path, capsys):
     report = conform(f"{NAME}@{version}", tmp_path, *SAMPLE)
     assert known_names(report) >= {*REPORTED}
+    assert "leader-with-hung-disk" in {limit["name"] for limit in report["availability_limits"]}
     assert report["doubts"] == []
     for cause in report["causes"]:
         _, command, *words = cause["replay"]

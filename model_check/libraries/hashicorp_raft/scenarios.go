@@ -1,0 +1,64 @@
+// This file chooses what a run aims at. It is part of the harness, the program that runs a cluster of
+// hashicorp/raft under random faults in virtual time.
+
+package main
+
+// Seeds above lastUndirectedSeed give directed runs. The others are stored with findings, so their
+// runs must not change: only a directed run may make further random draws.
+const lastUndirectedSeed = 1 << 62
+
+// A scenario is the aim of a run.
+type scenario int
+
+const (
+	undirected    scenario = iota
+	shutdownRaces          // see shutdowns.go
+	lastingFaults          // see lasting.go
+	splitWrites            // see splits.go
+	partsAlone             // see parts.go
+)
+
+var scenarios = [16]scenario{
+	shutdownRaces, shutdownRaces, shutdownRaces, shutdownRaces, shutdownRaces, shutdownRaces,
+	lastingFaults, lastingFaults, lastingFaults, lastingFaults,
+	splitWrites, splitWrites, splitWrites, splitWrites, splitWrites,
+	partsAlone,
+}
+
+// direct fits the features to the scenario of the seed.
+func (f *features) direct() {
+	if seed <= lastUndirectedSeed {
+		return
+	}
+	f.scenario, f.avoidsKnownBugs = scenarios[seed%int64(len(scenarios))], chance(0.8)
+	if f.avoidsKnownBugs {
+		f.hasTornWrites, f.hasDeposedSenders = false, false
+	}
+	switch f.scenario {
+	case shutdownRaces:
+		f.phases, f.hasShutdowns, f.hasRestarts = 0, true, true
+	case lastingFaults:
+		f.phases, f.voters, f.spares = int(pick(0, 0, 1)), int(pick(3, 3, 5)), 0
+		f.hasChanges, f.hasReloads = false, false
+	case splitWrites:
+		f.phases, f.hasRestarts = min(f.phases, 5), true
+	case partsAlone:
+		f.preset = "default"
+	}
+}
+
+// finishScenario does what follows the random faults, and reports whether the cluster has recovered.
+func (c *cluster) finishScenario() bool {
+	switch c.scenario {
+	case shutdownRaces:
+		return c.raceShutdowns() && c.settle()
+	case lastingFaults:
+		return c.settle() && c.surviveLastingFault() && c.settle()
+	}
+	return c.recover()
+}
+
+// settle awaits the end of all calls, a write, and its arrival at all members.
+func (c *cluster) settle() bool {
+	return c.awaitShutdowns() && c.catchUp() && c.awaitOpenCalls() && c.writeAtLeader() && c.catchUp()
+}
