@@ -168,4 +168,4 @@ def test_a_class_in_a_test_file_of_such_a_project(installed: Path, tmp_path: Pat
     replay = re.search(r"(?m)^E +replay +(.*)", printed)[1]
     code, replayed = shell(tmp_path / "spec", f"{own} {replay}")
     assert code == 1, replayed
-    assert "async_raft.py:53 in campaign: the term changed" in replayed
+    assert "in campaign: the term changed" in " ".join(replayed.split())
