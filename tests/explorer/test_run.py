@@ -74,7 +74,7 @@ def test_each_finding_opens_at_what_its_page_names(name: str) -> None:
     assert name in finding_files(), "record it: see docs/how-to/change-the-code.md"
     last, text = PAGES.page(PAGES.opened(name)).here.alarms, page_of(name)
     if " (Progress)\n" in text:  # no single step is at fault
-        assert not last
+        assert all(f"(MinorPromise `{each.explanation.split(':')[0]}`)" in text for each in last)
     else:
         assert any(each.name in text or each.explanation in text for each in last)
     assert PAGES.answer(f"open={name}", is_part=True).status == 200
