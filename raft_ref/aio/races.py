@@ -30,7 +30,9 @@ def race_note(task: Task, now: Snapshot) -> str | None:
         changes.append("the vote changed")
     if then.role != now.role:
         changes.append(f"the role changed from {then.role} to {now.role}")
-    if then.log != now.log:
+    if then.log != now.log[: len(then.log)]:
+        changes.append("the log lost entries")
+    elif then.log != now.log:
         changes.append(f"the log changed from {len(then.log)} to {len(now.log)} entries")
     deciding = [each for each in frames if _decides(each.f_code)] or frames
     return f"{place(deciding[-1])}: {' and '.join(changes)} across `{source_line(deciding[-1])}`"

@@ -2,6 +2,7 @@
 
 import subprocess
 import sys
+from pathlib import Path
 
 import pytest
 
@@ -14,7 +15,6 @@ BUGS = {
     "bug=truncates": "FOLLOWER-SPLICE-CONFLICT",
     "bug=deposed-sends style=serial": "APPEND-LEADER",
     "bug=unsaved-vote": "RESTART-VOTE",
-    "bug=old-ack": "COMMIT-QUORUM",
     "bug=await-in-vote": "VOTE-",
     "bug=no-timer-reset": "TIMER-RESET",
     "bug=unawaited-write storage=Threaded": "RESTART-",
@@ -30,12 +30,24 @@ TRANSPORTS = [
 ]
 
 
-def check(directory, adapter, seed=0):
+def conform(directory, adapter, *arguments):
     program, *settings = adapter.split()
-    flags = f"--depth quick --stop-at-first --verbose --workers 1 --step-timeout 120 --seed {seed}"
-    command = [sys.executable, "-m", "model_check", "conform", *flags.split(), "--"]
-    command += [sys.executable, PEER / program, *settings]
+    command = [sys.executable, "-m", "model_check", "conform", *arguments, "--step-timeout", "120"]
+    command += ["--", sys.executable, PEER / program, *settings]
     return subprocess.run(command, cwd=directory, capture_output=True, text=True)  # noqa: S603
+
+
+def check(directory, adapter, seed=0):
+    flags = f"--depth quick --stop-at-first --verbose --workers 1 --seed {seed}"
+    return conform(directory, adapter, *flags.split())
+
+
+def test_a_call_can_outlive_two_elections(tmp_path):
+    replay = "replay", Path(__file__).with_name("old-ack.txt")
+    assert conform(tmp_path, "adapter.py Calls", *replay).returncode == 0
+    answer = conform(tmp_path, "adapter.py Calls bug=old-ack", *replay).stdout
+    assert answer.startswith("violates: COMMIT-QUORUM")
+    assert "in replicate: the term changed from 1 to 3" in " ".join(answer.split())
 
 
 @pytest.mark.parametrize("bug", BUGS)
