@@ -61,7 +61,9 @@ def save_limits(
     if target is None or not Path(target).is_dir():
         return
     for limit in limits:
-        with usable(path := Path(target, limit.file_name)):
+        # Scripts take each file of the directory itself for a finding.
+        with usable(path := Path(target, "limits", limit.file_name)):
+            path.parent.mkdir(exist_ok=True)
             path.write_text(limit.schedule, "utf-8")
         click.echo(f"limit: {shlex.join(replay_command(setup, str(path)))}", err=True)
 

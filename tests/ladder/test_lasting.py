@@ -140,10 +140,10 @@ def test_a_limit_is_reported_and_replayed_without_failing(monkeypatch, tmp_path,
     assert conform("--depth", "quick", "--workers", "1", *sinks) == (0, [name])
     assert name in capsys.readouterr().out
     assert f'download="limit-{name}.txt"' in (tmp_path / "page.html").read_text("utf-8")
-    saved = tmp_path / f"limit-{name}.txt"
-    assert conform("replay", saved.name) == (0, [name])
+    saved = tmp_path / "limits" / f"limit-{name}.txt"
+    assert conform("replay", str(saved)) == (0, [name])
     saved.write_text(saved.read_text().rstrip() + " required\n")
-    assert conform("replay", saved.name) == (1, [])
+    assert conform("replay", str(saved)) == (1, [])
     schedule = json.loads(report.read_text())["finding"]["schedule"]
     for is_required, expected in (True, (1, [])), (False, (0, [name])):
         schedule["heal"]["despite"]["is_required"] = is_required

@@ -41,5 +41,5 @@ def availability_lines(limits: Sequence[AvailabilityLimit]) -> Iterator[str]:
     """Yield the lines of the verbose output."""
     for limit in limits:
         yield f"limit of availability: {limit.name}"
-        saved = f"{limit.file_name}, beside details.txt or in the directory of --save-schedule"
+        saved = f"{limit.file_name}, beside details.txt or in DIR/limits of --save-schedule"
         yield from as_rows([*limit_rows(limit), ("schedule", limit.schedule and saved)])
