@@ -1,8 +1,10 @@
 import io.microraft.MembershipChangeMode;
+import io.microraft.model.impl.DefaultRaftModelFactory;
 import io.microraft.model.message.AppendEntriesRequest;
 import io.microraft.model.message.AppendEntriesSuccessResponse;
+import java.util.List;
 
-/** Shows MicroRaft's safety bugs without raft-ref or its adapter. It prints a line for each. */
+/** Shows findings in MicroRaft without raft-ref or its adapter. It prints a line for each. */
 final class SafetyBugs {
   public static void main(String[] arguments) {
     System.out.println("half quorum: " + commitsOnHalfDuringAChange());
@@ -10,6 +12,7 @@ final class SafetyBugs {
     System.out.println("suffix: " + restoresAConflictingSuffix());
     System.out.println("learner: " + learnerRestartsAsAVoter());
     System.out.println("bound: " + truncatesBeyondTheBound());
+    System.out.println("timer: " + voteKeepsTheTimer());
   }
 
   static String commitsOnHalfDuringAChange() {
@@ -99,6 +102,22 @@ final class SafetyBugs {
     group.pass(5, 1);
     return group.server(3).store.truncated + " entries are truncated, and at most "
         + group.server(3).node.getConfig().getMaxPendingLogEntryCount() + " may be pending";
+  }
+
+  static String voteKeepsTheTimer() {
+    var group = new Group(3);
+    group.connect();
+    var node = group.server(3).node;
+    var models = new DefaultRaftModelFactory();
+    var leader = new Group.Id(2);
+    node.handle(models.createAppendEntriesRequestBuilder()
+        .setGroupId("g").setSender(leader).setTerm(2).setLogEntries(List.of()).build());
+    group.pass(9, 3);
+    node.handle(models.createVoteRequestBuilder()
+        .setGroupId("g").setSender(leader).setTerm(2).setLastLogTerm(1).setLastLogIndex(1).build());
+    group.pass(4, 3);
+    return "4 s after its vote for S" + node.getTerm().getVotedEndpoint().getId()
+        + ", its leader is " + node.getTerm().getLeaderEndpoint();
   }
 
   private static void writeThousands(Group group) {

@@ -146,6 +146,7 @@ def test_the_safety_bugs_show_on_the_public_api(tmp_path: Path) -> None:
         "suffix: a snapshot of term 2 precedes an entry of term 1",
         "learner: S2 committed index 4 in term 2, and S3 follows S4 in term 3",
         "bound: 6001 entries are truncated, and at most 5000 may be pending",
+        "timer: 4 s after its vote for S2, its leader is null",
     ]
 
 
