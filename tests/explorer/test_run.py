@@ -57,6 +57,7 @@ UNRECORDED = {
     "etcd-raft-broken-promises",
     "hashicorp-raft",
     "kafka-raft-observer-retries-a-dead-leader",
+    "microraft-vote-keeps-the-timer",
     "microraft-waits-for-a-snapshot-that-nobody-sends",
     "openraft-forgets-a-requested-purge",
     "openraft-leaves-a-write-unanswered",
@@ -66,7 +67,7 @@ UNRECORDED = {
     "raft-rs-read-in-a-joint-of-one",
     "raft-rs-requested-snapshot-never-comes",
 }
-"""The pages without a run in the explorer: a library with threads, and some stalls."""
+"""The pages without a run in the explorer: a library with threads, timers, and some stalls."""
 
 
 @pytest.mark.parametrize("name", sorted({page.stem for page in FINDINGS.glob("*.md")} - UNRECORDED))
