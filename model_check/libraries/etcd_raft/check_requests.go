@@ -76,7 +76,7 @@ func (s *server) checkRequests(o *observation) {
 
 // checkJoint checks that the leader of a joint configuration waits for nothing that may never come.
 func (s *server) checkJoint(now *view) {
-	if now.applied < max(now.last, s.monitor.dropped) {
+	if now.applied < max(now.last, s.monitor.dropped) || !now.member(s.config.ID).exists { // a removed leader proposes nothing
 		return
 	}
 	s.require(leavesJoint, !s.tracker().AutoLeave || now.transferee != raft.None, "the configuration stays joint")
