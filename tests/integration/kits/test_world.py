@@ -138,9 +138,7 @@ def test_a_blocked_sole_voter_neither_commits_nor_applies_ahead_of_its_disk(play
     assert play(f"{CORRECT} {early}", steps)[0] == 0
 
 
-def test_a_panic_in_the_first_work_of_a_server_is_a_finding(play, language):
-    if language != "go":
-        pytest.skip("the kit for Rust reports it as a failure to start")
+def test_a_panic_in_the_first_work_of_a_server_is_a_finding(play):
     code, text = play(f"{CORRECT} first-panic", "timeout 1")
     assert (code, "cannot bootstrap" in text) == (1, True), text
 

@@ -63,6 +63,7 @@ pub fn entry(index: u64, term: u64, command: Vec<u8>) -> kit::Entry {
 }
 
 fn flush(node: &mut Node) -> bool {
+    assert!(!has("first-panic"), "cannot bootstrap");
     let Some(mut ready) = node.raft.take_ready() else {
         return has("restless") && node.raft.term > 0;
     };

@@ -16,6 +16,7 @@ const BATCH_OF_COMMANDS: &str = "BatchOfCommands";
 const BATCH_OF_CHANGES: &str = "BatchOfChanges";
 const LATE_FLUSH: &str = "LateFlush";
 const RACING_COMPACTION: &str = "RacingCompaction";
+const TICK: &str = CustomEvent::TICK.name;
 const SHUTDOWN: &str = "Shutdown";
 
 /// Returns the events that the library's functions and features allow.
@@ -69,6 +70,7 @@ pub fn declarations<N: Node>(Setup { library, features, .. }: &Setup<N>) -> Vec<
     if features.stops_when_removed {
         events.push(listed(new(SHUTDOWN, "the application stops the removed server")));
     }
+    events.extend(library.advance_clock.map(|_| CustomEvent::TICK));
     events.extend(library.calls.iter().map(|call| call.event));
     events
 }
@@ -94,6 +96,10 @@ impl<N: Node> Server<N> {
             (BATCH_OF_CHANGES, Some(Event::Change { members })) => self.change_in_batch(&members),
             (LATE_FLUSH, _) => self.world().pause(),
             (RACING_COMPACTION, _) => self.world().race = argument + 1,
+            (TICK, _) => {
+                self.call(library.advance_clock, argument);
+                self.report_snapshots();
+            }
             (SHUTDOWN, _) => self.shut_down(),
             _ => adapter_error(format!("this adapter has no event {name}")),
         }

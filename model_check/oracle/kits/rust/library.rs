@@ -28,6 +28,7 @@ pub struct Library<N: Node> {
     pub(crate) change: Option<fn(&mut N, Change)>,
     pub(crate) members: Option<fn(&N) -> Members>,
     pub(crate) propose_batch: Option<fn(&mut N, Vec<Proposal>)>,
+    pub(crate) advance_clock: Option<fn(&mut N, u64)>,
     pub(crate) campaign: Option<fn(&mut N)>,
     pub(crate) swap_elapsed: Option<fn(&mut N, u64) -> u64>,
     pub(crate) draw_timeout: Option<fn(&N::Config) -> u64>,
@@ -55,6 +56,7 @@ impl<N: Node> Library<N> {
             change: None,
             members: None,
             propose_batch: None,
+            advance_clock: None,
             campaign: None,
             swap_elapsed: None,
             draw_timeout: None,
@@ -140,6 +142,13 @@ impl<N: Node> Library<N> {
     /// a running transfer.
     pub fn transfer(self, transfer: fn(&mut N, Id), transferee: fn(&N) -> Option<Id>) -> Self {
         Self { transfer: Some((transfer, transferee)), ..self }
+    }
+
+    /// Lets a tenth of the shortest election timeout pass, so that the library's own timers run
+    /// while a fault lasts. Without it, raft-ref keeps the time and calls `timeout`. So that runs
+    /// repeat, first set the random timeout to `min + (max - min) * argument / 1000`.
+    pub fn advance_clock(self, advance_clock: fn(&mut N, u64)) -> Self {
+        Self { advance_clock: Some(advance_clock), ..self }
     }
 
     /// Asks for an election, as the application may in any role.

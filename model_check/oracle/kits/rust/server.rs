@@ -1,11 +1,12 @@
 //! One server as raft-ref sees it: its starts and its shutdown, its events, and its state.
 
 use crate::protocol::{self, About, Effects, Event, Init, State};
-use crate::setup::{self, Cluster};
+use crate::setup::{self, Cluster, Setup};
 use crate::world::{Callback, Lasting, World};
 use crate::{Disk, Features, Host, Id, Library, Members, Node, Position, Role};
 use crate::{Snapshot, Status, Timer, Unflushed};
-use std::{mem, rc::Rc, sync::MutexGuard};
+use std::sync::{Arc, MutexGuard};
+use std::{mem, rc::Rc};
 
 /// The number of calls in a row without progress that count as a livelock.
 const MAX_IDLE_CALLS: usize = 50_000;
@@ -18,6 +19,8 @@ pub struct Server<N: Node> {
     pub node: Option<N>,
     pub host: Host<N>,
     config: Rc<N::Config>,
+    /// The position at which the cluster begins, if the server's first work has panicked.
+    failed_origin: Option<Position>,
 }
 
 impl<N: Node> protocol::Server for Server<N> {
@@ -29,35 +32,26 @@ impl<N: Node> protocol::Server for Server<N> {
         setup::configure(init)
     }
 
+    /// A panic in `Node::start` is an error of the adapter or of its settings. A panic in the work
+    /// after that is a finding, which needs a step: the server repeats it at its first event.
     fn new(id: Id, cluster: &Cluster<N>, origin: Position) -> Self {
-        let (setup, config) = cluster[id as usize - 1].clone();
-        let members = Members::new(&setup.voters, [], []);
-        let mut disk = Disk::new(match origin.index {
-            0 if setup.features.bootstraps => Snapshot::default(),
-            0 => Snapshot::new(0, 0, members),
-            index => Snapshot::new(index, origin.term, members),
-        });
-        let waits_to_join = setup.features.starts_on_join && !setup.voters.contains(&id);
-        if waits_to_join {
+        let (setup, config) = &cluster[id as usize - 1];
+        let mut server = Self::started(setup, config, origin);
+        if protocol::panics(|| server.begin(origin)) {
+            let mut disk = first_disk(setup, origin, true);
             disk.term = origin.term;
+            server = Self::on(disk, setup, config, Lasting::default());
+            server.failed_origin = Some(origin);
         }
-        let host = Host::new(World::new(setup, disk, Lasting::default()));
-        let mut server = Self { node: None, host, config };
-        if !waits_to_join {
-            server.start(origin.index == 0);
-            server.finish_work();
-        }
-        if origin.term > server.world().durable.term {
-            server.host.save_state(origin.term, None, server.host.disk().commit);
-            server.world().complete_write();
-            server.restart();
-            server.finish_work();
-        }
-        server.finish_event();
         server // its first event has the outputs so far
     }
 
     fn handle(&mut self, event: Event) -> Effects {
+        if let Some(origin) = self.failed_origin {
+            let mut server = Self::started(&self.host.setup, &self.config, origin);
+            server.begin(origin);
+            *self = server;
+        }
         let runs = self.node.is_some() || matches!(event, Event::Deliver { .. });
         if runs && (matches!(event, Event::Restart) || !self.world().is_shut_down) {
             let elapsed = self.watch_timer(&event);
@@ -115,7 +109,56 @@ impl<N: Node> protocol::Server for Server<N> {
     }
 }
 
+/// Returns the disk of a server whose log begins after `origin`.
+fn first_disk<N: Node>(setup: &Setup<N>, origin: Position, has_members: bool) -> Disk<N::Entry> {
+    let members = Members::new(&setup.voters, [], []);
+    Disk::new(match origin.index {
+        0 if has_members => Snapshot::new(0, 0, members),
+        0 => Snapshot::default(),
+        index => Snapshot::new(index, origin.term, members),
+    })
+}
+
 impl<N: Node> Server<N> {
+    /// Returns a server that has no node yet.
+    fn on(
+        disk: Disk<N::Entry>,
+        setup: &Arc<Setup<N>>,
+        config: &Rc<N::Config>,
+        lasting: Lasting,
+    ) -> Self {
+        let host = Host::new(World::new(setup.clone(), disk, lasting));
+        Self { node: None, host, config: config.clone(), failed_origin: None }
+    }
+
+    /// Returns a new server, whose node has started unless it waits to join.
+    fn started(setup: &Arc<Setup<N>>, config: &Rc<N::Config>, origin: Position) -> Self {
+        let mut disk = first_disk(setup, origin, !setup.features.bootstraps);
+        let waits_to_join = setup.features.starts_on_join && !setup.voters.contains(&setup.id);
+        if waits_to_join {
+            disk.term = origin.term;
+        }
+        let mut server = Self::on(disk, setup, config, Lasting::default());
+        if !waits_to_join {
+            server.start(origin.index == 0);
+        }
+        server
+    }
+
+    /// Does the first work of a new server, and brings it to the term of `origin`.
+    fn begin(&mut self, origin: Position) {
+        if self.node.is_some() {
+            self.finish_work();
+        }
+        if origin.term > self.world().durable.term {
+            self.host.save_state(origin.term, None, self.host.disk().commit);
+            self.world().complete_write();
+            self.restart();
+            self.finish_work();
+        }
+        self.finish_event();
+    }
+
     pub fn world(&self) -> MutexGuard<'_, World<N>> {
         self.host.world()
     }
@@ -174,9 +217,9 @@ impl<N: Node> Server<N> {
     /// Crashes the server, and starts a node in a new world with the durable state.
     fn restart(&mut self) {
         let old = self.world();
-        let host = Host::new(World::new(old.setup.clone(), old.durable.clone(), old.lasting));
+        let new = Self::on(old.durable.clone(), &old.setup, &self.config, old.lasting);
         drop(old);
-        *self = Self { node: None, host, config: self.config.clone() };
+        *self = new;
         self.start(false);
     }
 

@@ -84,11 +84,16 @@ impl<N: Node> Server<N> {
         }
         self.act(|node| node.timeout(timer));
         if timer == Timer::Heartbeat {
-            // Either report is valid, since a snapshot that was sent in full may still be lost.
-            let peers = self.world().snapshots_to.clone();
-            for peer in peers {
-                self.report_snapshot(peer, self.host.id() % 2 == 0);
-            }
+            self.report_snapshots();
+        }
+    }
+
+    /// Ends the wait for all snapshots. Either report is valid, since a snapshot that was sent in
+    /// full may still be lost.
+    pub fn report_snapshots(&mut self) {
+        let peers = self.world().snapshots_to.clone();
+        for peer in peers {
+            self.report_snapshot(peer, self.host.id() % 2 == 0);
         }
     }
 }

@@ -37,6 +37,9 @@ pub struct Write<N: Node> {
 
 impl<N: Node> World<N> {
     pub fn begin_write(&mut self, is_pause: bool) {
+        if self.setup.splits_writes && !self.is_atomic && !is_pause {
+            self.complete_quiet_saves(); // so that a crash can come between them and this write
+        }
         self.writes.push_back(Write {
             saves: mem::take(&mut self.quiet),
             after: (self.saved.term, self.saved.vote, self.saved.view.clone()),
@@ -86,10 +89,14 @@ impl<N: Node> World<N> {
             adapter_error("nothing can wait for the disk inside `atomically`: move that call out");
         }
         self.is_write_open = false;
+        self.complete_quiet_saves();
+        self.writes.len()
+    }
+
+    fn complete_quiet_saves(&mut self) {
         for save in self.quiet.drain(..) {
             self.durable.change(&save, N::describe_entry);
         }
-        self.writes.len()
     }
 
     /// Queues a callback behind this number of writes.

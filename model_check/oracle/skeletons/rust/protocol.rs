@@ -201,6 +201,13 @@ pub struct CustomEvent {
 }
 
 impl CustomEvent {
+    /// The event by which raft-ref advances a server's clock while a fault lasts.
+    pub const TICK: Self = Self {
+        argument: Some("number"),
+        listed_only: true,
+        ..Self::new("raft.tick", "a tenth of an election timeout passes")
+    };
+
     pub const fn new(name: &'static str, description: &'static str) -> Self {
         Self {
             name,
@@ -773,6 +780,14 @@ pub fn adapter_error(text: impl Into<String>) -> ! {
 
 /// The first panic of this request, even if a runtime has caught it in one of its tasks.
 static PANIC: Mutex<Option<String>> = Mutex::new(None);
+
+/// Returns whether `work` panics, without failing the request. An `adapter_error` still fails it.
+pub fn panics(work: impl FnOnce()) -> bool {
+    match panic::catch_unwind(AssertUnwindSafe(work)) {
+        Err(cause) if cause.is::<AdapterError>() => panic::resume_unwind(cause),
+        outcome => PANIC.lock().unwrap().take().is_some() || outcome.is_err(),
+    }
+}
 
 fn record_panics() {
     let print_stack = panic::take_hook(); // Rust 1.63 has no std::backtrace
