@@ -27,9 +27,11 @@ mod model_members;
 mod model_node;
 mod model_replication;
 mod models;
+mod odd_requests;
 mod reads;
 mod ready;
 mod settings;
+mod split_writes;
 mod storage;
 mod timers;
 
@@ -81,6 +83,8 @@ struct Peer {
     in_flight: BTreeMap<Id, VecDeque<u64>>,
     /// The bytes of this leader's own entries that no `Ready` has handed out as committed.
     uncommitted_bytes: usize,
+    /// Whether time passes tick by tick, so that the counters of the timers must stay exact.
+    has_real_ticks: bool,
     /// The outputs of the current event.
     effects: Effects,
 }
@@ -148,7 +152,7 @@ impl Server for Peer {
         let stored = report(&self.in_memory(), &raft.hard_state());
         let batch = self.is_batching().then(|| PendingWrite {
             durable: stored.clone(),
-            messages: messages::for_others(self.unsent.iter().map(|(_, m)| m.clone())),
+            messages: messages::by_receiver(self.unsent.iter().map(|(_, m)| m.clone())),
         });
         let role = match raft.state {
             StateRole::Follower => Role::Follower,
@@ -231,6 +235,7 @@ impl Peer {
             groups: None,
             in_flight: BTreeMap::new(),
             uncommitted_bytes: 0,
+            has_real_ticks: false,
             effects: Effects::default(),
         }
     }
@@ -238,9 +243,10 @@ impl Peer {
     /// Crashes the server, and starts it from its disk. The state machine is never ahead of the
     /// durable commit index, as the library demands.
     fn restart(&mut self) {
+        let snapshot = self.durable.log_view.base().index;
         let applied = match self.settings.application.state_machine {
-            "volatile" => self.durable.log_view.base().index,
-            _ => self.node.store().applied.min(self.durable.hard_state.commit),
+            "volatile" => snapshot,
+            _ => self.node.store().applied.min(self.durable.hard_state.commit).max(snapshot),
         };
         let started = Self::start(self.node.raft.id, &self.settings, self.durable.clone(), applied);
         *self = Self { reads: self.reads.after_restart(), ..started };
@@ -297,23 +303,33 @@ impl Peer {
     /// Proposes the configuration `new`, if one entry can express the change.
     fn change(&mut self, new: &Members) {
         let (log, auto_leave) = (self.in_memory(), self.settings.has("auto_leave"));
-        let Some(mut change) = members::proposal(log.last_members(), new, auto_leave) else {
-            return;
-        };
+        if let Some(change) = members::proposal(log.last_members(), new, auto_leave) {
+            self.propose_change(new, change);
+        }
+    }
+
+    /// Proposes a change that leads to the configuration `new`, and checks whether it is appended.
+    fn propose_change(&mut self, new: &Members, mut change: eraftpb::ConfChangeV2) {
         let is_v1 = self.settings.application.conf_change_v1.at(self.node.raft.id);
         let single = members::as_v1(&change).filter(|_| is_v1);
-        if is_v1 && change.changes.len() > 1 && auto_leave {
+        if is_v1 && change.changes.len() > 1 && self.settings.has("auto_leave") {
             change.transition = eraftpb::ConfChangeTransition::Auto;
         }
         let size = single.as_ref().map_or(change.compute_size(), |single| single.compute_size());
-        let fits = !self.node.raft.has_pending_conf()
-            && self.members().outgoing.is_empty() != change.changes.is_empty();
+        let (is_free, is_joint) =
+            (!self.node.raft.has_pending_conf(), !self.members().outgoing.is_empty());
+        let fits = is_free && is_joint == change.changes.is_empty();
+        let enters_empty = change.changes.is_empty() && change.enter_joint().is_some();
         let result = self.submit(Call::Propose, size as usize, &mut |node| match &single {
             Some(single) => node.propose_conf_change(members::context(new), single.clone()),
             None => node.propose_conf_change(members::context(new), change.clone()),
         });
         if let (Ok(()), Some(entry)) = (result, self.node.raft.raft_log.unstable_entries().last()) {
             let (index, is_change) = (entry.index, storage::is_change(entry));
+            if enters_empty && is_free {
+                let is_unfit = is_change && is_joint;
+                return require!(EMPTY_CHANGE, !is_unfit, "change {index} enters a second one");
+            }
             require!(ONE_CHANGE, is_change || !fits, "change {index} becomes an empty entry");
             require!(ONE_CHANGE, !is_change || fits, "change {index} is appended");
         }

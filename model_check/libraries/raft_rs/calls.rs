@@ -114,7 +114,9 @@ impl Peer {
 
     pub fn begin_call(&mut self) -> Before {
         // One tick has always passed, so that a restart of the timer shows.
-        self.node.raft.election_elapsed = self.node.raft.election_elapsed.max(1);
+        if !self.has_real_ticks {
+            self.node.raft.election_elapsed = self.node.raft.election_elapsed.max(1);
+        }
         let raft = &self.node.raft;
         let peers = raft.prs().iter().filter(|_| self.leads());
         Before {

@@ -125,6 +125,10 @@ impl Peer {
     fn check_quorum(&self, done: &Completed) {
         let (raft, before) = (&self.node.raft, &done.before);
         let is_due = done.call == Call::Tick && before.elapsed + 1 >= ELECTION_TICKS;
+        if before.role == Leader && raft.term == before.term && raft.promotable() {
+            let is_checked = done.call == Call::Tick && self.config().check_quorum;
+            require!(LEADER_STAYS, self.leads() || is_checked, "it steps down in its term");
+        }
         if is_due && before.role == Leader && self.config().check_quorum && raft.promotable() {
             let was_active = |id| done.earlier(id).map(|old| old.is_active || id == raft.id);
             let has_quorum = election_result(&self.members(), &was_active) == Some(true);
@@ -166,7 +170,10 @@ impl Peer {
         require!(VOTES, !is_heard || answer.is_some(), "server {from} gets no answer");
         let (own, other) = ((log.last_term(), log.last_index()), (request.log_term, request.index));
         let outranks = self.config().priority > self.settings.config(from).priority;
-        if outranks && other == own && self.node.raft.promotable() {
+        let is_transferee = request.context == CAMPAIGN_TRANSFER && before.transferee == Some(from);
+        if is_transferee && is_free && outranks && other == own {
+            require!(TRANSFER_VOTE, grants, "server {from} of lower priority is refused");
+        } else if outranks && other == own && self.node.raft.promotable() {
             let may_grant = request.context == CAMPAIGN_TRANSFER;
             require!(
                 PRIORITY,

@@ -252,6 +252,15 @@ impl Follower<'_> {
             let goes_on = now.next_idx > matched && (old.state == Snapshot || now.state != Probe);
             require!(ACKNOWLEDGEMENT, goes_on, "server {id} is probed at {}", now.next_idx);
         }
+        let (next, was_above) = (now.next_idx, old.next > old.matched);
+        let is_above = next > now.matched;
+        require!(NEXT_INDEX, is_above || !was_above, "server {id} has {matched}; next is {next}");
+        // The answer to a request of an earlier term looks like an acknowledgement of index 0.
+        let success = answer.filter(|it| it.msg_type == MsgAppendResponse && !it.reject);
+        if success.is_some_and(|it| it.index <= old.matched && it.index + 1 < old.next) {
+            let is_same = self.continues_from(old.state, old.next) || old.state == Snapshot;
+            require!(ACKNOWLEDGEMENT, is_same, "an old one sets server {id} to {next}");
+        }
         let committed = old.committed.max(answer.map_or(0, |it| it.commit));
         require_eq!(FOLLOWER_COMMIT, now.committed_index, committed, "that of server {id}");
         if self.done.call != Call::Tick && (old.is_active || answer.is_some()) {

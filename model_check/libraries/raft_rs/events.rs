@@ -3,22 +3,24 @@
 
 use crate::calls::Call;
 use crate::members::single_change;
+use crate::odd_requests::{self, REDUNDANT_CHANGES, TRANSITIONS};
 use crate::protocol::{CustomEvent, Id, ListedEvent, Role};
-use crate::{models, Peer};
+use crate::{models, settings::Settings, Peer};
 use raft::eraftpb::MessageType::*;
 use raft::{prelude::*, Error, GetEntriesContext, ProgressState, INVALID_ID};
 
 /// An id that no server has.
-const NON_MEMBER: Id = 99;
+pub const NON_MEMBER: Id = 99;
 const LEADER: &[Role] = &[Role::Leader];
 
-/// Returns the events for a cluster with or without snapshots.
-pub fn declared(has_snapshots: bool) -> Vec<CustomEvent> {
+/// Returns the events for a cluster with these settings.
+pub fn declared(settings: &Settings) -> Vec<CustomEvent> {
     let event = CustomEvent::new;
     let with_server = |event| CustomEvent { argument: Some("server"), ..event };
     let up_to = |max, event| CustomEvent { argument: Some("number"), max, ..event };
     let at_leader = |event| CustomEvent { roles: LEADER, ..event };
     let listed = |event| CustomEvent { listed_only: true, ..event };
+    let seldom = |event| CustomEvent { weight: 0.25, ..event }; // it meets a known bug
     let campaign = event("campaign", "the application starts an election");
     let mut events = vec![
         CustomEvent { like: Some("election_timeout"), ..campaign },
@@ -32,8 +34,19 @@ pub fn declared(has_snapshots: bool) -> Vec<CustomEvent> {
         listed(event("disable_group_commit", "a majority is enough again")),
         event("invalid_requests", "the application makes requests that must be refused"),
         event("compare_with_models", "parts of the library run alone, beside simple models"),
+        CustomEvent::TICK,
+        seldom(event("read_without_context", "a separate leader gets such a read")),
+        seldom(event("fill_batch", "a separate leader batches more than max_size_per_msg")),
     ];
-    if has_snapshots {
+    if settings.has("members") {
+        let empty = event("empty_change", "it has the transition Auto, Implicit or Explicit");
+        let redundant = event("redundant_change", "it leaves each server its role");
+        events.extend([
+            at_leader(up_to(TRANSITIONS.len() as u64 - 1, empty)),
+            at_leader(up_to(REDUNDANT_CHANGES - 1, redundant)),
+        ]);
+    }
+    if settings.has("snapshots") {
         let race = event("compaction_race", "the next read of applied entries gets Compacted");
         events.extend([
             CustomEvent { weight: 2.0, ..event("request_snapshot", "it asks its leader for one") },
@@ -63,6 +76,11 @@ impl Peer {
             "disable_group_commit" => self.disable_group_commit(),
             "invalid_requests" => self.make_invalid_requests(),
             "compare_with_models" => models::compare(),
+            "read_without_context" => odd_requests::read_without_context(),
+            "raft.tick" => self.real_tick(argument as usize),
+            "fill_batch" => odd_requests::fill_batch(),
+            "empty_change" if self.leads() => self.propose_empty_change(argument),
+            "redundant_change" if self.leads() => self.propose_redundant_change(argument),
             "request_snapshot" => self.request_snapshot(),
             "report_snapshot_finish" => self.report_snapshot(argument, SnapshotStatus::Finish),
             "report_snapshot_failure" => self.report_snapshot(argument, SnapshotStatus::Failure),

@@ -34,6 +34,7 @@ impl Peer {
         [raft.heartbeat_elapsed(), raft.msgs.len(), raft.uncommitted_size()].hash(hasher);
         (raft.promotable(), raft.pending_request_snapshot, self.window, &self.groups).hash(hasher);
         (&self.handed, raft.election_elapsed < ELECTION_TICKS).hash(hasher);
+        self.has_real_ticks.then_some(raft.election_elapsed).hash(hasher);
         raft.store().faults.borrow().hash(hasher);
         for (id, appends) in self.in_flight.iter().filter(|(_, appends)| !appends.is_empty()) {
             (id, appends.len(), appends.front()).hash(hasher);

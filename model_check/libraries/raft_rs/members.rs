@@ -56,11 +56,15 @@ pub fn proposal(old: &Members, new: &Members, auto_leave: bool) -> Option<ConfCh
     if new.outgoing.is_empty() {
         return (change.changes.len() <= 1).then_some(change);
     }
-    change.transition = match auto_leave {
+    change.transition = joint_transition(auto_leave);
+    (new.outgoing == old.voters && !change.changes.is_empty()).then_some(change)
+}
+
+pub fn joint_transition(auto_leave: bool) -> ConfChangeTransition {
+    match auto_leave {
         true => ConfChangeTransition::Implicit,
         false => ConfChangeTransition::Explicit,
-    };
-    (new.outgoing == old.voters && !change.changes.is_empty()).then_some(change)
+    }
 }
 
 pub fn single_change(node_id: Id, change_type: ConfChangeType) -> ConfChangeSingle {

@@ -34,17 +34,17 @@ pub fn decode(payload: &str) -> Option<(u64, Message)> {
     Some((round.parse().ok()?, Message::parse_from_bytes(&from_hex(hex)?).ok()?))
 }
 
-/// Returns the messages that are addressed to other servers, sorted by receiver.
-pub fn for_others(messages: impl Iterator<Item = protocol::Message>) -> Vec<protocol::Message> {
-    let mut messages = Vec::from_iter(messages.filter(|m| m.to != m.from));
+/// Returns the messages, sorted by receiver.
+pub fn by_receiver(messages: impl Iterator<Item = protocol::Message>) -> Vec<protocol::Message> {
+    let mut messages = Vec::from_iter(messages);
     messages.sort_by_key(|m| m.to); // the library iterates over a hash map
     messages
 }
 
 impl Peer {
-    /// Returns the messages for other servers in raft-ref's form.
+    /// Returns the messages in raft-ref's form.
     pub fn describe(&self, messages: Vec<Message>) -> Vec<protocol::Message> {
-        for_others(self.describe_each(&messages))
+        by_receiver(self.describe_each(&messages))
     }
 
     /// Stores a description of each message that the node has queued. This cannot wait until they

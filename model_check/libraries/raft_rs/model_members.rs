@@ -180,7 +180,8 @@ fn compare_quorums(tracker: &mut ProgressTracker, model: &Members, random: &mut 
 }
 
 /// Sends a snapshot to a node that knows some `voters`, or none as a new node of TiKV.
-fn check_restore(state: ConfState, voters: Id) {
+fn check_restore(mut state: ConfState, voters: Id) {
+    state.unknown_fields.add_varint(99, 1); // as from a later version
     let (mut node, members) = (node(voters), members::of(&state));
     let mut request = message(MessageType::MsgSnapshot, 2, 1);
     request.set_snapshot(snapshot(Position { index: 5, term: 1 }, state.clone()));

@@ -56,7 +56,7 @@ fn check_hints(random: &mut Random) {
 }
 
 /// Returns a leader whose first entry server 2 has acknowledged.
-fn replicating_leader() -> RawNode<Store> {
+pub fn replicating_leader() -> RawNode<Store> {
     let mut node = node(3);
     make_leader(&mut node);
     let _ = node.step(Message { index: 1, ..message(MsgAppendResponse, 2, 1) });

@@ -11,7 +11,7 @@
 use crate::calls::Call;
 use crate::protocol::{self, Applied, Position};
 use crate::storage::{describe_entry, is_change, position_of, Image};
-use crate::{members, Peer};
+use crate::{members, split_writes::Parts, Peer};
 use protobuf::Message as _;
 use raft::{prelude::*, INVALID_ID};
 
@@ -24,7 +24,7 @@ pub struct Write {
     pub messages: Vec<protocol::Message>,
     /// The last entry of a leader's snapshot, if the write stores such a snapshot.
     pub snapshot: Option<Position>,
-    /// The number of the last `Ready` in the write; `None` for a compaction alone.
+    /// The number of the last `Ready` in the write; `None` for a compaction or an earlier part.
     pub ready: Option<u64>,
 }
 
@@ -55,6 +55,7 @@ impl Peer {
     /// Takes the node's next `Ready`, does or queues its work, and returns whether there was any.
     pub fn process_ready(&mut self) -> bool {
         let (mut ready, has_work) = self.take_ready();
+        let parts = Parts::of(&ready);
         self.node.mut_store().save(&mut ready).expect("a Ready that can be stored");
         self.send(ready.take_messages());
         self.backlog.extend(ready.take_committed_entries());
@@ -63,7 +64,7 @@ impl Peer {
             .iter()
             .for_each(|state| self.reads.confirm(self.node.raft.id, state));
         if self.is_asynchronous() {
-            self.write_later(ready);
+            self.write_later(ready, &parts);
         } else {
             self.write_now(ready);
         }
@@ -109,10 +110,10 @@ impl Peer {
 
     /// Queues a `Ready` for the disk. If it needs no sync, it joins the last queued write, or is
     /// complete at once if there is none.
-    fn write_later(&mut self, mut ready: Ready) {
+    fn write_later(&mut self, mut ready: Ready, parts: &Parts) {
         let is_complete = !ready.must_sync() && self.writes.is_empty();
         let mut write = if ready.must_sync() {
-            Write { image: self.node.store().image(), ..self.write_for(&ready) }
+            Write { image: self.node.store().image(), ..self.write_for(&ready, parts) }
         } else {
             let unchanged = || Write { image: self.durable.clone(), ..Write::default() };
             self.writes.pop_back().unwrap_or_else(unchanged)
@@ -134,11 +135,19 @@ impl Peer {
 
     /// Returns the write to add a `Ready` to. That is a new write, unless the disk is far behind:
     /// then the last write is taken off the queue, so that one sync serves both (a group commit).
-    fn write_for(&mut self, ready: &Ready) -> Write {
+    /// With `split_writes`, the earlier parts of a new write are queued first.
+    fn write_for(&mut self, ready: &Ready, parts: &Parts) -> Write {
         let may_join =
             ready.snapshot().is_empty() || self.settings.application.busy_disk == "merge";
-        let joins = may_join && self.writes.len() >= self.settings.max_writes();
-        joins.then(|| self.writes.pop_back()).flatten().unwrap_or_default()
+        if may_join && self.writes.len() >= self.settings.max_writes() {
+            return self.writes.pop_back().unwrap_or_default();
+        }
+        if self.settings.application.split_writes {
+            let old = self.writes.back().map_or(&self.durable, |write| &write.image);
+            let images = parts.between(old, &self.node.store().image());
+            self.writes.extend(images.into_iter().map(|image| Write { image, ..Write::default() }));
+        }
+        Write::default()
     }
 
     /// Makes the oldest write durable, sends the messages that waited for it, and tells the node.

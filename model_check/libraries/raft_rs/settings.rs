@@ -74,6 +74,8 @@ pub struct Application {
     pub busy_disk: &'static str,
     pub state_machine: &'static str,
     pub lazy_commit_index: bool,
+    pub split_writes: bool,
+    pub silent_transport: bool,
     pub late_ready: bool,
     pub advance_append: bool,
     pub async_fetch: PerServer<bool>,
@@ -154,12 +156,15 @@ impl Settings {
             features.push("lease_reads");
             reports.push("lease_expired");
         }
+        if self.application.split_writes && self.servers().any(|id| self.is_asynchronous(id)) {
+            reports.push("split_writes");
+        }
         About {
             name: "raft-rs",
             features,
             reports,
             harmless_kinds: vec![FORWARDED_COMMAND, FORWARDED_TRANSFER],
-            events: events::declared(self.has("snapshots")),
+            events: events::declared(self),
             promises: promises::ALL.into(),
             ..About::default()
         }
@@ -232,7 +237,7 @@ impl Reader<'_> {
             false => [
                 (&[0, 0, 20, ALL], &[ALL, 0, 20, 0], 0),
                 (&[1, 2, 4, 256], &[4, 2, 4, 4], 4),
-                (&[ALL, ALL, 1, 20], &[ALL, 1, ALL, ALL], ALL),
+                (&[ALL, ALL, ALL, 0, 1, 20], &[ALL, 1, ALL, ALL], ALL),
                 (&[ALL, ALL, ALL, 4, 24], &[ALL, ALL, ALL, 6], ALL),
             ],
         };
@@ -299,6 +304,8 @@ impl Reader<'_> {
         let busy_disk = named("busy_disk", disks, "what an asynchronous Ready does during a write");
         let machine = named("state_machine", machines, "what a restart does to applied entries");
         let lazy = choice("lazy_commit_index", "a crash loses a write without must_sync");
+        let split = choice("split_writes", "an asynchronous Ready is stored part by part");
+        let silent = choice("silent_transport", "silent followers are not reported as unreachable");
         let late = as_tikv("late_ready", "several events may share a Ready that has no write");
         let append = as_tikv("advance_append", "uses advance_append in place of advance");
         let fetch = as_tikv("async_fetch", "the storage returns LogTemporarilyUnavailable");
@@ -313,6 +320,8 @@ impl Reader<'_> {
             busy_disk: self.one_of(busy_disk, &disks)?,
             state_machine: self.one_of(machine.fixed(["rolls_back"]), &machines)?,
             lazy_commit_index: self.common(lazy)?,
+            split_writes: self.common(split.draw([false, false, false, true]))?,
+            silent_transport: self.common(silent)?,
             late_ready: self.common(late.draw([false, false, true]))?,
             advance_append: self.common(append.fixed([true]))?,
             async_fetch: self.by_server(fetch.draw([false, false, true]), &[false], false)?,

@@ -90,6 +90,14 @@ impl Image {
         self.log_view.base().index + self.entries.length as u64
     }
 
+    /// Returns a copy without the entries after `last`.
+    pub fn up_to(&self, last: u64) -> Self {
+        let mut copy = self.clone();
+        copy.log_view.truncate(last);
+        copy.entries.length = (copy.log_view.last_index() - copy.log_view.base().index) as usize;
+        copy
+    }
+
     /// Returns whether the log has this entry, or the snapshot covers its index.
     pub fn has(&self, index: u64, term: u64) -> bool {
         let Some(slot) = index.checked_sub(self.log_view.base().index + 1) else { return true };

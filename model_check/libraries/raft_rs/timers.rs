@@ -30,17 +30,34 @@ impl Peer {
     /// Fires the heartbeat timer, after ending the leader's wait for unanswered snapshots.
     pub fn heartbeat(&mut self) {
         self.round += u64::from(self.settings.has("lease_reads"));
+        self.report_snapshots();
+        self.expect_heartbeats(|peer| {
+            for _ in peer.node.raft.heartbeat_elapsed()..HEARTBEAT_TICKS {
+                peer.tick_to(2);
+            }
+        });
+    }
+
+    fn report_snapshots(&mut self) {
         // A snapshot that was sent in full may still be lost, so either report is true.
         let is_sent = self.settings.application.snapshot_finish.at(self.node.raft.id);
         let status = if is_sent { SnapshotStatus::Finish } else { SnapshotStatus::Failure };
         for id in self.followers(|_| true) {
             self.report_snapshot(id, status);
         }
-        self.expect_heartbeats(|peer| {
-            for _ in peer.node.raft.heartbeat_elapsed()..HEARTBEAT_TICKS {
-                peer.tick_to(2);
-            }
-        });
+    }
+
+    /// Makes a tick that drives all timers. `random`, from 0 to 999, selects the election timeout
+    /// from the default range, since the library's own choice cannot be seeded.
+    pub fn real_tick(&mut self, random: usize) {
+        self.has_real_ticks = true;
+        let timeout = ELECTION_TICKS + ELECTION_TICKS * random / 1000;
+        if self.leads() {
+            self.report_snapshots();
+        } else if self.node.raft.election_elapsed + 1 >= timeout {
+            self.node.raft.election_elapsed = CAMPAIGN_TICKS - 1;
+        }
+        self.call(Call::Tick, |node| node.tick());
     }
 
     /// Runs an action with which a leader must send a heartbeat to each other member.
@@ -54,10 +71,12 @@ impl Peer {
     }
 
     /// Fires a leader's election timer, which checks the quorum and ends a transfer. Silent
-    /// followers are first reported as unreachable, as a transport would have done by then.
+    /// followers are first reported as unreachable, unless the transport does not report.
     pub fn leader_timeout(&mut self) {
-        for peer in self.followers(|progress| !progress.recent_active) {
-            self.report_unreachable(peer);
+        if !self.settings.application.silent_transport {
+            for peer in self.followers(|progress| !progress.recent_active) {
+                self.report_unreachable(peer);
+            }
         }
         if self.settings.has("lease_reads") {
             self.checked_round = self.round;

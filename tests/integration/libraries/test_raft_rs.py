@@ -38,6 +38,10 @@ def test_an_unknown_switch_is_named() -> None:
         ("old-snapshot-meets-a-request", "violates: LeaderCompleteness"),
         ("batch-after-an-empty-append", "violates: LeaderCompleteness"),
         ("change-after-snapshot", "violates: MEMBERS-APPLIED"),
+        ("entries-without-commit-index", "violates: LeaderCompleteness"),
+        ("empty-change", "config is already joint"),
+        ("next-below-matched", "server 2 has 3; next is 2"),
+        ("priority-defeats-a-transfer", "server 3 of lower priority is refused"),
         ("priority-in-term-0", "term should be set when sending"),
         ("non-voter-campaigns", "violates: CAMPAIGN-MEMBER"),
         ("repeated-read", "violates: LinearizableReads"),
@@ -87,7 +91,7 @@ def test_a_commit_by_pre_vote_is_a_tolerated_departure() -> None:
 def test_the_bugs_show_without_raft_ref() -> None:
     with project("raft-rs", {"tests/bugs.rs": FILES / "bugs.rs"}) as cargo:
         (cargo.work / "adapter/adapter.rs").write_text("fn main() {}")  # or Cargo compiles it, too
-        assert "8 passed" in cargo.run("cargo", "test", "--release", "--test=bugs")
+        assert "15 passed" in cargo.run("cargo", "test", "--release", "--test=bugs")
 
 
 def test_the_self_test_notices_a_repeat_that_skips_its_events() -> None:

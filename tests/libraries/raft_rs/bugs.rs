@@ -116,6 +116,17 @@ impl Cluster {
         old.committed.min(new.committed) >= index && old.term(index) != new.term(index)
     }
 
+    /// Gives a server its messages, and restarts it between steps 4 and 5 of the library's guide.
+    fn crash_before_hard_state(&mut self, id: u64) {
+        for message in std::mem::take(&mut self.in_flight) {
+            assert_eq!(message.to, id);
+            self.node(id).step(message).unwrap();
+        }
+        let (ready, storage) = (self.node(id).ready(), self.node(id).store().clone());
+        storage.wl().append(ready.entries()).unwrap();
+        *self.node(id) = start(id, storage);
+    }
+
     fn index_of_read(&mut self, id: u64, context: &[u8]) -> u64 {
         self.process_readies(id);
         self.reads.iter().find(|read| read.request_ctx == context).unwrap().index
@@ -268,4 +279,106 @@ fn an_old_change_alters_the_members_of_a_snapshot() {
     node.step(message).unwrap();
     assert!(node.raft.prs().conf().voters().contains(3));
     assert_eq!(node.apply_conf_change(&change).unwrap().learners, [3]);
+}
+
+#[test]
+fn a_crash_before_the_hard_state_loses_a_committed_entry() {
+    let mut cluster = Cluster::new(&[1, 2, 3], &[]);
+    cluster.elect(1, &[1, 2, 3]);
+    for node_id in [3, 2] {
+        let change_type = ConfChangeType::AddLearnerNode;
+        let change = ConfChange { node_id, change_type, ..Default::default() };
+        cluster.node(1).propose_conf_change(vec![], change).unwrap();
+        cluster.settle(&[1, 2]);
+    }
+    cluster.crash_before_hard_state(3);
+
+    let index = cluster.write(1, &[1]);
+    cluster.elect(3, &[2, 3]);
+    let [old, new] = [0, 2].map(|slot| &cluster.nodes[slot].raft.raft_log);
+    assert!(old.applied.min(new.applied) >= index);
+    assert_ne!(old.term(index), new.term(index));
+}
+
+#[test]
+fn a_committed_empty_change_cannot_be_applied() {
+    let mut cluster = Cluster::new(&[1, 2, 3], &[]);
+    cluster.elect(1, &[1, 2, 3]);
+    let empty = ConfChangeV2 { transition: ConfChangeTransition::Explicit, ..Default::default() };
+    let mut joint = empty.clone();
+    joint.changes.push(ConfChangeSingle { node_id: 4, ..Default::default() });
+    for (change, is_valid) in [(joint, true), (empty, false)] {
+        cluster.node(1).propose_conf_change(vec![], change.clone()).unwrap();
+        cluster.settle(&[1, 2, 3]);
+        for node in &mut cluster.nodes {
+            let last = node.raft.raft_log.all_entries().pop().unwrap();
+            assert_eq!(last.index, node.raft.raft_log.committed);
+            assert_eq!(last.data, change.write_to_bytes().unwrap());
+            assert_eq!(node.apply_conf_change(&change).is_ok(), is_valid);
+        }
+    }
+}
+
+#[test]
+fn a_transfer_to_a_lower_priority_leaves_no_leader() {
+    let mut cluster = Cluster::new(&[1, 2, 3], &[]);
+    cluster.node(3).set_priority(-1);
+    cluster.elect(1, &[1, 2, 3]);
+    cluster.node(1).transfer_leader(3);
+    cluster.settle(&[1, 2, 3]);
+    assert!(cluster.nodes.iter().all(|node| node.raft.state == raft::StateRole::Follower));
+}
+
+#[test]
+fn a_late_rejection_moves_the_next_index_below_the_matched_index() {
+    let mut cluster = Cluster::new(&[1, 2], &[]);
+    cluster.elect(1, &[1, 2]);
+    (0..3).for_each(|_| cluster.node(1).propose(vec![], vec![1]).unwrap());
+    cluster.process_readies(1);
+    cluster.in_flight.rotate_right(1);
+    cluster.deliver_from(1);
+    let (acknowledgement, rejection) = (cluster.last_from(2), cluster.in_flight.remove(0));
+    cluster.node(1).step(acknowledgement).unwrap();
+    cluster.node(1).report_unreachable(2);
+    cluster.node(1).step(rejection).unwrap();
+    let progress = cluster.node(1).raft.prs().get(2).unwrap();
+    assert_eq!((progress.matched, progress.next_idx), (3, 2));
+}
+
+#[test]
+fn a_read_without_a_context_waits_for_the_next_read() {
+    let mut cluster = Cluster::new(&[1, 2, 3], &[]);
+    cluster.elect(1, &[1, 2, 3]);
+    for (context, answered) in [(vec![], 0), (vec![1], 2)] {
+        cluster.node(1).read_index(context);
+        for _ in 0..100 {
+            cluster.node(1).tick();
+            cluster.settle(&[1, 2, 3]);
+        }
+        assert_eq!(cluster.reads.len(), answered);
+    }
+}
+
+#[test]
+fn a_batch_exceeds_max_size_per_msg() {
+    let mut cluster = Cluster::new(&[1, 2], &[]);
+    let config = Config { batch_append: true, max_size_per_msg: 100, ..Config::new(1) };
+    *cluster.node(1) = start_with(&config, cluster.node(1).store().clone());
+    cluster.elect(1, &[1, 2]);
+    (0..100).for_each(|_| cluster.node(1).propose(vec![], vec![1; 40]).unwrap());
+    assert!(cluster.last_from(1).compute_size() > 4000);
+}
+
+#[test]
+#[should_panic(expected = "term should be set when sending MsgRequestPreVoteResponse")]
+fn a_server_with_entries_but_no_term_panics_on_a_pre_vote() {
+    let mut cluster = Cluster::new(&[1, 2, 3], &[]);
+    let config = Config { pre_vote: true, ..Config::new(2) };
+    *cluster.node(2) = start_with(&config, cluster.node(2).store().clone());
+    cluster.node(2).campaign().unwrap();
+    cluster.process_readies(2);
+    let late_request = cluster.in_flight.drain(..).find(|m| m.to == 3).unwrap();
+    cluster.elect(1, &[1, 2]);
+    cluster.crash_before_hard_state(3);
+    cluster.node(3).step(late_request).unwrap();
 }

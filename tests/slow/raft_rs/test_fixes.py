@@ -13,6 +13,7 @@ NAME = "raft-rs"
 KNOWN = {bug.name: bug for bug in known_bugs_of(choose(NAME).library)}
 FIXES = read_edits(NAME)
 ALSO_PREVENTS = {
+    "priority-in-term-0": ["entries-without-term"],
     "requested-snapshot-never-comes": ["old-snapshot-meets-a-request"],
     "leads-in-memory": [
         "leads-a-term-twice",

@@ -15,6 +15,10 @@ from tests.support.libraries import LIBRARIES, adapter_command, played_on
 
 NAME = "raft-rs"
 MUTANTS = read_edits(NAME, "mutants.toml")
+KNOWN_BREACHES = [
+    *("read-in-a-joint-of-one", "empty-change", "priority-defeats-a-transfer"),
+    *("next-below-matched", "read-without-context", "oversized-batch"),
+]
 RUNS = [
     LIBRARIES / "raft_rs" / name
     for name in ("every-call.txt", "slow-storage.txt", "change-and-transfer.txt", "batch.txt")
@@ -41,7 +45,7 @@ def test_each_promise_has_a_mutant_or_a_known_bug(source):
     adapter = Adapter(command=adapter_command(NAME, source), servers=1, step_timeout=60)
     with closing(adapter.start()) as cluster:
         declared = {promise.name for promise in cluster.init.promises}
-    assert declared == {*MUTANTS, *broken_in("read-in-a-joint-of-one", source)}
+    assert declared == {*MUTANTS}.union(*(broken_in(name, source) for name in KNOWN_BREACHES))
 
 
 def test_without_a_mutant_no_promise_is_broken(source):
