@@ -8,6 +8,7 @@
 //! folder in api/ for the library's version.
 
 mod api;
+mod blocking;
 mod checks;
 mod clients;
 mod design;
@@ -19,10 +20,12 @@ mod log_store;
 mod machine;
 mod messages;
 mod network;
+mod odd_requests;
 mod promises;
 mod protocol;
 mod runtime;
 mod settings;
+mod split_writes;
 mod stopping;
 mod storage_traits;
 mod timers;
@@ -99,6 +102,7 @@ impl Server for Node {
             other => digest(format!("{other:?}")),
         };
         let (committed, was_idle) = (api::committed(&self.core), self.host.get().machine.is_idle());
+        let timer = self.watch_election_timer(&event);
         match event {
             Event::Restart => return self.restart(),
             Event::Custom { name, argument, like }
@@ -139,7 +143,7 @@ impl Server for Node {
         if was_idle && api::committed(&self.core) > committed {
             self.note_commit();
         }
-        let effects = self.finish_event();
+        let effects = Effects { election_timer: timer(self), ..self.finish_event() };
         if self.keeps_history && activity != Activity::None {
             activity = Activity::Other;
         }
@@ -310,11 +314,8 @@ impl Node {
         if !self.is_running {
             return;
         }
-        let core = read_core(&mut self.executor, &self.raft).unwrap_or_else(|| {
-            self.catch_up(); // a full queue of the state machine blocks the main task
-            self.run();
-            read_core(&mut self.executor, &self.raft).expect(BLOCKED)
-        });
+        let core =
+            read_core(&mut self.executor, &self.raft).or_else(|| self.unblock()).expect(BLOCKED);
         if core == self.core {
             return;
         }
@@ -330,7 +331,7 @@ impl Node {
         if has_stepped_down
             || old.membership_state.effective() != self.core.membership_state.effective()
         {
-            self.host.get().compactions.excuse_purges();
+            self.host.get().note_closed_tasks();
             // The main task would put off its writes behind a closed task's read.
             if api::DESIGN.awaits_readers && self.host.get().faults.delayed_read.take().is_some() {
                 self.observe();

@@ -21,6 +21,8 @@ pub struct Compactions {
     requested: u64,
     /// Whether a new snapshot calls for the configured purge.
     follows_snapshot: bool,
+    /// The purge that was outstanding when replication tasks were last closed.
+    postponed: u64,
     /// The end of the last snapshot that the snapshot policy has found too old.
     outdated_snapshot: Option<u64>,
 }
@@ -41,11 +43,6 @@ impl Compactions {
         if end > self.allowed {
             (self.requested, self.allowed) = (end, end);
         }
-    }
-
-    /// Lets the purges that a leader has postponed wait for the next one.
-    pub fn excuse_purges(&mut self) {
-        (self.requested, self.follows_snapshot) = (0, false);
     }
 }
 
@@ -75,6 +72,19 @@ impl Host {
         } else {
             0
         }
+    }
+
+    /// Returns the furthest purge that is requested, or configured for a new snapshot.
+    fn due_purge(&self) -> u64 {
+        let snapshot =
+            self.disk.cached.snapshot_end().filter(|_| self.compactions.follows_snapshot);
+        self.compactions.requested.max(self.configured_purge(snapshot))
+    }
+
+    /// Notes that a leader has stepped down, or that the members have changed.
+    pub fn note_closed_tasks(&mut self) {
+        let (end, due) = (self.due_purge(), &mut self.compactions);
+        (due.postponed, due.requested, due.follows_snapshot) = (due.postponed.max(end), 0, false);
     }
 
     pub fn note_built_snapshot(&mut self, last: Option<LogId>) {
@@ -168,19 +178,22 @@ impl Node {
         let (first, allowed) = (host.disk.cached.purged.next_index(), host.compactions.allowed);
         host.expect(PURGE_LIMIT, first <= allowed, || format!("entry {allowed} is purged"));
         if first >= allowed {
-            host.compactions.allowed = first;
-            host.compactions.excuse_purges(); // all are done
+            // All purges are done.
+            let outdated_snapshot = host.compactions.outdated_snapshot;
+            host.compactions =
+                Compactions { allowed: first, outdated_snapshot, ..Compactions::default() };
         }
     }
 
-    /// Returns the last entry that is still to be purged, although no follower needs it.
-    pub fn unpurged_entry(&self) -> Option<u64> {
+    /// Returns the last entry that is still to be purged, although no follower needs it, with the
+    /// promise that demands it.
+    pub fn unpurged_entry(&self) -> Option<(Promise, u64)> {
         let (is_unused, host) = (self.is_replicated(), self.host.get());
-        let (stored, due) = (&host.disk.cached, &host.compactions);
-        let configured =
-            host.configured_purge(stored.snapshot_end().filter(|_| due.follows_snapshot));
-        let end = due.requested.max(configured);
-        (is_unused && end > stored.purged.next_index()).then(|| end - 1)
+        let first = host.disk.cached.purged.next_index();
+        let due =
+            [(PURGE_HAPPENS, host.due_purge()), (POSTPONED_PURGE, host.compactions.postponed)];
+        due.into_iter()
+            .find_map(|(promise, end)| (is_unused && end > first).then(|| (promise, end - 1)))
     }
 
     /// Notes whether a step that has committed entries, and has found the state machine idle,

@@ -127,7 +127,7 @@ impl Node {
     /// and that it is not sending.
     pub fn purge(&mut self, index: u64) {
         let covered = self.host.get().disk.cached.snapshot_end().next_index();
-        self.host.get().compactions.request_purge(covered.min(index + 1));
+        self.host.get().compactions.request_purge(covered.min(index.saturating_add(1)));
         self.attempt(|raft| async move { raft.trigger().purge_log(index).await.is_ok() });
     }
 

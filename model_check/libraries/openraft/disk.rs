@@ -186,6 +186,18 @@ impl Disk {
         }
     }
 
+    /// Lets the last write store its entries up to `last` first.
+    pub fn split_last_write(&mut self, last: LogId) {
+        let Some(whole) = self.writes.pop_back() else { return };
+        let mut contents = whole.contents.clone();
+        contents.log.retain(|&index, _| index <= last.index);
+        let mut part = Write { contents, messages: Vec::new(), callbacks: Vec::new(), ..whole };
+        if !whole.is_awaited() {
+            part.callbacks.push(Box::new(|| ()));
+        }
+        self.writes.extend([part, whole]);
+    }
+
     /// Stores a fact about `entry` without a write of its own, which keeps runs short. It becomes
     /// durable with that entry, or with the last awaited write if that is later.
     pub fn amend(&mut self, entry: Option<LogId>, change: impl Fn(&mut Contents)) {

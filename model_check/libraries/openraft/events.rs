@@ -3,6 +3,7 @@
 
 use crate::clients::Ends;
 use crate::network::Failure;
+use crate::odd_requests::REDUNDANT_CHANGES;
 use crate::promises::*;
 use crate::protocol::{CustomEvent, Event, ListedEvent, Role};
 use crate::settings::{validated, Settings, DEFAULTS};
@@ -47,12 +48,18 @@ pub fn declared(settings: &Settings) -> Vec<CustomEvent> {
         listed(with_server("NetworkError", "the open calls to that server fail")),
         fault_of_leader("PartialSuccess", "the transport sends one entry of the next batch"),
         fault_of_leader("slow_read", "the next read of a replication task waits"),
+        CustomEvent::TICK,
         listed(plain("read_returns", "a replication task reads its entries")),
     ];
     if settings.snapshots {
         events.extend([
             plain("trigger.snapshot", "the application asks for a snapshot"),
             numbered(3, plain("trigger.purge_log", "it may keep that many entries")),
+            plain("purge_everything", "it asks for a purge up to the highest index"),
+            CustomEvent {
+                weight: 0.25,
+                ..plain("crash_in_install", "a separate server restarts so")
+            },
             plain("get_snapshot", "the application reads the snapshot"),
             listed(plain("build_snapshot", "the snapshot builder finishes")),
         ]);
@@ -60,6 +67,10 @@ pub fn declared(settings: &Settings) -> Vec<CustomEvent> {
     if settings.membership {
         events.extend([
             like("change", "change_membership", "the call runs to its end"),
+            numbered(
+                REDUNDANT_CHANGES - 1,
+                plain("redundant_change", "each server keeps its role"),
+            ),
             with_server("add_learner", "the call waits until that server has caught up"),
         ]);
     }
@@ -106,8 +117,12 @@ impl Node {
                 self.call(name.into(), Ends::Always, call.boxed_local());
             }
             ("change_membership", Some(Event::Change { members })) => self.change_and_wait(members),
+            ("purge_everything", _) => self.purge(u64::MAX),
+            ("redundant_change", _) => self.request_redundant_change(argument),
             ("add_learner", _) => self.add_learner(argument),
             ("invalid_requests", _) => self.make_invalid_requests(),
+            ("raft.tick", _) => self.tick(),
+            ("crash_in_install", _) => host.get().crash_in_install(),
             ("wait", _) => self.wait_for_metrics(),
             ("Unreachable", _) => host.get().calls.fail(Some(argument), Failure::Unreachable),
             ("NetworkError", _) => host.get().calls.fail(Some(argument), Failure::Network),

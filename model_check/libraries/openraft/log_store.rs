@@ -9,7 +9,7 @@ use crate::host::SharedHost;
 use crate::runtime::{idle, spawn};
 use crate::types::{members, membership_in};
 use futures::channel::oneshot;
-use openraft::LogState;
+use openraft::{LogIdOptionExt, LogState};
 use std::{io, mem, ops::RangeBounds};
 
 /// An operation of the log store or the state machine that can fail.
@@ -84,7 +84,7 @@ impl SharedHost {
         self.attempt(Operation::SaveCommitted)?;
         let mut host = self.get();
         if host.settings.save_committed {
-            host.disk.amend(committed, |stored| stored.committed = committed);
+            host.store_progress(committed, |stored| stored.committed = committed);
         }
         Ok(())
     }
@@ -98,30 +98,48 @@ impl SharedHost {
     ) -> io::Result<()> {
         self.attempt(Operation::Append)?;
         let (host, result) = (self.clone(), self.attempt(Operation::Flush));
+        let first = host.get().disk.cached.last_log_id().next_index();
         entries.into_iter().for_each(|entry| host.get().disk.cached.append(entry));
+        let half = host.get().split_point(first..);
+        let split = move |host: &Self| half.map(|last| host.get().disk.split_last_write(last));
         if api::DESIGN.awaits_appends {
             drop(spawn(async move {
                 idle().await;
                 host.get().flush();
+                split(&host);
                 flushed(result);
             }));
         } else {
             host.get().disk.flush_in_background(Box::new(|| flushed(result)));
+            split(&host);
         }
         Ok(())
     }
 
     pub async fn delete_from(&self, first: u64) -> io::Result<()> {
         self.attempt(Operation::Truncate)?;
+        let half = self.get().split_point(first..);
+        if let Some(last) = half {
+            self.write(|stored| stored.log.retain(|&index, _| index <= last.index)).await;
+        }
         self.write(|stored| stored.log.retain(|&index, _| index < first)).await;
+        Ok(())
+    }
+
+    pub async fn delete_up_to(&self, last: LogId) -> io::Result<()> {
+        self.attempt(Operation::Purge)?;
+        self.get().note_purge(last);
+        self.yield_to_snapshot().await;
+        let half = self.get().split_point(..=last.index);
+        for last in half.into_iter().chain([last]) {
+            self.discard(last).await;
+        }
         Ok(())
     }
 
     /// Discards the entries up to `last`, and keeps the configuration as of that entry for
     /// raft-ref.
-    pub async fn delete_up_to(&self, last: LogId) -> io::Result<()> {
-        self.attempt(Operation::Purge)?;
-        self.get().note_purge(last);
+    async fn discard(&self, last: LogId) {
         let arriving = self.get().machine.arriving.clone();
         self.write(|stored| {
             let kept = stored.log.split_off(&(last.index + 1));
@@ -137,6 +155,5 @@ impl SharedHost {
             }
         })
         .await;
-        Ok(())
     }
 }

@@ -87,7 +87,7 @@ impl Host {
         }
         if self.settings.durable != Durable::Snapshot {
             let meta = self.captured();
-            self.disk.amend(Some(id), |stored| stored.machine = Some(meta.clone()));
+            self.store_progress(Some(id), |stored| stored.machine = Some(meta.clone()));
         }
         id.index
     }

@@ -15,6 +15,9 @@ use std::borrow::Cow;
 use std::collections::{btree_map::Entry, BTreeMap, BTreeSet};
 use std::mem;
 
+/// The number of events `raft.tick` after which the transport gives up a call.
+const TIMEOUT_TICKS: u32 = 10;
+
 /// The reason why a call has no response.
 #[derive(Clone, Copy, PartialEq)]
 pub enum Failure {
@@ -68,6 +71,8 @@ pub struct Call {
     chunk_vote: Option<Vote>,
     /// Whether a timer has fired since the call began. A tick queues a heartbeat behind it.
     has_seen_timer: bool,
+    /// The number of events `raft.tick` since the call began.
+    age: u32,
 }
 
 impl Calls {
@@ -148,6 +153,12 @@ impl Calls {
         self.just_failed = appends.map(|(&(peer, _), _)| peer).collect();
     }
 
+    /// Fails the calls that time out with this tick, by dropping them.
+    pub fn tick(&mut self) {
+        self.waiting.values_mut().for_each(|call| call.age += 1);
+        self.waiting.retain(|_, call| call.age < TIMEOUT_TICKS);
+    }
+
     pub fn note_timer(&mut self) {
         self.waiting.values_mut().for_each(|call| call.has_seen_timer = true);
     }
@@ -219,6 +230,7 @@ impl Client {
                 None
             },
             has_seen_timer: false,
+            age: 0,
         };
         host.check_limits(&request);
         let round = host.reads.round;

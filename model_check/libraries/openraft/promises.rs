@@ -28,6 +28,9 @@ promises! {
     CALL_ENDS = "call-ends", Progress,
         "Raft::append_entries, vote, install_full_snapshot, get_snapshot, with_state_machine",
         "A running server answers each RPC, and each request to its state machine.";
+    NO_WAIT_FOR_A_PEER = "no-wait-for-a-peer", Minor,
+        "the paper, section 2: a minority of slow servers",
+        "A server takes requests while a peer is slow or silent.";
     WRITE_RESPONSE = "write-response", Safety,
         "Raft::client_write",
         "A write returns the result of applying its own entry.";
@@ -73,6 +76,12 @@ promises! {
     PURGE_HAPPENS = "purge-happens", Minor,
         "Config::max_in_snapshot_log_to_keep, Trigger::purge_log",
         "A configured or requested purge happens once no follower needs the entries.";
+    SNAPSHOT_COVERS_PURGE = "snapshot-covers-purge", Minor,
+        "docs::data::log_pointers",
+        "After a restart, the snapshot covers all purged entries.";
+    POSTPONED_PURGE = "postponed-purge", Minor,
+        "Trigger::purge_log",
+        "A purge that waits for a replication task also happens if that task is closed.";
     METRICS_OF_SERVER = "metrics-of-server", Minor,
         "RaftMetrics",
         "The metrics show the server's vote, role, leader and members.";

@@ -46,6 +46,7 @@ pub struct Settings {
     pub snapshots: bool,
     reads: bool,
     pub slow_disk: bool,
+    pub split_writes: bool,
     pub apply_thread: bool,
     pub save_committed: bool,
     pub durable: Durable,
@@ -71,9 +72,12 @@ impl Settings {
             .draw(["snapshot", "snapshot", "state_machine", "both"]);
         let pipelines = rare("pipelines", "stream_append keeps several requests in flight")
             .preset(DATABEND, true);
+        let split_writes = rare("split_writes", "a server may crash within a storage call")
+            .draw([false, false, false, true]);
         let mut switch = |setting| init.setting(setting).map(|it: PerServer<bool>| it.at(1));
         Ok(Self {
             slow_disk: switch(usual("slow_disk", "a server may crash between two writes"))?,
+            split_writes: switch(split_writes)?,
             apply_thread: switch(usual("apply_thread", "the state machine's task lags"))?,
             slow_snapshots: switch(rare("slow_snapshots", "build_snapshot takes time"))?,
             transport: Transport {
@@ -115,12 +119,13 @@ impl Settings {
             }
         };
         declare(true, &["noop"], &["applied", "redirect", "contact_lost", "in_contact"]);
-        declare(true, &[], &["answers", "initial_snapshot", "wide_limits"]);
+        declare(true, &[], &["answers", "initial_snapshot", "wide_limits", "election_timer"]);
         declare(true, &[], &["resends_snapshots", "answers_every_read", "no_unknown_fetches"]);
         declare(self.snapshots, &["snapshots"], &["compact"]);
         declare(self.reads, &["read_index"], &["read"]);
         declare(self.membership, api::DESIGN.changes, &["change", "members"]);
         declare(self.slow_disk, &[], &["disk", "sole_voter_waits"]);
+        declare(self.slow_disk && self.split_writes, &[], &["split_writes"]);
         declare(self.apply_thread, &[], &["apply_turn"]);
         about
     }

@@ -98,8 +98,8 @@ impl Node {
         });
         self.eventually(|node| node.unpurged_entry().is_none());
         self.observe(); // a leader may have stepped down
-        if let Some(entry) = self.unpurged_entry() {
-            self.host.get().expect(PURGE_HAPPENS, false, || format!("entry {entry} stays"));
+        if let Some((promise, entry)) = self.unpurged_entry() {
+            self.host.get().expect(promise, false, || format!("entry {entry} stays"));
         }
     }
 

@@ -3,7 +3,7 @@
 
 use crate::fingerprint::Activity;
 use crate::network::Failure;
-use crate::protocol::Id;
+use crate::protocol::{Event, Id};
 use crate::runtime::LONG_TIME;
 use crate::{api, Node};
 use std::time::Duration;
@@ -25,6 +25,17 @@ impl Node {
         } else {
             Activity::Tick
         }
+    }
+
+    /// Lets a tenth of `election_timeout_min` pass, and fires the timers that are due.
+    pub fn tick(&mut self) {
+        self.executor
+            .advance_clock(Duration::from_millis(self.raft.config().election_timeout_min / 10));
+        if api::DESIGN.has_deadlines {
+            self.host.get().calls.tick();
+            self.executor.run();
+        }
+        self.executor.fire_timers(|| ());
     }
 
     pub fn time_out(&mut self) -> Activity {
@@ -54,6 +65,21 @@ impl Node {
         } else if self.refuses_votes() && !self.leads() {
             let left = self.lease() - self.vote_age().unwrap_or_default();
             self.executor.advance_clock(left + Duration::from_millis(1));
+        }
+    }
+
+    /// Returns a function that tells after `event` whether it has reset the election timer, which
+    /// runs from the last update of the vote.
+    pub fn watch_election_timer(&mut self, event: &Event) -> impl FnOnce(&Self) -> &'static str {
+        self.executor.advance_clock(Duration::from_nanos(1)); // so that each update shows
+        let before = self.core.vote_last_modified();
+        // A round of pre-votes has a private timer.
+        let is_visible =
+            self.is_running && !matches!(event, Event::ElectionTimeout | Event::Custom { .. });
+        move |node| match node.core.vote_last_modified() == before {
+            false => "reset",
+            true if is_visible => "",
+            true => "unknown",
         }
     }
 

@@ -110,3 +110,41 @@ async fn nobody_is_elected_after_a_leader_restarts_during_its_removal() {
     assert!(cluster.raft(2).metrics().borrow().current_term > 10);
     assert!(!cluster.write(1, "a").await && !cluster.write(2, "a").await);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_deposed_leader_does_not_resume_a_purge() {
+    let cluster = Cluster::new(3, 3).await;
+    cluster.connect(|from, to, _| (from, to) != (1, 3));
+    pass(1000).await;
+    assert!(cluster.write(1, "a").await);
+    cluster.raft(1).trigger().snapshot().await.unwrap();
+    pass(1).await;
+    cluster.raft(1).trigger().purge_log(2).await.unwrap();
+    cluster.raft(2).trigger().elect().await.unwrap();
+    pass(1).await;
+    assert!(cluster.write(2, "b").await);
+
+    cluster.connect(|_, _, _| true);
+    (1..=3).for_each(|id| cluster.raft(id).runtime_config().tick(true));
+    pass(60_000).await;
+    cluster.raft(1).trigger().purge_log(2).await.unwrap();
+    pass(1000).await;
+    assert_eq!(cluster.raft(1).metrics().borrow().snapshot.unwrap().index, 2);
+    assert_eq!(cluster.stores[&1].data().purged, None);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_restart_purges_entries_that_its_snapshot_lacks() {
+    let cluster = Cluster::new(3, 3).await;
+    cluster.raft(3).trigger().snapshot().await.unwrap();
+    cluster.connect(|_, to, _| to != 3);
+    assert!(cluster.write(1, "a").await);
+
+    // S3 crashes in install_snapshot, between its state machine and its snapshot.
+    cluster.raft(3).shutdown().await.unwrap();
+    cluster.stores[&3].data().machine = cluster.stores[&1].data().machine.clone();
+    cluster.start(3).await;
+    pass(60_000).await;
+    let snapshot = cluster.raft(3).get_snapshot().await.unwrap().unwrap();
+    assert!(snapshot.meta.last_log_id < cluster.stores[&3].data().purged);
+}

@@ -36,12 +36,14 @@ def test_the_adapter_passes_its_self_test(library: str, off: tuple[str, ...]) ->
         ("purge-and-old-entries", "appends entry 2 where entry 4 is due"),
         ("purge-and-next-commit", "try to get log at index 2"),
         ("purge-revives-old-members", "violates: LeaderCompleteness"),
+        ("postponed-purge", "entry 2 stays"),
         ("purge-moves-back", "entry 4 stays"),
         ("read-after-restart", "violates: LinearizableReads"),
         ("read-after-restart-deposed", "READ-LEADER"),
         ("read-after-restart-and-election", "READ-OWN-TERM"),
         ("removed-leader-restarts", "violates: Progress"),
         ("replaced-task-skips-entries", "violates: LogMatching"),
+        ("snapshot-behind-the-log", "the snapshot ends at entry 1"),
         ("write-behind-a-snapshot", "client_write(v7) does not end"),
     ],
 )
@@ -110,6 +112,13 @@ def test_a_correct_run_of_the_newer_api_is_not_reported(name: str) -> None:
     assert report_on(NEWER, "conform", "replay", RUNS / f"{name}.txt")["verdict"] == "played"
 
 
+def test_a_wait_for_a_silent_follower_is_no_crash() -> None:
+    run = RUNS / "change-beside-a-silent-follower.txt"
+    assert report_on("openraft", "conform", "replay", run)["verdict"] == "played"
+    done = run_on("openraft@0.9.24", "conform", "replay", run)
+    assert "violates: the promise no-wait-for-a-peer" in done.stdout, done.stdout + done.stderr
+
+
 def test_a_learner_campaigns_on_a_transfer() -> None:
     done = run_on(NEWER, "conform", "replay", "learner-takes-over")
     assert "violates: CAMPAIGN-MEMBER" in done.stdout, done.stderr
@@ -127,7 +136,7 @@ def test_the_bugs_show_without_raft_ref(tmp_path: Path) -> None:
     require_tools("openraft")
     command = ["cargo", "test", "--locked", f"--target-dir={tmp_path}"]
     done = subprocess.run(command, cwd=RUNS, capture_output=True, text=True, check=False)  # noqa: S603
-    assert "5 passed; 0 failed" in done.stdout, done.stdout + done.stderr
+    assert "7 passed; 0 failed" in done.stdout, done.stdout + done.stderr
 
 
 def test_a_burst_in_an_old_cluster_is_committed() -> None:

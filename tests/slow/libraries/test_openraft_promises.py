@@ -75,4 +75,5 @@ def test_a_harmless_delay_breaks_no_promise(
 def test_each_promise_has_a_fault() -> None:
     text = (choose("openraft").library.directory / "promises.rs").read_text("utf-8")
     declared = {*re.findall(r'[A-Z] = "([a-z-]+)"', text)}
-    assert declared - {*FAULTS} == {"max-chunk-size"}  # 0.10 sends no chunks
+    broken_by_releases = {"no-wait-for-a-peer", "postponed-purge", "snapshot-covers-purge"}
+    assert declared - {*FAULTS, *broken_by_releases} == {"max-chunk-size"}  # 0.10 sends no chunks

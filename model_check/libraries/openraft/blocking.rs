@@ -1,0 +1,42 @@
+//! Finds out what a blocked main task waits for, and so tells a wait from a deadlock.
+
+use crate::network::Failure;
+use crate::promises::NO_WAIT_FOR_A_PEER;
+use crate::runtime::LONG_TIME;
+use crate::{api::RaftState, read_core, Node};
+
+/// How many calls and timers in a row a wait may last.
+const MAX_WAITS: usize = 20;
+
+impl Node {
+    /// Ends one wait after another, and returns the main task's state once it answers.
+    pub fn unblock(&mut self) -> Option<RaftState> {
+        // It may wait for its own storage, as when the state machine's queue is full.
+        self.core_after(Self::catch_up)
+            .or_else(|| self.core_after(|node| node.host.get().faults.delayed_read = None))
+            .or_else(|| {
+                self.wait_for("an unanswered call to a peer times out", |node| {
+                    node.host.get().calls.fail(None, Failure::Network)
+                })
+            })
+            .or_else(|| {
+                self.wait_for("a timer fires", |node| {
+                    node.pass_time(LONG_TIME);
+                })
+            })
+    }
+
+    fn wait_for(&mut self, end: &str, action: fn(&mut Self)) -> Option<RaftState> {
+        let core = (0..MAX_WAITS).find_map(|_| self.core_after(action))?;
+        self.host.get().expect(NO_WAIT_FOR_A_PEER, false, || {
+            format!("the main task takes no request until {end}")
+        });
+        Some(core)
+    }
+
+    fn core_after(&mut self, action: fn(&mut Self)) -> Option<RaftState> {
+        action(self);
+        self.run();
+        read_core(&mut self.executor, &self.raft)
+    }
+}
