@@ -77,7 +77,11 @@ def _own_temporary_root(tmp_path_factory: pytest.TempPathFactory) -> Iterator[No
 
 
 def pytest_collection_finish() -> None:
-    """Spare each garbage collection the modules and test cases, which live to the end anyway."""
+    """Import the commands, and spare each garbage collection what lives to the end anyway."""
+    from model_check.cli.main import cli
+
+    # A command that is first imported during a test would keep the functions that the test patches.
+    list(cli.commands.values())
     gc.freeze()
 
 

@@ -16,7 +16,7 @@ from model_check.cli.main import run
 from model_check.kernel.explore import COMPILING
 from spec import formats
 from tests.support import broken_cores
-from tests.support.deadlines import out_of_time_when
+from tests.support.deadlines import out_of_time_when, use_deadline
 
 SMALL = ["check", "--servers", "2", "--restarts"]
 QUICK = [*SMALL, "--engine", "reference"]
@@ -417,7 +417,7 @@ def test_a_graph_takes_no_longer_than_there_is_time(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     late = out_of_time_when("writing the state graph")
-    monkeypatch.setattr("model_check.cli.options.budget.deadline_of", lambda _: late)
+    use_deadline(monkeypatch, late)
     outcome = Outcome(["check", "--graph", str(tmp_path / "graph.json")], capsys)
     assert (outcome.code, outcome.out) == (4, "")
     reason = "the budget of 1 seconds, while writing the state graph"

@@ -11,7 +11,7 @@ from jsonschema import Draft202012Validator
 
 from model_check.cli.main import run
 from spec import formats
-from tests.support.deadlines import out_of_time_when
+from tests.support.deadlines import out_of_time_when, use_deadline
 
 TOY = (sys.executable, "tests/peers/toy/adapter.py")
 BOUNDS = (
@@ -35,8 +35,7 @@ def test_an_unconfirmed_finding_does_not_count_and_is_not_lost(
 ) -> None:
     how, phase = MODES[mode]
     deadline = out_of_time_when(phase, late=2)
-    for module in ("conform_play", "options.budget"):
-        monkeypatch.setattr(f"model_check.cli.{module}.deadline_of", lambda _: deadline)
+    use_deadline(monkeypatch, deadline)
     report, schedule = tmp_path / "report.json", tmp_path / "schedule.json"
     saved = ["--json", str(report), "--save-schedule", str(schedule)]
     assert run(["conform", *how, *saved, *BUG]) == 4
@@ -59,8 +58,7 @@ def test_a_finding_may_be_confirmed_shortly_after_the_deadline(
 ) -> None:
     how, phase = MODES[mode]
     deadline = out_of_time_when(phase, late=0.9)
-    for module in ("conform_play", "options.budget"):
-        monkeypatch.setattr(f"model_check.cli.{module}.deadline_of", lambda _: deadline)
+    use_deadline(monkeypatch, deadline)
     assert run(["conform", *how, "--json", "-", *BUG]) == 1
     data = json.loads(capsys.readouterr().out)
     assert data["unconfirmed"] is None

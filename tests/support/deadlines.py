@@ -19,6 +19,11 @@ def out_of_time_when(phase: str, *, times: int = 1, late: float = 0.5) -> Deadli
     return Deadline(1.0, started=0.0, clock=lambda: now, on_phase=note)
 
 
+def use_deadline(monkeypatch, deadline: Deadline) -> None:
+    """Give every command this deadline."""
+    monkeypatch.setattr("model_check.cli.options.budget.Deadline", lambda *_, **__: deadline)
+
+
 def interrupted_when(phase: str) -> Deadline:
     """Ctrl-C comes when a phase begins whose name begins with ``phase``."""
 
