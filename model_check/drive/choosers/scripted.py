@@ -74,6 +74,8 @@ class ScriptedEnvironment(Environment[MessageT]):
     """The number of commands in a `Do.BURST`."""
     extra_moves = 0
     """The moves that stabilizing may take beyond its usual limit."""
+    requests_time_out = True
+    """Whether stabilizing ends the wait for replies that are held back."""
     _script: ChosenMoves[MessageT] | None = None
     _random_moves = 0
     _paused_server: NodeId | None = None
@@ -284,8 +286,10 @@ class ScriptedEnvironment(Environment[MessageT]):
                     self._hold_back_on_cut_links()
                 yield move
             self._hold_back_on_cut_links()
-            apply_turn = next(background_work(run, run.nodes, self._is_unpaused_apply), None)
-            if (further := apply_turn or overdue_timeout(run, run.nodes, self._cut)) is None:
+            further = next(background_work(run, run.nodes, self._is_unpaused_apply), None)
+            if further is None and self.requests_time_out:
+                further = overdue_timeout(run, run.nodes, self._cut)
+            if further is None:
                 return
             yield further
 

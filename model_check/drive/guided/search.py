@@ -21,12 +21,13 @@ from functools import partial
 from random import Random
 from typing import Generic, NamedTuple, cast
 
+from model_check.drive.chooser import ChosenMoves
 from model_check.drive.choosers.backlogs import environment_for
 from model_check.drive.choosers.bursts import burst_event, burst_moves
 from model_check.drive.choosers.custom import CustomEventMixer
 from model_check.drive.choosers.environment import Environment
 from model_check.drive.choosers.rates import draw_rates
-from model_check.drive.choosers.rivals import rival_elections
+from model_check.drive.choosers.rivals import returning_leader, rival_elections
 from model_check.drive.choosers.scripted import ScriptedEnvironment, ServerParts
 from model_check.drive.choosers.sizes import draw_size
 from model_check.drive.configurations import voters_at_start
@@ -72,8 +73,8 @@ SMALL_STEPS = 6_000
 """The number of steps of a search before its first burst. As in QuickCheck, sizes grow during a
 search, since small runs are easier to explain."""
 RIVAL_STEPS = 400
-"""The number of steps at the end of a longer search in which new runs follow `rival_elections`, a
-script of contested elections."""
+"""The number of steps at the end of a longer search in which new runs follow the scripts of
+`model_check.drive.choosers.rivals`."""
 BURST_SHARE = 0.25
 """The share of the later runs that have a burst."""
 STEPS_PER_SIZE = 64
@@ -202,9 +203,11 @@ class GuidedSearch(Generic[MessageT]):
     def _ordinary_runs(self, steps: int) -> Iterator[_NextRun[MessageT]]:
         coverage, initial = self.coverage, self._servers.initial
         voters = voters_at_start(initial) or len(initial)
+        scripts = iter([returning_leader] if voters >= 5 else [])
         while (steps_left := steps - coverage.steps - coverage.skipped) > 0:
             if steps_left <= RIVAL_STEPS and (taken := coverage.steps) > SMALL_STEPS and voters > 2:
-                yield _NextRun(self._rivals(voters), 0, taken + steps_left)
+                script = next(scripts, rival_elections)
+                yield _NextRun(self._rivals(voters, script), 0, taken + steps_left)
                 if coverage.steps > taken:  # an adapter may lack the script's events
                     continue
             environment, length = self._next_run()
@@ -227,11 +230,13 @@ class GuidedSearch(Generic[MessageT]):
         run = self._begin(servers).resume()
         return ScriptedEnvironment(run, draw_rates(self._chance), self._chance, self._frequency)
 
-    def _rivals(self, voters: int) -> ScriptedEnvironment[MessageT]:
+    def _rivals(
+        self, voters: int, script: Callable[[ScriptedEnvironment[MessageT]], ChosenMoves[MessageT]]
+    ) -> ScriptedEnvironment[MessageT]:
         environment = self._scripted(self._servers.drawn(self._chance))
         order = self._chance.sample(range(1, voters + 1), voters)
         environment.parts = ServerParts.in_order(order, voters)
-        environment.follow(rival_elections(environment), random_moves=1)
+        environment.follow(script(environment), random_moves=1)
         return environment
 
     def _begin(self, servers: Servers[MessageT]) -> Run[MessageT]:

@@ -11,6 +11,7 @@ from tests.aio.driver import PEER
 BUGS = {
     "bug=no-recheck style=gather": "ELECT-",
     "bug=length-after-await": "COMMIT-QUORUM",
+    "bug=old-ack": "COMMIT-QUORUM",
     "bug=figure-8": "COMMIT-CURRENT-TERM",
     "bug=truncates": "FOLLOWER-SPLICE-CONFLICT",
     "bug=deposed-sends style=serial": "APPEND-LEADER",
