@@ -220,7 +220,8 @@ class AdapterProcess:
         if self._unwritten and not was_waiting:
             self._pipes.register(self._stdin, select.POLLOUT)
         elif was_waiting and not self._unwritten:
-            self._pipes.unregister(self._stdin)
+            with suppress(KeyError):  # an interrupt may have come before it was registered
+                self._pipes.unregister(self._stdin)
 
     def _read_line(self, position: int, request: bytes) -> bytes:
         """The next line of standard output."""
