@@ -107,8 +107,9 @@ def test_quick_names_all_that_it_finds():
     causes = report_on(NAME, "conform", "--depth=quick")["causes"]
     assert causes
     assert all(cause["known"] for cause in causes)
-    harm = {bug["name"]: cause["violated"] for cause in causes for bug in cause["known"]}
-    assert "LeaderCompleteness" in harm["misses-voters-after-a-truncation"]
+    losses = [cause for cause in causes if "LeaderCompleteness" in cause["violated"]]
+    names = {bug["name"] for cause in losses for bug in cause["known"]}
+    assert "misses-voters-after-a-truncation" in names
 
 
 def test_with_all_fixes_quick_finds_nothing_else(fixed):
