@@ -38,7 +38,11 @@ class Scenario(NamedTuple):
         run = Run(servers, PROGRESS).resume()
         healing = heal(run, workload="command", before_each=before_each)
         run = healing.run
-        if run.violated or healing.undecided or not (leader := RunningCluster(run).leader()):
+        if (
+            healing.run.violated
+            or healing.undecided
+            or not (leader := RunningCluster(run).leader())
+        ):
             return None
         actual = {node: node for node in run.nodes} | {1: leader, leader: 1}
         reached = [actual[node] for node in run.nodes if node not in self.lagging]

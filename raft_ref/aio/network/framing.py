@@ -134,7 +134,7 @@ def _message_pack(data: bytes) -> Frame | None:
         return None
     for start in 0, 4, 2, 8, 5, 1:
         with suppress(ValueError, TypeError, msgpack.UnpackException):
-            unpacker = msgpack.Unpacker(io.BytesIO(data[start:]), strict_map_key=False)
+            unpacker = msgpack.Unpacker(io.BytesIO(data[start:]), raw=False, strict_map_key=False)
             message = unpacker.unpack()
             is_record = isinstance(message, dict) and all(isinstance(key, str) for key in message)
             if message and (is_record or (isinstance(message, list) and message[:2] != [0, 0])):
