@@ -9,7 +9,6 @@ import pytest
 
 from model_check.kernel.actions import Occur
 from model_check.oracle.adapter.cluster import Adapter
-from model_check.oracle.adapter.observed import ForeignSend
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.play.campaign import run_campaign
 from model_check.oracle.play.plan import Plan
@@ -71,10 +70,10 @@ def test_a_played_run_does_not_depend_on_the_order_of_messages_to_different_serv
     setup = setup_of()
     with player_of(replace(setup, adapter=replace(setup.adapter, command=TOY))) as player:
         run = player.take([TIMEOUT]).run
-        first, second = map(ForeignSend, run.moments[-1].outcome.messages)
-        player.confirm(with_last_outcome(run, outputs=(second, first)))
+        first, second, *rest = run.moments[-1].outcome.outputs
+        player.confirm(with_last_outcome(run, outputs=(second, first, *rest)))
         with pytest.raises(AdapterFailed, match=r"messages\[0\].to: 2, before: 3"):
-            player.confirm(with_last_outcome(run, outputs=(second, second)))
+            player.confirm(with_last_outcome(run, outputs=(second, second, *rest)))
 
 
 def test_a_played_step_must_fail_again_but_not_in_the_same_words():

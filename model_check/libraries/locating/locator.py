@@ -94,6 +94,8 @@ class SourceLocator(ABC):
         crash = f"{printed}\n{explanation}" if violated == TOTALITY else ""
         stack = self._stack(crash, spectra) if crash else []
         weights = step_weights(run, breach.action if breach else len(run.moments))
+        # A traceback quotes the callers' code, which would then seem to fit the finding's words.
+        explanation = explanation.partition("\nTraceback ")[0]
         if breach is not None:
             explanation = f"{breach.rule.id} {breach.rule.statement} {breach.mismatch}"
         suspects = self._ranking.suspects(
