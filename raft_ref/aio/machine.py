@@ -24,7 +24,7 @@ _UPTIME = 1000.0
 
 @dataclass(eq=False)
 class Setup:
-    """What all servers of a cluster share."""
+    """The configuration that all servers of a cluster share."""
 
     server_type: type[AsyncioServer]
     nodes: list[int]

@@ -61,7 +61,7 @@ class Message:
     tag: Any = None
     """The Raft's own number for a call."""
     packet: Json = field(default_factory=dict)
-    """What the receiver's transport needs."""
+    """The data that the receiver's transport needs."""
     channel: Hashable = None
     """The call or connection by which it arrived."""
     request: Message | None = None

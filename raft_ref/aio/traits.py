@@ -11,7 +11,7 @@ class Traits:
 
     is_learning: bool = True
     offsets: dict[str, int] = field(default_factory=dict)
-    """What to add to each kind of index, so that the first entry has index 1."""
+    """The offset to add to each kind of index, so that the first entry has index 1."""
     election_timeout: float = 60.0
     """The shortest time from a start to an election."""
     reads_clock: bool = True

@@ -1,4 +1,4 @@
-"""What happens across an await is reported so that the rules can judge it."""
+"""The kit reports work across an await as steps that the rules can judge."""
 
 import pytest
 

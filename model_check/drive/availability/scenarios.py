@@ -78,7 +78,7 @@ def directed_scenarios(nodes: range) -> Iterator[Scenario]:
         yield Scenario(LastingFault(cut=tuple((node, deaf) for node in nodes if node != deaf)))
     yield Scenario(LastingFault(server=("fast-clock", last)), (last,), (last,))
     yield Scenario(LastingFault(server=("hung-disk", 1)))
-    # The leader reaches only S2, and so many servers are down that an election needs S2.
+    # The leader reaches only S2, and no majority can be formed without S2.
     down = nodes[len(nodes) // 2 + 2 :]
     links = combinations(nodes, 2)
     yield Scenario(_both_ways(it for it in links if (it[0] == 1 and it[1] > 2) or it[1] in down))

@@ -353,7 +353,7 @@ def late_messages(reply: EventReply) -> tuple[ForeignMessage, ...]:
 
 
 def reported_timer(reply: EventReply, provided: frozenset[str]) -> TimerEffect:
-    """What the event has done to the election timer. A leader has none.
+    """Return the effect of the event on the election timer. A leader has no such timer.
 
     Raises:
         AdapterProtocolError: if ``reply`` reports the timer, and the adapter has not declared that.
