@@ -124,7 +124,7 @@ class ElectionChecks:
             del self._votes[key]
 
     def send(self, request: TappedRequest) -> None:
-        """Check a request that a candidate or a leader sends. A RequestVote counts as its sender's
+        """Check a request that a candidate or a leader sends. A voter's RequestVote counts as its
         vote for itself, and a leader's first request of a term needs an election."""
         server, term, line = request.sender, request.term, request.line
         terms = self.terms[server]
@@ -144,6 +144,10 @@ class ElectionChecks:
             if (server, term) not in self._leaders:
                 self._leaders.add((server, term))
                 self.tally.check_leader(request, terms.started)
+                is_shown = server in self._votes[server, term]
+                if not is_shown and self.tally.has_counted_itself(server, term):
+                    asked = self.tally.campaigns[server, term].line
+                    self._vote(server, term, CastVote(server, line, asked))
             return
         first = self.tally.campaigns.setdefault((server, term), request)
         if first.life != request.life:

@@ -149,10 +149,12 @@ class Membership:
         return self._candidate_configurations(request, term, shift)[-1].voters
 
     def votes_for_itself(self, request: TappedRequest) -> bool:
-        """Return whether a RequestVote implies its sender's own vote. A candidate that its own log
-        has removed may ask for votes, but has none itself (dissertation §4.2.2)."""
+        """Return whether a RequestVote implies its sender's own vote. A candidate that is no voter
+        by its own log may ask for votes, but has none itself (dissertation §4.2.2)."""
+        if self._may_have_unsent_change and self._has_unsent_tail(request):
+            return False  # as a leader, it may have appended its own removal
         if not self._changes:
-            return True
+            return request.sender in self._first.everyone
         usable = self._usable_voters(request, request.term)
         return all(request.sender in voters.everyone for voters in usable)
 

@@ -45,6 +45,15 @@ class VoteTally:
         votes = {server, *self._grants[server, term]}
         return self._members.elects(votes, self.campaigns.get((server, term)), term)
 
+    def has_counted_itself(self, server: ServerLabel, term: int) -> bool:
+        """Return whether the recorded election of a leader has needed its own vote."""
+        campaign = self.campaigns.get((server, term))
+        is_recorded = self._late_start is None or self._late_start.was_seen_below(server, term)
+        if campaign is None or not is_recorded or self._members.inconclusive_reason:
+            return False
+        others = self._grants[server, term].keys()
+        return self.has_won(server, term) and not self._members.elects(others, campaign, term)
+
     def check_leader(self, request: TappedRequest, started: int) -> None:
         """Check that a quorum of votes has reached a leader before its first request of a term.
         Also tell ``late_start`` if the leader took office after the recording began. ``started``

@@ -151,6 +151,45 @@ def test_a_removed_candidate_has_not_voted_for_itself(voters, result):
     assert outcome(script) == result
 
 
+def votes_after_asking(last, **cluster):
+    """Server 0 sends entry 1 of term 1. In term 3, it asks for votes, and votes for server 1."""
+    script = Script(voters=[0, 1, 2], **cluster)
+    script.vote(0, 1, 1)
+    script.append(0, 1, 1, (0, 0), [(1, "x")])
+    script.vote(1, 2, 2, (1, 1))
+    script.append(1, 2, 2, (0, 0), [(1, "x")])
+    script.stand(0, 2, 3, (last, 1))
+    script.vote(1, 0, 3, (2, 2))
+    return script
+
+
+@pytest.mark.parametrize(
+    ("last", "cluster", "result"),
+    [
+        (2, {"changes": "on_append"}, "conforms"),
+        (1, {"changes": "on_append"}, "VOTE-ONCE"),
+        (2, {"changes": "on_apply"}, "VOTE-ONCE"),
+        (2, {}, "VOTE-ONCE"),
+    ],
+)
+def test_an_unsent_entry_may_have_removed_a_candidate(last, cluster, result):
+    assert outcome(votes_after_asking(last, **cluster)) == result
+
+
+def test_a_leader_that_has_needed_its_own_vote_has_cast_it():
+    script = votes_after_asking(2, changes="on_append")
+    script.vote(0, 2, 3, (2, 1))
+    script.append(0, 2, 3, (0, 0), [])
+    assert outcome(script) == "VOTE-ONCE"
+
+
+def test_a_candidate_that_never_was_a_voter_has_not_voted_for_itself():
+    script = Script(voters=[0, 1])
+    script.stand(2, 1, 1)
+    script.vote(0, 2, 1)
+    assert outcome(script) == "conforms"
+
+
 def test_quorums_are_withheld_while_the_first_voters_are_unknown():
     script = led()
     script.append(0, 1, 1, (2, 1), [(1, {"Members": [0, 1]})])
