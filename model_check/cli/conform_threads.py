@@ -13,7 +13,7 @@ from typing import Protocol
 import click
 from msgspec import structs
 
-from model_check.cli.against import AgainstOptions
+from model_check.cli.against import AgainstOptions, BuiltBase
 from model_check.cli.answers import show_lines
 from model_check.cli.baseline import BaselineOptions
 from model_check.cli.coverage import CoverageRecorder
@@ -48,6 +48,7 @@ from model_check.wiretap.runner.process import printed_text
 from model_check.wiretap.threaded.against import ThreadedBase
 from model_check.wiretap.threaded.answer import cause_texts, threaded_answer, threaded_lines
 from model_check.wiretap.threaded.causes import FoundCause
+from model_check.wiretap.threaded.functions import unshared_functions
 from model_check.wiretap.threaded.plan import (
     RUNS,
     ThreadedOutcome,
@@ -119,7 +120,7 @@ def conform_threads(library: LibraryChoice, options: _Options, ladder: LadderOpt
         baseline=known,
         known=tuple(entry for bug in known_bugs_of(library.library) for entry in bug.signatures),
         options=dict(options.adapter.adapter_options),
-        base=ThreadedBase(base.name, Path(base.command[0]), base.known) if base else None,
+        base=_threaded_base(base, library, Path(harness[0])) if base else None,
         keep=None if keep is None else Path(keep),
     )
     outcome = _carried_out(runs, library, deadline_of(options.max_seconds))
@@ -217,6 +218,13 @@ def _replay_seed(library: LibraryChoice, seed: int, sinks: Sinks, options: dict[
     if write_json(report, sinks.json_path):
         click.echo("\n".join(threaded_lines(report, outcome)))
     return exit_code(is_wrong=bool(report.causes), is_unfinished=report.verdict == "inconclusive")
+
+
+def _threaded_base(base: BuiltBase, library: LibraryChoice, changed: Path) -> ThreadedBase:
+    """Return the base with which the ``changed`` harness is compared."""
+    harness = Path(base.command[0])
+    unshared = unshared_functions(library.library.package, changed, harness)
+    return ThreadedBase(base.name, harness, base.known, unshared)
 
 
 def _carried_out(plan: ThreadedPlan, library: LibraryChoice, deadline: Deadline) -> ThreadedOutcome:

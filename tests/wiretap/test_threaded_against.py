@@ -14,7 +14,9 @@ from model_check.wiretap.threaded.against import (
     PairedTest,
     ThreadedBase,
 )
+from model_check.wiretap.threaded.functions import unshared_functions
 from model_check.wiretap.threaded.runs import varied
+from model_check.wiretap.threaded.sources import RunFinding
 
 PLAIN = Signature("VOTE-ONCE", "key")
 RACE = replace(PLAIN, needs=frozenset({"race"}))
@@ -168,3 +170,40 @@ def test_an_unjudged_run_of_the_base_is_no_pass(known, are_other_seeds_judged):
     reason = "seed 0 violates VOTE-ONCE, and its run with main cannot be judged"
     assert comparison.undecided == ([] if are_other_seeds_judged else [reason])
     assert (bool(comparison.why_new(PLAIN)), comparison.old) == (are_other_seeds_judged, {})
+
+
+@pytest.mark.parametrize("prefix", ["shutdown-ends/", "panic: no log in "])
+@pytest.mark.parametrize(
+    ("functions", "stacks", "is_new"),
+    [
+        pytest.param("push loop other", ["push loop"], False, id="renamed"),
+        pytest.param("push send loop other", ["push send loop"], False, id="extracted"),
+        pytest.param("loop other", ["loop"], False, id="inlined"),
+        pytest.param("send loop other", ["other loop"], True, id="another function"),
+        pytest.param("push send loop other", ["push loop"], True, id="a new function"),
+        pytest.param("push loop other", ["push loop", "push other"], True, id="another caller"),
+    ],
+)
+def test_a_finding_is_compared_by_a_function_of_both_builds(
+    prefix, functions, stacks, is_new, tmp_path
+):
+    def finding(stack):
+        names = tuple(stack.split())
+        signature = Signature("Progress", prefix + names[0])
+        return RunFinding(signature=signature, judge="harness", line=1, cause=None, stack=names)
+
+    changed, base = tmp_path / "changed", tmp_path / "base"
+    for path, names in (changed, functions), (base, "send loop other"):
+        path.write_text("".join(f"a/raft.(*Raft).{name}\0net.push\0" for name in names.split()))
+    unshared = unshared_functions("a/raft", changed, base)
+    found = {changed: [*map(finding, stacks)], base: [finding("send loop")]}
+
+    def make_runs(runs):
+        return [{it.signature_without(unshared) for it in found[build]} for build, _ in runs]
+
+    comparison = FrequencyComparison(
+        changed, ThreadedBase("main", base, (), unshared), frozenset(), make_runs
+    )
+    comparison.add(0, map(comparison.shared_signature, found[changed]))
+    comparison.judge_all()
+    assert bool(comparison.why_new(found[changed][0].signature)) == is_new

@@ -31,6 +31,7 @@ from model_check.findings.base import OldEvidence, OldViolations, kind_of
 from model_check.findings.races import accepts
 from model_check.findings.signature import Baseline, Signature
 from model_check.wiretap.threaded.runs import varied
+from model_check.wiretap.threaded.sources import RunFinding
 
 MARGIN = 3
 """The factor by which a harmless change of timing may make an old race more frequent."""
@@ -58,6 +59,8 @@ class ThreadedBase(NamedTuple):
     name: str
     harness: Path
     known: Baseline = ()
+    unshared: frozenset[str] = frozenset()
+    """The library's functions that only one of the two builds has."""
 
 
 class _Kind(NamedTuple):
@@ -126,6 +129,15 @@ class FrequencyComparison:
         self._of_base: dict[int, frozenset[Signature] | None] = {}
         """The findings of all runs of the base, by seed."""
         self._variations = count(1)
+        self._aliases = defaultdict[_Kind, dict[_Kind, None]](dict)
+        """The kinds under which a kind is compared, in the order in which they were met."""
+
+    def shared_signature(self, finding: RunFinding) -> Signature:
+        """Return the signature to `add` for a finding, which names only a function that both builds
+        have. `why_new` then answers for the finding's own signature, too."""
+        shared = finding.signature_without(self._base.unshared)
+        self._aliases[self._kind_of(finding.signature)][self._kind_of(shared)] = None
+        return shared
 
     def add(
         self, seed: int, findings: Iterable[Signature], limits: Container[Signature] = ()
@@ -143,7 +155,9 @@ class FrequencyComparison:
 
     def why_new(self, found: Signature) -> str:
         """Return the evidence that a finding is new; empty if it is old, or was not judged."""
-        return self._kinds.get(self._kind_of(found), _KindRecord()).why_new
+        kind = self._kind_of(found)
+        records = map(self._kinds.get, self._aliases.get(kind, [kind]))
+        return next((record.why_new for record in records if record and record.why_new), "")
 
     @property
     def old(self) -> OldViolations:

@@ -20,6 +20,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import Executor, Future
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass, field, replace
+from functools import partial
 from itertools import chain, count, islice, repeat
 from pathlib import Path
 from typing import TypeVar
@@ -213,10 +214,10 @@ def _counts_as_last(
         tally.add(replace(run, findings=[found for found in run.findings if not found.limit]))
         return plan.stop_at_first and tally.has_new_finding
     tally.add(run)
-    signatures = (finding.signature for finding in run.findings)
+    counted = (found for found in run.findings if not is_among(plan.baseline, found.signature))
     comparison.add(
         run.seed,
-        (found for found in signatures if not is_among(plan.baseline, found)),
+        map(comparison.shared_signature, counted),
         limits={finding.signature for finding in run.findings if finding.limit},
     )
     return plan.stop_at_first and comparison.has_new_kind()
@@ -276,7 +277,8 @@ class _Runner:
 
     def findings(self, runs: Iterable[tuple[Path, int]]) -> Iterator[frozenset[Signature] | None]:
         """Yield the findings of a run for each harness and seed."""
-        for found in self._results(findings_of_seed, runs):
+        unshared = self.plan.base.unshared if self.plan.base else frozenset()
+        for found in self._results(partial(findings_of_seed, unshared=unshared), runs):
             self.deadline.check()
             yield found
 
@@ -300,14 +302,16 @@ def findings_of_seed(
     directory: Path | None,
     unusual: frozenset[str],
     options: Mapping[str, str],
+    *,
+    unshared: frozenset[str] = frozenset(),
 ) -> frozenset[Signature] | None:
     """Return the signatures of one run's findings, and keep none of its files. Return None for a
-    run that has no finding and cannot be judged."""
+    run that has no finding and cannot be judged. No key names one of the ``unshared`` functions."""
     with tempfile.TemporaryDirectory(dir=directory) as own:  # another build may have the same seed
         run = run_and_check(harness, seed, Path(own), unusual, options)
     if run.inconclusive_reason and not run.findings:
         return None
-    return frozenset(finding.signature for finding in run.findings)
+    return frozenset(finding.signature_without(unshared) for finding in run.findings)
 
 
 def _with_kept_files(causes: Sequence[FoundCause], directory: Path | None) -> list[FoundCause]:

@@ -11,7 +11,7 @@ library panics or loops), or a *promise*: a guarantee beyond Raft in the library
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Container, Iterable, Iterator
 from dataclasses import dataclass, replace
 from itertools import islice
 from typing import Literal, TypeAlias
@@ -77,11 +77,24 @@ class RunFinding:
     limit: AvailabilityLimit | None = None
     """Set for a stall that the library does not promise to avoid. It counts only if it is new
     against a base."""
+    stack: tuple[str, ...] = ()
+    """The library's functions in which a goroutine panics or is blocked, the innermost first."""
 
     @property
     def rule(self) -> str:
         """The rule or property."""
         return self.signature.violates
+
+    def signature_without(self, functions: Container[str]) -> Signature:
+        """Return the signature. If its key ends in one of these functions, the nearest caller
+        that is none of them takes its place."""
+        place = re.fullmatch(r"(.*(?:/| in ))([\w#]+)", self.signature.key)
+        if not (place and self.stack and self.stack[0] in functions):
+            return self.signature
+        if _without_numbers(place[2]) != _without_numbers(self.stack[0]):
+            return self.signature
+        caller = next((name for name in self.stack if name not in functions), "")
+        return replace(self.signature, key=place[1] + caller)
 
 
 class _NotedStep(msgspec.Struct):
@@ -152,6 +165,7 @@ def harness_findings(ended: EndedRun) -> Iterator[RunFinding]:
             symptom=symptom,
             promise=promise,
             limit=noted.limit,
+            stack=tuple(frame.function for frame in noted.stack),
             cause=AnswerCause(
                 severity=severity_of([rule]), title=noted.summary, rows=rows, steps=steps
             ),
@@ -205,11 +219,13 @@ def crash_findings(ended: EndedRun, lines: int) -> Iterator[RunFinding]:
         KeyStep(f"{file}:{line}", f"in {function.rpartition('.')[2]}", weight=-depth)
         for depth, (function, file, line) in enumerate(frames)
     ]
-    location = f" in {frames[0][0].rpartition('.')[2]}" if frames else ""
+    functions = tuple(function.rpartition(".")[2] for function, _, _ in frames)
+    location = f" in {functions[0]}" if functions else ""
     yield RunFinding(
         signature=Signature(TOTALITY, key + location, detail=_without_numbers(title) + location),
         judge="harness",
         line=lines + 1,
+        stack=functions,
         cause=AnswerCause(severity="CRASH", title=title, steps=steps),
     )
 
