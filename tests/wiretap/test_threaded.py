@@ -102,6 +102,13 @@ def test_each_judge_has_a_replay(found, command, shown, harness, answer):
     answer(1, "", *replay_in(text), *more)
 
 
+def test_a_finding_needs_no_message(checked):
+    found = given(finding("COMMIT-STABLE", line=0), script=lambda: Script(0))
+    report = checked(1, found)
+    assert report["reason"] == "COMMIT-STABLE"
+    assert Path(report["causes"][0]["recording"]).read_text() == ""
+
+
 def test_a_panic_is_a_finding_but_a_silent_end_is_an_error(checked, harness, capsys):
     stack = "goroutine 9 [running]:\nraft.(*Raft).processLogs(0x1)\n\tlib/raft.go:7 +0x1\n"
     (cause,) = checked(1, GivenRun(led(), [], f"panic: log 3 not found\n\n{stack}"))["causes"]

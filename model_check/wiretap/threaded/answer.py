@@ -168,7 +168,7 @@ def _answer_cause(found: FoundCause, part: ThreadedCause, report: ThreadedReport
         ("known", known),
         ("new", found.why_new),
         ("also as", ", ".join(part.also)),
-        ("recording", part.recording),
+        ("recording", part.recording if part.line else ""),
         ("note", "" if is_repeated else "its seed did not repeat the run"),
     ]
     cause = replace(cause, rows=rows, summary=f"{part.name}: {cause.title}", briefer=[part.name])

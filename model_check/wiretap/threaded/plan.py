@@ -322,10 +322,11 @@ def _with_kept_files(causes: Sequence[FoundCause], directory: Path | None) -> li
     directory = keep_directory(directory, "raft-ref-findings-")
     kept = []
     for cause in causes:
-        nonempty = {source: path for source, path in cause.run.files.items() if path.stat().st_size}
+        # Every cause has a recording, though that of a store or transport alone is empty.
         files = {
             source: shutil.copyfile(path, directory / path.name)
-            for source, path in nonempty.items()
+            for source, path in cause.run.files.items()
+            if source == "wire" or path.stat().st_size
         }
         kept.append(replace(cause, run=replace(cause.run, files=files)))
     return kept

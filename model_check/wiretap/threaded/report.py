@@ -118,7 +118,8 @@ def threaded_report(outcome: ThreadedOutcome, library: LibraryChoice) -> Threade
     verdict: Literal["violates", "inconclusive", "conforms"] = "violates"
     against = against_part(base.name, outcome.old) if (base := outcome.plan.base) else None
     if causes:
-        reason = f"{causes[0].violates} at line {causes[0].line} of a recording"
+        place = f" at line {causes[0].line} of a recording" if causes[0].line else ""
+        reason = causes[0].violates + place
         if len(causes) > 1:
             reason += f", and {count(len(causes) - 1, 'more cause')}"
     elif outcome.inconclusive_reasons:
