@@ -244,9 +244,14 @@ class AsyncioAdapter(AdapterServer):
         return [OTHER]
 
     def left_out(self) -> list[str]:
-        if not self.provides("restart"):
-            return []
-        return ["crashes during a write", *([] if self._loses_power() else ["a missing fsync"])]
+        setup, restarts = self._setup, self.provides("restart")
+        has_whole_frames = setup.traits.uses_streams and not setup.server_type.split_frames
+        faults = {
+            "crashes during a write": restarts,
+            "a missing fsync": restarts and not self._loses_power(),
+            "frames that arrive in pieces": has_whole_frames,
+        }
+        return [fault for fault, is_left_out in faults.items() if is_left_out]
 
 
 def _listed(event: Json, argument: int) -> Json:

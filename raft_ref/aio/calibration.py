@@ -11,6 +11,7 @@ from raft_ref.aio.machine import Machine, Setup, deliver
 from raft_ref.aio.messages import APPEND, OTHER, REQUESTS, VOTE, VOTE_REPLY, Message
 from raft_ref.aio.process import Process
 from raft_ref.aio.sandbox.files import Files
+from raft_ref.aio.sandbox.variables import Variables
 from raft_ref.aio.traits import Traits
 
 _LONGEST_TIMEOUT = 1000.0
@@ -23,18 +24,23 @@ def calibrate(setup: Setup) -> None:
     Raises:
         Unsupported: if the kit cannot run the Raft, or cannot read its messages.
     """
-    hidden = -1
-    while hidden < len(Files.hidden):  # again if a server may have started from the user's data
-        hidden, setup.traits = len(Files.hidden), Traits()
+    isolated = -1
+    while isolated < _isolated():  # again if a server may have seen data that is not its own
+        isolated, setup.traits = _isolated(), Traits()
         try:
             _measure_timeouts(setup)
             _replicate(setup)
         except Unsupported:
-            if hidden == len(Files.hidden):
+            if isolated == _isolated():
                 raise
         except Exception:  # noqa: S112 - the check meets it again, and reports it with a run
             continue
     setup.traits.is_learning = False
+
+
+def _isolated() -> int:
+    """The number of real files and global variables of which each server has its own."""
+    return len(Files.hidden) + len(Variables.private)
 
 
 def _measure_timeouts(setup: Setup) -> None:

@@ -12,6 +12,8 @@ from types import FrameType
 from typing import NoReturn
 
 from raft_ref.adapter import Unsupported
+from raft_ref.aio.sandbox.files import using
+from raft_ref.entry import packages
 
 _STANDARD_LIBRARY = os.path.dirname(os.__file__) + os.sep
 _KIT = os.path.dirname(os.path.dirname(__file__)) + os.sep
@@ -51,9 +53,11 @@ def raise_refusal() -> None:
         raise Unsupported(text) from None
 
 
+@cache
 def is_installed(file: str) -> bool:
     """Whether a file belongs to an installed package."""
-    return "site-packages" in file or "dist-packages" in file
+    with using(None):
+        return packages.is_installed(file)
 
 
 @cache
@@ -63,10 +67,10 @@ def is_ours(file: str) -> bool:
     return is_standard or file.startswith((_KIT, "<"))
 
 
-def place(frame: FrameType) -> str:
+def place(frame: FrameType, line: int | None = None) -> str:
     """The file, line and function of a frame."""
     file = frame.f_code.co_filename.removeprefix(os.getcwd() + os.sep)
-    return f"{file}:{frame.f_lineno} in {frame.f_code.co_name}"
+    return f"{file}:{line or frame.f_lineno} in {frame.f_code.co_name}"
 
 
 def source_line(frame: FrameType) -> str:
@@ -90,4 +94,5 @@ def is_network_error(error: BaseException | None) -> bool:
 def is_mistake(error: BaseException) -> bool:
     """Whether ``error`` is of a type that code does not raise in order to refuse a request."""
     kinds = ArithmeticError, AssertionError, AttributeError, LookupError, NameError, TypeError
-    return isinstance(error, kinds)
+    is_race = type(error) is RuntimeError and "during iteration" in str(error)
+    return is_race or isinstance(error, (*kinds, asyncio.InvalidStateError, RecursionError))

@@ -100,6 +100,7 @@ class VirtualLoop(_AbstractLoop):  # type: ignore[misc]
         """The calls of `time.sleep` in this callback."""
         self._ready = deque[asyncio.Handle]()
         self._executor: object = None
+        self._finished_jobs: list[asyncio.Future[Any]] = []
 
     def run_ready(self, run: Callable[[asyncio.Handle], None]) -> None:
         """Pass callbacks to ``run`` until every task waits."""
@@ -159,15 +160,17 @@ class VirtualLoop(_AbstractLoop):  # type: ignore[misc]
                 report = partial(future.set_exception, error)
             if not future.done():
                 report()
+                self._finished_jobs.append(future)
 
         self.call_soon(work)
 
-    def take_errors(self) -> list[BaseException]:
-        """The exceptions of callbacks, and of tasks that nobody awaits, since the last call."""
+    def take_errors(self) -> tuple[list[BaseException], list[Any]]:
+        """Since the last call: the exceptions of callbacks, and the tasks and jobs with unread
+        exceptions."""
         errors, self.errors = self.errors, []
-        errors += filter(None, [task.exception() for task in self.tasks if task._log_traceback])
-        self.tasks = [task for task in self.tasks if not task.done()]
-        return errors
+        failed = [each for each in (*self.tasks, *self._finished_jobs) if each._log_traceback]
+        self.tasks, self._finished_jobs = [task for task in self.tasks if not task.done()], []
+        return errors, failed
 
     def time(self) -> float:
         return self.now
@@ -239,12 +242,13 @@ class VirtualLoop(_AbstractLoop):  # type: ignore[misc]
     add_signal_handler = remove_signal_handler = _ignore
     add_reader = add_writer = connect_read_pipe = connect_write_pipe = _refuse_socket
     sock_accept = sock_recv = sock_recv_into = sock_recvfrom = _refuse_socket
-    sock_sendall = sock_sendto = create_unix_connection = create_unix_server = _refuse_socket
+    sock_sendall = sock_sendto = create_unix_connection = _refuse_socket
     subprocess_exec = subprocess_shell = _refuse_process
     run_forever = run_until_complete = stop = close = _refuse_running
     create_connection = _of_network("create_connection")
     create_datagram_endpoint = _of_network("create_datagram_endpoint")
     create_server = _of_network("create_server")
+    create_unix_server = _of_network("create_unix_server")
     getaddrinfo = _of_network("getaddrinfo")
     sock_connect = _of_network("sock_connect")
 

@@ -13,17 +13,19 @@ from itertools import count
 from typing import Any
 
 from raft_ref.adapter import Unsupported
-from raft_ref.aio.errors import is_mistake, is_network_error, raise_refusal, refuse
+from raft_ref.aio.errors import is_mistake, raise_refusal, refuse
 from raft_ref.aio.loop import VirtualLoop
 from raft_ref.aio.messages import REQUESTS, Message
 from raft_ref.aio.network.interface import Network
 from raft_ref.aio.network.outbox import Outbox
 from raft_ref.aio.races import race_note
 from raft_ref.aio.sandbox.files import Files
+from raft_ref.aio.sandbox.variables import Variables
 from raft_ref.aio.server import AsyncioServer
 from raft_ref.aio.states import Snapshot
 from raft_ref.aio.steps import StepRecorder
 from raft_ref.aio.traits import Traits
+from raft_ref.aio.uncaught import Uncaught
 
 _MOST_STARTUP_TURNS, _MOST_JOBS = 5000, 10_000
 _CRASHES_PER_COLLECTION = 32
@@ -48,6 +50,7 @@ class Process:
         """The messages of the current event."""
         self.asked: set[tuple[int, int]] = set()
         """The terms and receivers of the requests for votes so far."""
+        self._uncaught, self._variables = Uncaught(self.loop), Variables()
         self._unobserved: list[Message] = []
         self._has_started = self._is_on_timer = False
 
@@ -61,6 +64,7 @@ class Process:
         VirtualLoop.current, Files.current = self.loop, self.files
         asyncio._set_running_loop(self.loop)
         sys.modules.update(self.loop.modules)
+        self._variables.enter()
         try:
             yield
         except SystemExit as error:
@@ -70,12 +74,13 @@ class Process:
             asyncio._set_running_loop(None)
             for name in self.loop.modules:
                 sys.modules.pop(name, None)
+            self._variables.leave(is_learning=self.traits.is_learning)
             raise_refusal()
 
     def start(self, before: Snapshot) -> None:
         """Run until the server has a state, and listens if it ever does. ``before`` is its state
         before the crash."""
-        main = self.loop.create_task(_awaited(self.server.start))
+        main = self._uncaught.main = self.loop.create_task(_awaited(self.server.start))
         problem = ""
         for _ in range(_MOST_STARTUP_TURNS):
             self.finish_jobs()
@@ -103,16 +108,18 @@ class Process:
             first = Snapshot(*before[:2], "follower", state.log[: len(before.log)], 0)
         self.first_state = self.state = first
         self.steps = StepRecorder(self.server.id, first, self.outbox.messages)
-        self._has_started = True
+        self._has_started, self._uncaught.background = True, {*self.loop.tasks}
 
     def propose(self, command: str) -> None:
         """Submit a command. An exception is a refusal, unless it shows a mistake."""
 
         async def submit() -> None:
+            leads = self.state.role == "leader"
             try:
                 await _awaited(self.server.propose, command)
             except Exception as error:
-                if is_mistake(error) or self.traits.is_learning:
+                is_precondition = isinstance(error, AssertionError) and not leads
+                if (is_mistake(error) and not is_precondition) or self.traits.is_learning:
                     raise
 
         self.loop.create_task(submit())
@@ -127,14 +134,13 @@ class Process:
         """Run until every task waits, and raise any exception that nothing has caught."""
         self._is_on_timer, streams = on_timer, self.network.streams
         self.loop.run_ready(self._run)
-        while streams.ended:
-            self.loop.call_soon(streams.ended.pop().receive_end)
+        while streams.following:
+            self.loop.call_soon(streams.following.pop(0))
             self.loop.run_ready(self._run)
         if streams.written:
             streams.flush()
-        for error in self.loop.take_errors():
-            if not is_network_error(error):
-                raise error
+        if (notes := self._uncaught.check()) and self._has_started:
+            self.steps.open.notes = [*dict.fromkeys(self.steps.open.notes + notes)]
 
     def finish_jobs(self) -> None:
         """Let the executors finish all their work."""

@@ -51,6 +51,8 @@ class AsyncioServer(ABC):
     """Whether servers crash and restart. By default they do if the Raft stores anything."""
     power_loss: ClassVar[bool] = True
     """Whether some crashes lose what was written to files without ``fsync``."""
+    split_frames: ClassVar[bool] = False
+    """Whether each frame of a connection arrives in two pieces, as a long one may in TCP."""
 
     @abstractmethod
     async def start(self) -> None:

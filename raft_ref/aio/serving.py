@@ -18,6 +18,7 @@ from raft_ref.aio.machine import Setup
 from raft_ref.aio.network import grpc, http
 from raft_ref.aio.sandbox import clock, file_functions, guards, patching, randomness, threads
 from raft_ref.aio.sandbox.files import Files
+from raft_ref.aio.sandbox.variables import record_initial_values
 from raft_ref.aio.server import AsyncioServer
 
 
@@ -44,6 +45,7 @@ def serve(server_type: type[AsyncioServer]) -> None:
     install()
     Files.current = None
     randomness.adopt_global_generators()
+    record_initial_values()
     sys.dont_write_bytecode = True
     # A crash leaves coroutines that were never awaited, and transports that were never closed.
     warnings.simplefilter("ignore")

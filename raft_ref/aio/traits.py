@@ -17,6 +17,8 @@ class Traits:
     reads_clock: bool = True
     """False if it counts its wake-ups, so that late ones do not bring an election nearer."""
     listens: bool = False
+    uses_streams: bool = False
+    """Whether it reads frames from connections by itself, not through a library for HTTP."""
     stores: bool = False
     writes_files: bool = False
     appends_noop: bool = False

@@ -8,6 +8,7 @@ from types import FunctionType, ModuleType
 from typing import NamedTuple
 
 from raft_ref.entry import HOME, OURS
+from raft_ref.entry.packages import is_installed
 from raft_ref.entry.stand_ins import Placeholder
 
 _LIBRARIES = (
@@ -29,7 +30,7 @@ class Definitions(NamedTuple):
 def is_library(path: str) -> bool:
     """Return whether a file or directory belongs to Python, raft-ref or an installed package."""
     folder = os.path.join(path, "")
-    return folder.startswith(_LIBRARIES) or "site-packages" in path or "dist-packages" in path
+    return folder.startswith(_LIBRARIES) or is_installed(path)
 
 
 def definitions(server: type) -> Definitions:

@@ -20,9 +20,11 @@ REFUSED = {
     "while True: self.id += 0": "blocks the event loop",
     "while True: await asyncio.sleep(0)": "never lets time pass",
     "io.FileIO('made', 'w')": "cannot redirect",
+    "(await asyncio.open_connection(*self.address(2)))[1].write(UPGRADE)": "opens a WebSocket",
 }
 SOURCE = """
 import io, socket, subprocess, threading, time
+UPGRADE = b"GET / HTTP/1.1\\r\\nUpgrade: websocket\\r\\n\\r\\n"
 class Mine(Calls):
     async def start(self):
         own_listener = "127.0.0.1", int(self.options["port"])

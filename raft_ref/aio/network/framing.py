@@ -12,6 +12,7 @@ from contextlib import suppress
 from typing import Any, NamedTuple, TypeAlias
 from urllib.parse import parse_qsl
 
+from raft_ref.aio.errors import refuse_here
 from raft_ref.aio.server import AsyncioServer
 
 Frame: TypeAlias = tuple[int, Any]
@@ -86,6 +87,8 @@ class Decoder:
     def _http(self, data: bytes) -> Frame | None:
         if (message := parse_http(data)) is None:
             return None
+        if (b"upgrade", b"websocket") in message.headers:
+            refuse_here("opens a WebSocket", "Replace the transport by self.call() or self.send()")
         body = self.whole(message.body)
         if message.start[0].startswith("HTTP"):
             return message.length, body

@@ -21,9 +21,10 @@ def install() -> None:
     when_imported("uvicorn", _patch_uvicorn)
 
 
-def _patch_aiohttp_client(connector: Any) -> None:
-    # This resolver asks the loop. The other one, if aiodns is installed, asks the real network.
-    connector.DefaultResolver = sys.modules["aiohttp.resolver"].ThreadedResolver
+def _patch_aiohttp_client(_: object) -> None:
+    # The threaded resolver asks the loop, while that of aiodns would ask the real network.
+    resolvers = sys.modules["aiohttp.resolver"]
+    resolvers.AsyncResolver.__new__ = lambda *_, **__: resolvers.ThreadedResolver()
 
 
 def _patch_aiohttp_server(protocol: Any) -> None:

@@ -54,6 +54,10 @@ class Network:
         self.streams.listeners[int(port)] = Listener(protocol_factory, (host, int(port)))
         return self.streams.listeners[int(port)]
 
+    async def create_unix_server(self, protocol_factory: Any, path: Any = "", **_: Any) -> Listener:
+        """A listener to which nobody connects, such as that of a console."""
+        return Listener(protocol_factory, path)
+
     async def create_connection(
         self, protocol_factory: Any, host: Any = None, port: Any = None, **options: Any
     ) -> tuple[Connection, Any]:

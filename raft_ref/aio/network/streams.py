@@ -146,12 +146,22 @@ class Connection(asyncio.Transport):
                 return
             self.unanswered -= 1
         self._outbox.messages.receive(message, self)
-        for data in *greeting, packet["data"]:
-            call_soon(self._protocol.data_received, data.encode("latin-1"))
+        frame, traits = packet["data"], self._outbox.traits
+        if traits.is_learning:
+            traits.uses_streams |= "HTTP/1." not in frame
+        elif traits.uses_streams and self._outbox.server.split_frames:
+            frame, rest = frame[: len(frame) // 2], frame[len(frame) // 2 :]
+            self._streams.following.append(partial(self._receive_data, rest))
+        for data in *greeting, frame:
+            call_soon(self._receive_data, data)
         if "end" in packet:
-            self._streams.ended.append(self)
+            self._streams.following.append(self._receive_end)
 
-    def receive_end(self) -> None:
+    def _receive_data(self, data: str) -> None:
+        if not self._is_closed:
+            self._protocol.data_received(data.encode("latin-1"))
+
+    def _receive_end(self) -> None:
         """Tell the protocol that the other end has closed."""
         if not self._is_closed and not self._protocol.eof_received():
             self.close()
@@ -161,6 +171,9 @@ class Connection(asyncio.Transport):
             self._is_closed = self._has_ended = True
             self._streams.connections.pop((self.token, self._port is not None), None)
             self._outbox.loop.call_soon(self._protocol.connection_lost, error)
+            # A reader raises its exception for ever, but only the first read may time out.
+            if error and (reader := getattr(self._protocol, "_stream_reader", None)):
+                self._outbox.loop.call_soon(reader.set_exception, ConnectionResetError())
 
     def abort(self) -> None:
         self.close()
@@ -198,8 +211,8 @@ class Streams:
         self.connections: dict[tuple[str | None, bool], Connection] = {}
         """By their token, and by whether this end has connected."""
         self.written: dict[Connection, None] = {}
-        self.ended: list[Connection] = []
-        """The connections whose end the protocol learns once it has read the last frame."""
+        self.following: list[Callable[[], None]] = []
+        """Pass on the rest of a frame, or the end of a stream, once the earlier bytes are read."""
 
     def deliver(self, message: Message) -> None:
         """Pass a frame to its connection, which is accepted if it is new."""

@@ -33,6 +33,7 @@ def install() -> None:
         (("rename", "replace", "link", "symlink"), _rename),
         (("listdir", "scandir"), _list),
         (("fsync", "fdatasync"), _sync),
+        (("sync",), _sync_all),
         (("open",), _open_descriptor),
         (("close",), _close_descriptor),
     ):
@@ -94,6 +95,11 @@ def _list(files: Files, real: Any, path: Any = ".") -> Any:
 def _sync(files: Files, _: Any, fd: Any) -> None:
     if not files.is_down:
         files.sync(fd if isinstance(fd, int) else fd.fileno())
+
+
+def _sync_all(files: Files, _: Any) -> None:
+    if not files.is_down:
+        files.sync(None)
 
 
 def _open(files: Files, real: Any, file: Any, mode: str = "r", *args: Any, **named: Any) -> Any:

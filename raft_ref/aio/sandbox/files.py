@@ -84,12 +84,12 @@ class Files:
         os.makedirs(self.root + directory, exist_ok=True)
         return private
 
-    def sync(self, descriptor: int) -> None:
-        """Make the present content of an open file durable."""
-        status = os.fstat(descriptor)
+    def sync(self, descriptor: int | None) -> None:
+        """Make the present content of an open file durable; with None, that of all files."""
+        status = None if descriptor is None else os.fstat(descriptor)
         for path in self.durable:
             with suppress(FileNotFoundError):
-                if os.path.samestat(status, os.stat(path)):
+                if status is None or os.path.samestat(status, os.stat(path)):
                     self.durable[path] = Path(path).read_bytes()
 
     def renamed(self, source: str, target: str) -> None:

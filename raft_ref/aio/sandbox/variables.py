@@ -1,0 +1,147 @@
+"""Gives each start of a server its own global variables, as a process of its own would have.
+
+These are the attributes of the project's modules, classes and global objects. Only those that a
+server is seen to change during `calibration` are exchanged, so the others cost nothing.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import copy
+import enum
+import itertools
+import sys
+from ast import literal_eval
+from collections import deque
+from collections.abc import Iterator
+from types import ModuleType
+from typing import Any, ClassVar, TypeAlias
+
+from raft_ref.aio.errors import is_installed, is_ours
+from raft_ref.aio.values import SCALARS
+
+_Place: TypeAlias = tuple[int, str]
+"""The ``id`` of an object, and the name of one of its attributes."""
+
+_UNSET = object()
+_BOUND_TO_A_LOOP = asyncio.Lock, asyncio.Event, asyncio.Queue, asyncio.Semaphore
+_DEEPEST = 8
+_owners: dict[int, Any] = {}
+_initial: dict[_Place, Any] = {}
+_imported = 0
+
+
+class Variables:
+    """The values of one start of a server."""
+
+    private: ClassVar[list[_Place]] = []
+    """The variables of which each server has its own."""
+
+    def __init__(self) -> None:
+        copies: dict[int, Any] = {}
+        self._values = {each: _copied(_initial.get(each, _UNSET), copies) for each in self.private}
+
+    def enter(self) -> None:
+        """Put the values in place."""
+        for (number, name), value in self._values.items():
+            if (names := vars(owner := _owners[number])).get(name, _UNSET) is value:
+                continue
+            if value is _UNSET:
+                delattr(owner, name)
+            elif isinstance(owner, type):
+                setattr(owner, name, value)
+            else:
+                names[name] = value
+
+    def leave(self, *, is_learning: bool) -> None:
+        """Keep the present values. While learning, also look for further variables that change."""
+        for number, name in self._values:
+            self._values[number, name] = vars(_owners[number]).get(name, _UNSET)
+        if not is_learning:
+            return
+        record_initial_values()  # an import happens only once, so its effects must last
+        for number, owner in _owners.items():
+            for name, value in vars(owner).items():
+                first = _initial.get(where := (number, name), _UNSET)
+                is_new = value is not first and _is_variable(name, value)
+                if is_new and where not in self.private and _differs(first, value):
+                    self.private.append(where)
+
+
+def record_initial_values() -> None:
+    """Note the variables of the project's modules, if there is a new one among these."""
+    global _imported
+    is_new, _imported = len(sys.modules) != _imported, len(sys.modules)
+    modules = dict(_project_modules()) if is_new else {}
+    if all(id(each) in _owners for each in modules.values()):
+        return
+    waiting, copies, seen = list[Any](modules.values()), dict[int, Any](), set[int]()
+    while waiting:
+        if id(owner := waiting.pop()) in seen:
+            continue
+        seen.add(id(owner))
+        _owners[id(owner)] = owner
+        for name, value in [*vars(owner).items()]:
+            if (id(owner), name) in Variables.private:
+                continue
+            if not _is_variable(name, value):
+                _initial[id(owner), name] = value
+                continue
+            _initial[id(owner), name] = _copied(value, copies)
+            kind = value if isinstance(value, type) else type(value)
+            is_record = kind.__module__ in modules and not issubclass(kind, enum.Enum)
+            if is_record and hasattr(value, "__dict__"):
+                waiting.append(value)
+
+
+def _project_modules() -> Iterator[tuple[str, ModuleType]]:
+    for name, module in [*sys.modules.items()]:
+        file = vars(module).get("__file__") if type(module) is ModuleType else None
+        if file and name != "sitecustomize" and not is_ours(file) and not is_installed(file):
+            yield name, module
+
+
+def _is_variable(name: str, value: object) -> bool:
+    """Whether an attribute is neither Python's own nor the result of an import."""
+    return not name.startswith("__") and not isinstance(value, ModuleType)
+
+
+def _copied(value: Any, copies: dict[int, Any]) -> Any:
+    """A deep copy of collections, counters and asyncio's locks. Other objects are shared."""
+    if id(value) in copies:
+        return copies[id(value)]
+    if type(value) is itertools.count:  # which Python 3.14 cannot copy
+        copies[id(value)] = itertools.count(*literal_eval(f"[{repr(value)[6:-1]}]"))
+    elif isinstance(value, _BOUND_TO_A_LOOP):
+        lock = copies[id(value)] = copy.copy(value)
+        vars(lock).update(_copied(vars(value), copies), _loop=None)
+        for name in vars(lock).keys() & {"_waiters", "_getters", "_putters"}:
+            setattr(lock, name, deque())
+    elif _is_collection(value):
+        new = copies[id(value)] = value.copy()
+        if not isinstance(value, set):
+            for key, item in value.items() if isinstance(value, dict) else enumerate(value):
+                new[key] = _copied(item, copies)
+    return copies.get(id(value), value)
+
+
+def _is_collection(value: object) -> bool:
+    is_standard = type(value).__module__ in ("builtins", "collections")
+    return is_standard and isinstance(value, dict | list | set | deque)
+
+
+def _differs(first: Any, now: Any, depth: int = _DEEPEST) -> bool:
+    """Whether a value has changed since it was `_copied`. A lock may do so at any time."""
+    if first is now or not depth:
+        return False
+    if type(first) is not type(now):
+        return True
+    if type(now) is itertools.count:
+        return repr(first) != repr(now)
+    if type(now) in SCALARS or type(now) is set:
+        return bool(first != now)
+    if not _is_collection(now) or len(first) != len(now):
+        return True
+    if isinstance(now, dict):
+        first, now = [*first, *first.values()], [*now, *now.values()]
+    return any(map(_differs, first, now, itertools.repeat(depth - 1)))
