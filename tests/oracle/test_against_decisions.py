@@ -103,6 +103,8 @@ def compared(monkeypatch):
     monkeypatch.setattr(comparison, "TolerantReplay", scripted.replay)
     monkeypatch.setattr(comparison, "NearbySearch", scripted.search)
     monkeypatch.setattr(comparison, "shortened_within", lambda run, _: (run, True))
+    alike = Fake(differs=False, is_shown_with_other_limit=lambda: False)
+    monkeypatch.setattr(comparison, "BatchComparison", lambda *_: alike)
     return scripted
 
 
@@ -200,6 +202,12 @@ def test_repetitions_are_shortened_at_powers_of_two(compared, presumes, is_liter
     found = [compared.ask(needing(HARM, "restart"), "short near")[0] for _ in range(9)]
     assert [number for number, it in enumerate(found) if it != "similar run"] == presumed
     assert compared.ask(HARM)[0] == "new"
+
+
+def test_a_breach_on_another_event_is_no_repetition(compared):
+    old, new = (replace(BREACH, step=frozenset({("event", it)})) for it in ("Restart", "Compact"))
+    assert [compared.ask(old, "short near")[0] for _ in range(6)][-1] == "presumed"
+    assert compared.ask(new)[0] == "new"
 
 
 @pytest.mark.parametrize(

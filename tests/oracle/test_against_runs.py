@@ -330,8 +330,12 @@ def test_a_new_violation_comes_with_its_shortened_run(monkeypatch):
 
 def evidence_for_last(script, base, changed):
     """Return why the last violation in a run of the build with the ``changed`` edits is old."""
-    run, found = taken(build(*changed), script)
-    comparison = compared(build(*base), build(*changed))
+    return evidence_between(script, build(*base), build(*changed))
+
+
+def evidence_between(script, base, changed):
+    run, found = taken(changed, script)
+    comparison = compared(base, changed)
     judge = comparison.of_new_run()
     judge.is_thorough = True
     judge.follow(run)
@@ -368,6 +372,18 @@ def test_a_new_breach_after_an_old_breach_of_the_same_rule_is_new(monkeypatch):
     builds = [lying(acknowledged_again)], [lying(commits), new]
     assert evidence_for_last(COMMITTED, *builds) == ["similar run"]
     assert evidence_for_last(f"{COMMITTED} 1c", *builds) == []
+
+
+@pytest.mark.parametrize(("event", "script"), [(ClientRequest, "1c"), (AppendEntriesReply, "21")])
+def test_it_is_also_new_if_the_base_cannot_follow_the_run(event, script, monkeypatch):
+    def first_commit(step):
+        return step.node == 1 and commits(step) and not step.before.commit_index
+
+    monkeypatch.setattr(nearby, "MOST_TRIES", 4)
+    new = lying(lambda step: gets(event)(step) and step.before.commit_index, to=3)
+    builds = [lazy, lying(first_commit)], [lying(first_commit), new]
+    assert evidence_for_last(COMMITTED, *builds) == ["similar run"]
+    assert evidence_for_last(f"{COMMITTED} {script}", *builds) == []
 
 
 def test_an_old_breach_that_a_change_brings_forward_twice_is_old(monkeypatch):

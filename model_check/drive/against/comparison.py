@@ -9,7 +9,7 @@ one signature, so each single *occurrence* is tried on the base, by the cheapest
 2. The whole run is replayed. The replay is *literal* if the base can take exactly the same moves.
 3. A few runs *near* it are tried: the same requests and faults, with deliveries, writes or
    heartbeats added, or messages lost. Then the run is shortened, and many runs near the result are
-   tried.
+   tried. If the builds end a batch differently, so are other values of the base's limits.
 
 Step 1 can mislead, since the base might never send those messages. A correct server may fail on a
 message that only a new bug sends, so step 1 needs a violation that is expected of the base
@@ -22,7 +22,8 @@ so its shortening is sampled. If the base cannot follow a run move by move, and 
 found an occurrence with the same conditions to be old, only the 1st, 2nd, 4th, 8th... repetition is
 shortened. The others are *presumed* old, and the verdict says so. Without a literal replay, a
 violated property is also presumed old if old breaches of rules explain it. So is a violation after
-a crash that the change has fixed, if the base shows it in a shorter run without that crash.
+a crash that the change has fixed, or a batch that it has resized, if the base shows it in a shorter
+run.
 """
 
 from __future__ import annotations
@@ -32,6 +33,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any, NamedTuple, Protocol, cast
 
+from model_check.drive.against.batches import BatchComparison
 from model_check.drive.against.nearby import NearbySearch
 from model_check.drive.against.replay import (
     Occurrence,
@@ -118,6 +120,8 @@ class BaseComparison:
         """Whether every violation counts as new, so that a run is shortened as without a base."""
         self._varies_all = False
         """Whether step 3 begins even for the violations that shortening meets."""
+        self._sought: Signature | None = None
+        """If set, shortening passes over the violations that it does not cover."""
         self._live: Run[Any] | None = None
         """The `_Inputs.run` whose states the base's process still holds, so that it can go on
         without a replay."""
@@ -126,6 +130,10 @@ class BaseComparison:
         """End the processes, until they are needed again."""
         self._base.close()
         self._changed.close()
+
+    def is_known_bug(self, signature: Signature) -> bool:
+        """Return whether a known bug of the base's releases has this signature."""
+        return bool(covering(self._known, signature))
 
     def of_new_run(self) -> RunComparison:
         """Return an object that compares the violations of a new run with the base."""
@@ -136,6 +144,8 @@ class BaseComparison:
         property, and that old violations of rules earlier in its run explain that."""
         if self._is_suspended:
             return False
+        if self._sought and not self._sought.covers(occurrence.signature):
+            return True
         evidence = self._evidence(occurrence, run, follows_old=follows_old)
         if evidence and run.is_thorough:
             self.old[kind_of(occurrence.signature), evidence] += 1
@@ -238,7 +248,7 @@ class BaseComparison:
         is_later = any(condition.startswith(AFTER) for condition in signature.needs)
         return occurrence.is_of_one_server and (
             kind_of(signature) in self.first_old
-            or bool(covering(self._known, signature))
+            or self.is_known_bug(signature)
             or (is_later and signature.violates != TOTALITY)
         )
 
@@ -296,30 +306,34 @@ class BaseComparison:
         # The run may have ended at an earlier violation, which only a variation shows on the base.
         is_whole = len(run.moves) >= len(occurrence.moves)
         # Shortening accepts a shorter run only if a replay on the base still misses the violation.
-        past_earlier = (
-            self._shortened_whole(occurrence) if replay.is_literal and not is_whole else None
-        )
+        past_earlier = None if is_whole else self._shortened_whole(occurrence)
+        is_whole |= past_earlier is not None
         run, is_minimal = past_earlier or shortened_within(run, self.deadline)
         short = _last_new_in(run)
         evidence = self._evidence_when_short(short) if short else None
         if short and evidence and (is_whole or self._presumes):
             # Adding 0 enters these conditions in the counter, and keeps a count that they have.
-            earlier[_conditions_of(short.signature)] += 0
+            earlier[replace(_conditions_of(short.signature), step=_event_of(occurrence))] += 0
             return evidence if is_whole else "presumed"
         self.new_runs.setdefault(run.label, (run, is_minimal))
         return None
 
     def _shortened_whole(self, occurrence: Occurrence) -> tuple[Run[Any], bool] | None:
         """Shorten the run to ``occurrence`` past the earlier violations that only variations show
-        on the base; None if it still ends at one. Each attempt then costs a search on the base."""
-        self._varies_all = True
+        on the base; None if it still ends at one.
+
+        Those with another key or on another kind of event are simply passed over. To tell the
+        others from the occurrence, each attempt needs a search on the base.
+        """
+        self._sought = replace(kind_of(occurrence.signature), step=_event_of(occurrence))
         try:
-            run = self._repeated(occurrence)
-            if run is None or len(run.moves) < len(occurrence.moves):
-                return None
-            return shortened_within(run, self.deadline, is_hasty=True)
+            for self._varies_all in False, True:
+                run = self._repeated(occurrence)
+                if run is not None and len(run.moves) >= len(occurrence.moves):
+                    return shortened_within(run, self.deadline, is_hasty=self._varies_all)
+            return None
         finally:
-            self._varies_all = False
+            self._sought, self._varies_all = None, False
 
     def _evidence_when_short(self, short: Occurrence) -> OldEvidence | None:
         """Return why the violation of a shortened run is old; None if it is new."""
@@ -327,14 +341,19 @@ class BaseComparison:
             return None
         if (evidence := self._evidence_by(replay)) or self._is_found_near(replay, NEARBY_STEPS):
             return "presumed" if evidence == "presumed" else "similar run"
-        has_crashed = replay.run.failure is not None
-        return "presumed" if self._presumes and has_crashed and self._is_masked(short) else None
+        may_be_masked = replay.run.failure is not None
+        if changed := self._changed.like(short.servers):
+            batches = BatchComparison(short, replay.run.servers, changed, self.deadline.check)
+            if batches.is_shown_with_other_limit():
+                return "similar run"
+            may_be_masked |= batches.differs
+        return "presumed" if self._presumes and may_be_masked and self._is_masked(short) else None
 
     def _is_masked(self, short: Occurrence) -> bool:
-        """Return whether the base, which crashes in this run, has the violation in a shorter one.
+        """Return whether the base has the violation in a shorter run.
 
-        Shortening has kept the moves that crash the base even if the violation does not need them,
-        since the violation is old without them. So it is repeated without regard to the base.
+        Shortening has kept the moves that crash the base or overfill a batch, even if the violation
+        does not need them, since it is old without them. So it is repeated without the base.
         """
         self._is_suspended = True
         try:
@@ -370,6 +389,12 @@ def _last_new_in(run: Run[Any]) -> Occurrence | None:
 def _conditions_of(signature: Signature) -> Signature:
     """Return the rule and the key of ``signature``, with the conditions that tell causes apart."""
     return replace(kind_of(signature), needs=essential(signature.needs))
+
+
+def _event_of(occurrence: Occurrence) -> frozenset[tuple[str, str]]:
+    """Return the kind of event on which one server has a violation, as a `Signature.step`."""
+    events = occurrence.signature.values("event") if occurrence.is_of_one_server else ()
+    return frozenset(("event", event) for event in events)
 
 
 class RunComparison:

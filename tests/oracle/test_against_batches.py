@@ -1,0 +1,70 @@
+"""A change of batch sizes does not make an old bug new, and hides no new bug."""
+
+from dataclasses import replace
+
+import pytest
+
+from model_check.drive.against import nearby
+from model_check.findings.settings import SettingValue
+from raft_ref import AppendEntries
+from tests.oracle.test_against_runs import (
+    ELECTED,
+    build,
+    evidence_between,
+    failing,
+    gets,
+    lazy,
+    sending,
+)
+
+
+def batching(limit):
+    def filled(sent, log):
+        if not isinstance(sent, AppendEntries):
+            return sent
+        return replace(sent, entries=tuple(log.entries)[sent.prev_log_index :][:limit])
+
+    return lambda stepped, step: sending(
+        stepped, *(filled(sent, step.after.log) for sent in stepped.messages)
+    )
+
+
+BUG = failing(lambda step: gets(AppendEntries)(step) and len(step.event.message.entries) == 2)
+
+
+def configurable(edits, **numbers):
+    """Return a build with these settings, from which ``edits`` makes its edits."""
+    servers = build(lazy, *edits(**numbers))
+    servers.settings = [SettingValue(name, "", "", (str(it),)) for name, it in numbers.items()]
+    servers.with_settings = lambda settings: configurable(
+        edits, **{it.option: int(it.values[0]) for it in settings}
+    )
+    return servers
+
+
+def limited(size, other):
+    return [batching(max(1, size // 10)), BUG]
+
+
+@pytest.mark.parametrize(
+    ("edits", "size", "evidence"),
+    [
+        pytest.param(limited, 640, ["similar run"], id="smaller batches"),
+        pytest.param(limited, 10, ["similar run"], id="larger batches"),
+        pytest.param(
+            lambda **_: [batching(9), BUG], 640, ["presumed"], id="no limit, but a shorter run"
+        ),
+        pytest.param(lambda size, other: [batching(size)], 64, [], id="a new bug"),
+        pytest.param(lambda **_: [batching(1), BUG], 1, [], id="out of the base's reach"),
+        pytest.param(
+            lambda size, other: [batching(size), failing(lambda _: other == 1)],
+            64,
+            [],
+            id="the same crash with a setting that limits no batch",
+        ),
+    ],
+)
+def test_a_bug_at_the_end_of_a_batch(edits, size, evidence, monkeypatch):
+    monkeypatch.setattr(nearby, "MOST_TRIES", 1)
+    base, changed = configurable(edits, other=5, size=size), build(lazy, batching(2), BUG)
+    assert evidence_between(f"{ELECTED} 1c 1c 1c 1h 12", base, changed) == evidence
