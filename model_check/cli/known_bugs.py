@@ -26,6 +26,8 @@ from model_check.cli.against import answers_init
 from model_check.cli.ladder import LadderOptions
 from model_check.cli.options.building import building, tell
 from model_check.cli.options.library import library_command
+from model_check.drive.against.comparison import BaseComparison
+from model_check.findings.base import kind_of
 from model_check.findings.cost import CASCADING_VIOLATIONS, DATA_DAMAGE, Cost
 from model_check.findings.known import KnownMatch, unknown_first
 from model_check.findings.races import accepts
@@ -183,11 +185,13 @@ def with_names(
     result: PlanResult[Finding], subject: ForeignSubject, deadline: Deadline
 ) -> PlanResult[Finding]:
     """Return ``result`` with the known causes named, and numbered after the unknown ones."""
+    if subject.base is not None:
+        return _renumbered(result, _with_old_kinds_last(result, subject.base))
     adapter = subject.setup.adapter
     checked: LibraryChoice | ProjectAdapter | None = choice_of(adapter)
     if isinstance(adapter, ProjectAdapter) and adapter.project.known_bugs_file:
         checked = adapter
-    if checked is None or subject.base is not None:
+    if checked is None:
         return result
     names, causes = BugNames(checked, deadline), []
     for cost in result.costs:
@@ -204,6 +208,25 @@ def with_names(
         causes.append((replace(cost, known=known, recorded_harm=recorded), findings))
     causes = _one_for_each_bug(causes)
     causes.sort(key=lambda cause: _place_in_report(cause[0]))
+    return _renumbered(result, causes)
+
+
+def _with_old_kinds_last(result: PlanResult[Finding], base: BaseComparison) -> list[_Cause]:
+    """Return the new causes, beginning with those that resemble no old bug.
+
+    A new bug leads to runs that the base cannot follow, so an old bug in such a run counts as new.
+    It may do more harm than the new bug, but says less about the change.
+    """
+    old, causes = {kind for kind, _ in result.old}, []
+    for cost in result.costs:
+        findings = [finding for finding in result.costed if finding.cost == cost]
+        own = [found for finding in findings for found in finding.signatures.of_finding]
+        resembles_old = all(kind_of(found) in old or base.is_known_bug(found) for found in own)
+        causes.append((replace(cost, resembles_old=resembles_old), findings))
+    return sorted(causes, key=lambda cause: (not cause[0].fails, cause[0].resembles_old))
+
+
+def _renumbered(result: PlanResult[Finding], causes: Sequence[_Cause]) -> PlanResult[Finding]:
     costed = (
         replace(finding, cost=replace(cost, cause=number))
         for number, (cost, findings) in enumerate(causes, start=1)

@@ -137,6 +137,8 @@ class Cost:
     words for what it does show."""
     known: tuple[KnownMatch, ...] = ()
     """The library's known bugs that the cause matches."""
+    resembles_old: bool = False
+    """With ``--against``: whether all its kinds of violation are old in other runs, or known."""
     recorded_harm: tuple[str, ...] = ()
     """The harm that is on record for those bugs, if it was not searched for again. No run of this
     check need show it."""

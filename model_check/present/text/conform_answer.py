@@ -28,7 +28,7 @@ from model_check.present.text.answer import AnswerCause, Caveat, ShortAnswer, wo
 from model_check.present.text.availability import availability_caveat
 from model_check.present.text.causes import ExplainedRun, decisive_breach, harmful_rules
 from model_check.present.text.commands import chosen_properties, replay_command
-from model_check.present.text.known import known_caveat, marked
+from model_check.present.text.known import known_caveat, marked, with_mark
 from model_check.present.text.locations import location_rows
 from model_check.present.text.notes import note_rows
 from model_check.present.text.verdict_text import (
@@ -97,6 +97,8 @@ def _advice_on_findings(text: VerdictText) -> str:
 
 def marked_cause(run: ExplainedRun) -> AnswerCause:
     """Return the cause that ``run`` shows, with its names if it is a known bug."""
+    if run.cost and run.cost.resembles_old:
+        return with_mark(run.cause(), "(like an old finding)")
     return marked(run.cause(), run.cost.known if run.cost else ())
 
 

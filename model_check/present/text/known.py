@@ -25,6 +25,11 @@ def marked(
         mark = f"(perhaps known bug {' or '.join(candidates)})"
     else:
         return cause
+    return with_mark(cause, mark)
+
+
+def with_mark(cause: AnswerCause, mark: str) -> AnswerCause:
+    """Return ``cause`` with ``mark`` at the start of each wording."""
     return replace(
         cause,
         mark=mark,

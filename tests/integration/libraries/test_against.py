@@ -156,6 +156,16 @@ def test_a_new_stall_or_a_new_way_to_an_old_assertion_fails(
     assert (violates in old_in(report)) == (old is STALL)
 
 
+def test_a_new_way_to_an_old_crash_is_listed_after_a_new_kind_of_violation(conform):
+    only_at_one = "not self.commit,", "not self.commit or self.id == 1,"
+    new = [(" or self.id == 1,", ","), forgets_vote(1, 2, 3)]
+    Path("toy/findings/known.toml").unlink()
+    code, out, report = conform([PANIC, only_at_one], new, AGAINST)
+    assert (code, report["causes"][0]["rules"][0]) == (1, "RESTART-VOTE")
+    assert report["findings"][-1]["property"] == "Totality"
+    assert out.count("(like an old finding)") == 1
+
+
 def test_an_exploration_says_that_it_has_compared_only_one_run(conform, monkeypatch):
     rung = next(rung for rung in RUNGS["adapter"] if rung.name == "restarts")
     monkeypatch.setattr(
