@@ -148,7 +148,9 @@ def conform_command(options: _ConformOptions, /) -> int:
             code_coverage=coverage.write(),
             remarks=(*text.remarks, *coverage.notes(base)),
         )
-    text = located(text, base.command, base.tree) if base else located(text)
+    left = deadline_of(options.max_seconds).left if options.max_seconds else None
+    locate = partial(located, text, seconds_left=left)
+    text = locate(base.command, base.tree) if base else locate()
     sinks.show(partial(foreign_ladder_report, result, text), text)
     show_late_failure(failure, setup)
     if options.github:

@@ -119,7 +119,7 @@ def _may_stop_early(so_far: PlanResult[CounterexampleT]) -> bool:
     is_searched = len(rungs) >= RUNGS_AFTER_HARMLESS or any(
         rung.simulation_seconds and rung.bounds.servers > 2 for rung in rungs
     )
-    return is_searched or not all(finding.is_safe for finding in so_far.rung_findings)
+    return is_searched or not all(finding.may_precede_worse for finding in so_far.rung_findings)
 
 
 def _must_leave_time(so_far: PlanResult[CounterexampleT], deadline: Deadline) -> bool:

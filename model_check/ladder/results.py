@@ -58,8 +58,14 @@ class RungFinding(Generic[CounterexampleT]):
 
     @property
     def is_safe(self) -> bool:
-        """Whether it breaks only rules that risk no data. A worse bug may first show this way."""
+        """Whether it breaks only rules that risk no data."""
         return all(map(risks_no_data, self.names))
+
+    @property
+    def may_precede_worse(self) -> bool:
+        """Whether it `is_safe`, but may be the first sign of a worse bug. A wrong timer is not,
+        since safety depends on no timing."""
+        return self.is_safe and not all(name.startswith("TIMER-") for name in self.names)
 
     def is_new(self, known: Collection[str]) -> bool:
         """Whether it adds something to the findings with the ``known`` labels."""

@@ -337,8 +337,8 @@ class Subject(ABC, Generic[CounterexampleT]):
                     ]
                     findings += new
                     known = known.union(*(finding.labels for finding in last.findings))
-                    unsafe = (finding for finding in new if not finding.is_safe)
-                    ending = new if self.stops_at_harmless else unsafe
+                    final = (finding for finding in new if not finding.may_precede_worse)
+                    ending = new if self.stops_at_harmless else final
                     is_found = stop_at_first and not all(map(self.accepts, ending))
                     if is_found or last.has_gone_on or not new:
                         break

@@ -62,3 +62,11 @@ assert before == [dict(vars(each)) for each in owners]
 assert not {"spec", "model_check"} & set(sys.modules)
 """
     assert subprocess.run([sys.executable, "-c", program], cwd=ROOT).returncode == 0  # noqa: S603
+
+
+def test_a_projects_folder_named_spec_can_be_imported(tmp_path):
+    (tmp_path / "spec").mkdir()
+    (tmp_path / "spec/mine.py").write_text("SIZE = 3")
+    source = "from spec.mine import SIZE\nclass Mine(Calls): fixed_servers = SIZE"
+    with driving_source(tmp_path, source) as driver:
+        assert driver.init()["fixed_servers"] == 3

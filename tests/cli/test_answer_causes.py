@@ -7,16 +7,18 @@ from dataclasses import replace
 import pytest
 
 from model_check.findings.stall import Stall
+from model_check.kernel.actions import Occur
 from model_check.liveness.answer import liveness_answer
 from model_check.liveness.assumptions import Assumptions
 from model_check.liveness.table import LivenessTable, core_column
 from model_check.present.text.allowed import allowed_by_rule, allowed_caveat
+from model_check.present.text.causality import deliveries_in, earlier_votes
 from model_check.present.text.causes import ExplainedRun, decisive_breach
 from model_check.present.text.notes import HarmfulDeviationNote, note_rows
 from model_check.present.text.story import story
 from model_check.raft.mutants.catalogue import ALL_MUTANTS
 from model_check.raft.runs.replays import run_of_mutant
-from raft_ref import Restart
+from raft_ref import ElectionTimeout, Restart
 from spec.monitor.profiles import PROFILES, profile_named
 from spec.monitor.run import RuleViolation
 from spec.rules import RULES_BY_ID
@@ -112,3 +114,11 @@ def test_a_stall_states_an_unusual_size_of_its_cluster(size, words):
     ).cause()
     assert dict(cause.rows)["seen with"] == words
     assert words in cause.summary
+
+
+def test_votes_are_told_if_a_later_step_counts_them():
+    moments = run_of_mutant(ALL_MUTANTS["vote-without-log-check"]).moments
+    assert earlier_votes(moments, deliveries := deliveries_in(moments)) == set()
+    timeout = Occur(moments[-1].node, ElectionTimeout())
+    late = [*moments, replace(moments[-1], action=timeout)]
+    assert earlier_votes(late, deliveries) == {deliveries[len(moments)].made, len(moments)}

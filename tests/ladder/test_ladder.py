@@ -93,6 +93,7 @@ def test_the_first_finding_is_no_safe_one_if_a_worse_one_is_near() -> None:
         ([safe, worse], (1, 2)),
         ([safe, {}, worse], (2, 2)),
         ([safe], (3, 1)),
+        ([{"findings": (RungFinding(("TIMER-RESET",), 4, ""),)}, worse], (1, 1)),
     ):
         found = run_plan(Prepared(*results), rungs, Deadline(), stop_at_first=True)
         assert (len(found.results), len(found.rung_findings)) == expected

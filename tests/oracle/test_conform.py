@@ -211,8 +211,7 @@ MESSAGE = ForeignMessage(1, 2, "hello", '{"is": true}', "p")
                     STATE, persistent=PersistentState(log=Log((Entry(1, "v1"), Entry(2, "v2"))))
                 )
             ),
-            "state.log[1].term: 2, before: 1; messages[0]: nothing, before: "
-            '{"to": 2, "kind": "hello", "fields": {"is": true}, "payload": "p"}',
+            "state.log[1].term: 2, before: 1; messages[0]: nothing, before: hello to S2",
         ),
         (
             ForeignStep(STATE, (replace(MESSAGE, fields='{"is": 1}'),)),

@@ -4,10 +4,13 @@ from __future__ import annotations
 
 import re
 import sys
+import time
+from functools import partial
 from pathlib import Path
 
 import pytest
 
+from model_check.cli import locations, schedule
 from model_check.libraries.locating import recording
 from tests.support import projects
 from tests.support.planted import compared_report, line_of, plant, replayed_report
@@ -53,6 +56,23 @@ def test_a_script_needs_no_project_file_for_the_line_of_an_exception():
     caller = line_of("adapter.py", "[self._request_vote")
     assert [frame["line"] for frame in location["stack"]] == [line, caller]
     assert location["functions"][0]["name"] == "ExampleServer._request_vote"
+
+
+def test_a_dependency_in_any_folder_is_not_named():
+    write({"adapter.py": RAFT, "codec.py": "def load():\n    return [][0]\n"})
+    write({"codec-1.dist-info/RECORD": "codec.py,,\n"})
+    plant("adapter.py", "self.vote = source", "self.vote = __import__('codec').load()")
+    (location,) = replayed_report("--", sys.executable, "adapter.py")["locations"]
+    assert {each["file"] for each in location["stack"] + location["functions"]} == {"adapter.py"}
+
+
+def test_locating_ends_with_the_budget(raft_ref, monkeypatch):
+    monkeypatch.setattr(locations, "LEAST_SECONDS", 0)
+    monkeypatch.setattr(locations, "with_probes", lambda _: time.sleep(600))
+    monkeypatch.setattr(schedule, "located", partial(locations.located, seconds_left=0))
+    write({"adapter.py": VOTES_TWICE, "run.txt": projects.TWO_VOTES})
+    code, printed = raft_ref("conform", "replay", "run.txt", "--", sys.executable, "adapter.py")
+    assert (code, "located in the source: the budget has ended" in printed) == (1, True)
 
 
 @pytest.mark.parametrize(

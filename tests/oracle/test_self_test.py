@@ -14,6 +14,7 @@ from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.declarations import BASIC_NAMES
 from model_check.oracle.self_test.checks import CHECKS, SelfTest, self_test, with_five_servers
 from model_check.oracle.self_test.visibility import visibility, visibility_after
+from model_check.present.text.self_test import describe_self_test
 from model_check.raft.mutants import MUTANTS
 from spec import formats
 from tests.support.paths import PEERS, SUPPORT
@@ -47,6 +48,8 @@ def test_a_mistake_fails_its_own_check(mistake: str, check: str, words: str) -> 
     result = result_of(CARELESS, mistake=mistake)
     assert (result.verdict, [*CHECKS][len(result.passed)]) == ("adapter-failed", check)
     assert words in str(result.failure)
+    if check in ("determinism", "isolation"):
+        assert "msg_id" not in describe_self_test(result, None)
     assert result.can_be_played == (check in ("isolation", "fingerprint"))
 
 
@@ -58,6 +61,7 @@ def test_runs_that_test_too_little_are_inconclusive(mistake: str, words: str) ->
     result = result_of(CARELESS, mistake=mistake)
     assert (result.verdict, result.can_be_played) == ("inconclusive", True)
     assert words in result.shortfalls[0]
+    assert ("may be a bug of the Raft" in describe_self_test(result, None)) == (mistake == "raises")
 
 
 def test_a_counter_in_the_fingerprint_is_a_warning() -> None:

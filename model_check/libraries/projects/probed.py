@@ -38,6 +38,7 @@ from model_check.libraries.projects.trees import Tree, TreeFile
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.process import AdapterFailed
 from raft_ref.entry import CLASS_ADAPTER
+from raft_ref.entry.packages import is_installed
 
 FIRST_START = 900.0
 """Seconds within which an adapter with probes must start. A command such as ``cargo run`` compiles
@@ -243,7 +244,7 @@ def _traced(adapter: Adapter, root: Path, known: Mapping[str, str], scratch: Pat
             name, text = os.path.relpath(path, root), path.read_bytes().decode(errors="replace")
             if original := by_text.get((path.name, text)):  # as after "pip install ."
                 names[path] = original
-            elif handwritten({name: text}):
+            elif not is_installed(str(path)) and handwritten({name: text}):
                 names[path] = name
     return ProbedProject("python", command, tracer.watch(names), root)
 

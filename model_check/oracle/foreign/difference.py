@@ -130,7 +130,14 @@ def _differing(path: str, before: object, now: object) -> Iterator[str]:
         if before != now:
             yield f"{path}: {_excerpts(before, now)}"
     elif _as_json(before) != _as_json(now):  # in Python, true is 1
-        yield f"{path}: {_as_json(now)}, before: {_as_json(before)}"
+        yield f"{path}: {_briefly(now)}, before: {_briefly(before)}"
+
+
+def _briefly(value: object) -> str:
+    """A whole message by its kind and receiver, and any other value as JSON."""
+    if isinstance(value, dict) and value.keys() >= {"kind", "to", "payload"}:
+        return f"{value['kind']} to S{value['to']}"
+    return _as_json(value)
 
 
 def _as_json(value: object) -> str:

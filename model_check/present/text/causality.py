@@ -15,7 +15,7 @@ from typing import NamedTuple
 from model_check.kernel.actions import Deliver, Occur
 from model_check.oracle.adapter.observed import ForeignSend
 from model_check.oracle.describe import AnyMessage, AnyMoment
-from raft_ref import Log, ReadRequest, Restart, Send
+from raft_ref import Leader, Log, ReadRequest, Restart, Send
 from spec.extensions.disk.evidence import disk_of
 from spec.monitor.run import RuleViolation
 
@@ -117,6 +117,21 @@ def path_from(
                 sender = moments[delivery.sent - 1].node
                 latest[sender] = max(latest.get(sender, 0), delivery.sent)
     return path & causes
+
+
+def earlier_votes(moments: Sequence[AnyMoment], deliveries: dict[int, MessageOrigin]) -> set[int]:
+    """Return the actions that grant and deliver votes to a server that the last action elects,
+    unless that action delivers a vote itself. A server may count only after its last reply."""
+    last = moments[-1] if moments else None
+    if not (last and last.before and last.outcome) or isinstance(last.before.role, Leader):
+        return set()
+    elected, votes = last.outcome.state, set[int]()
+    for arrival, origin in deliveries.items() if isinstance(elected.role, Leader) else ():
+        voter = moments[origin.made - 1].outcome
+        vote = voter and (voter.state.current_term, voter.state.voted_for)
+        if moments[arrival - 1].node == last.node and vote == (elected.current_term, last.node):
+            votes |= {origin.made, arrival}
+    return set() if len(moments) in votes else votes
 
 
 def needs_crash(breach: RuleViolation) -> bool:

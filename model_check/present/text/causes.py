@@ -27,7 +27,7 @@ from model_check.findings.cost import (
     THROWS,
     Cost,
 )
-from model_check.findings.harm import LesserHarm, lesser_harm
+from model_check.findings.harm import NOT_YET_APPLIED, LesserHarm, lesser_harm
 from model_check.findings.promises import PromiseViolation, is_promise, promise_of
 from model_check.findings.severity import severity_of
 from model_check.findings.stall import GoalKey, Stall
@@ -240,6 +240,8 @@ class ExplainedRun:
             fault = violation.fault
             when = f"while {fault}" if fault else "even after the faults have ended"
             return f"{when}, {self._describe_missed_goal(violation)}"
+        if self._lesser_harm == NOT_YET_APPLIED:  # the property counts a commit as applying
+            return plain(violation.explanation).replace("were applied", "were committed", 1)
         is_adapters_text = isinstance(violation, PromiseViolation)
         return violation.explanation if is_adapters_text else plain(violation.explanation)
 

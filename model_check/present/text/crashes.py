@@ -50,7 +50,8 @@ def crash_line(failure: str) -> str:
     if any(PYTHON_TRACEBACK in line for line in (first, *stack)):
         stack.reverse()  # Python prints the innermost frame and the message last
         first = stack[0] if stack and first.startswith("Traceback") else first
-    own_frames = (line for line in (first, *stack) if not _RUNTIME.search(line))
+    own_frames = [line for line in (first, *stack) if not _RUNTIME.search(line)]
+    own_frames.sort(key=lambda line: "/site-packages/" in line)  # a dependency comes last
     found = next(filter(None, map(_PLACE.search, own_frames)), None)
     location = f"{found['file']}:{found['line']}" if found else ""
     return first if location in first[:40] else f"at {location}: {first}"

@@ -13,6 +13,7 @@ from math import ceil
 from model_check.libraries.catalogue import choice_of
 from model_check.oracle.adapter.declarations import PARTIAL_FINGERPRINTS
 from model_check.oracle.adapter.settings import SettingPart
+from model_check.oracle.foreign.determinism import NotDeterministic
 from model_check.oracle.self_test.checks import CHECKS, SelfTest
 from model_check.oracle.self_test.visibility import Visibility
 from model_check.present.text.rows import as_line
@@ -21,6 +22,13 @@ from model_check.present.text.verdict_text import describe_command
 
 _HIDDEN_WITHOUT = {"answers": "wrong answers to clients' writes"}
 """What goes unseen without an optional field, for fields on which no known bug depends."""
+_LACKING = {
+    "answers": "reports of answers to clients (answers)",
+    "applied": "reports of applied entries (applied)",
+    "disk": "reports of pending writes (disk)",
+    "redirect": "reports of the leader named to clients (redirect)",
+}
+"""The meanings of the optional fields, whose names alone could be taken for the Raft's features."""
 
 
 def describe_self_test(result: SelfTest, visible: Visibility | None) -> str:
@@ -31,6 +39,9 @@ def describe_self_test(result: SelfTest, visible: Visibility | None) -> str:
         or (f"no fault of the adapter in {len(result.steps):,} steps; its Raft was not checked")
     )
     rows = [*_rows(result), *(_visibility_rows(visible) if visible else ())]
+    if result.failed_step and not result.failure:
+        advice = "this may be a bug of the Raft: raft-ref conform --stop-at-first shows a short run"
+        rows.append(("next", advice))
     warnings = (as_line(f"warning: {warning}") for warning in result.warnings)
     return "\n".join([as_line(f"{result.verdict}: {reason}"), *as_rows(rows), *warnings])
 
@@ -58,8 +69,10 @@ def _rows(result: SelfTest) -> Iterator[tuple[str, str]]:
         checks = [name for name in CHECKS if not (is_partial and name == "fingerprint")]
         if not_passed := checks[len(result.passed) :]:  # the checks run in this order
             yield not_passed[0], "FAILED"
-        yield "request", result.failure.request
-        yield "reply", result.failure.reply
+        # A failed comparison has already named the step and the fields.
+        if not_passed[:1] != ["isolation"] and not isinstance(result.failure, NotDeterministic):
+            yield "request", result.failure.request
+            yield "reply", result.failure.reply
         yield from (("stderr", line) for line in result.failure.stderr)
 
 
@@ -96,4 +109,7 @@ def _visibility_rows(visible: Visibility) -> Iterator[tuple[str, str]]:
     for name, bugs in visible.costs.items():
         examples = f", such as {bugs[0]}" if bugs else ""
         hidden = f"{len(bugs) or 'none'} of them{examples}"
-        yield "lacks", f"{name}, which hides {_HIDDEN_WITHOUT.get(name, hidden)}"
+        yield (
+            "lacks",
+            f"{_LACKING.get(name, name)}, which hides {_HIDDEN_WITHOUT.get(name, hidden)}",
+        )

@@ -35,6 +35,7 @@ from model_check.present.text.answer import KeyStep
 from model_check.present.text.causality import (
     MessageOrigin,
     deliveries_in,
+    earlier_votes,
     is_delayed,
     next_restart,
     path_from,
@@ -96,6 +97,7 @@ class _Narrator:
         }
         """The deliveries that have a mark, by the number of the action that sent the message."""
         self._path_to_harm = path_from(breach, moments, self._deliveries) if breach else set()
+        self._path_to_harm |= earlier_votes(moments, self._deliveries)
         self._commit_at_stake = _last_commit(moments) if self._violated in DATA_DAMAGE else None
         is_stalled = isinstance(run.violation, Stall)
         self._stalled_read = self._reads[-1].begins if self._reads and is_stalled else 0

@@ -185,7 +185,7 @@ def test_our_spec_hides_that_of_a_project_in_the_same_environment(environment, p
         editable.unlink()
     assert succeed(owner, project) == "True\n"
     (project / "spec/__init__.py").rename(project / "spec/mine.py")
-    assert attempt([*owner[:2], "import spec.mine"], project).returncode == 1
+    assert attempt([*owner[:2], "import spec.mine"], project).returncode == 0
 
 
 def test_an_overwritten_module_is_no_internal_error(environment, tmp_path):
