@@ -88,10 +88,11 @@ class AsyncioAdapter(AdapterServer):
         return messages
 
     def restart(self, *, loses_power: bool = False) -> list[Json]:
-        self._machine.restart(loses_power=loses_power)
+        notes = self._machine.restart(loses_power=loses_power)
         self._record("restart", loses_power)
         self._history = None
         self._begin()
+        self._step.notes = notes
         return []
 
     def custom_event(self, name: str, argument: int, like: Json | None) -> list[Json]:

@@ -45,6 +45,16 @@ def refuse_here(what: str, advice: str, frame: FrameType | None = None) -> NoRet
     refuse(f"{where} {what}. {advice}")
 
 
+def calling_place() -> str:
+    """The `place` of the innermost caller in the user's project."""
+    frame: FrameType | None = sys._getframe()
+    while frame and frame.f_code is not asyncio.Handle._run.__code__:
+        if not is_ours(file := frame.f_code.co_filename) and not is_installed(file):
+            return place(frame)
+        frame = frame.f_back
+    return "a library"
+
+
 def raise_refusal() -> None:
     """Raise `Unsupported` for the first refusal since the last call, if there is one."""
     if _refusals:

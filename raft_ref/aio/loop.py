@@ -11,7 +11,7 @@ from itertools import count
 from types import FrameType, ModuleType
 from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple, NoReturn
 
-from raft_ref.aio.errors import is_ours, refuse_here
+from raft_ref.aio.errors import calling_place, is_ours, refuse_here
 
 if TYPE_CHECKING:  # typeshed makes all of its 50 methods abstract
     _AbstractLoop = Any
@@ -70,6 +70,7 @@ class _Job(NamedTuple):
     executor: object
     function: Callable[[], object]
     future: asyncio.Future[Any]
+    caller: str
 
 
 def _of_network(name: str) -> Any:
@@ -151,7 +152,7 @@ class VirtualLoop(_AbstractLoop):  # type: ignore[misc]
 
     def finish_job(self, position: int) -> None:
         """Make a job ready. It runs even if its future was cancelled, as a thread would."""
-        _, function, future = self.jobs.pop(position)
+        _, function, future, _ = self.jobs.pop(position)
 
         def work() -> None:
             try:
@@ -202,7 +203,8 @@ class VirtualLoop(_AbstractLoop):  # type: ignore[misc]
 
     def run_in_executor(self, executor: object, func: Any, *args: Any) -> asyncio.Future[Any]:
         future = self.create_future()
-        self.jobs.append(_Job(executor or self._executor, partial(func, *args), future))
+        work = partial(func, *args)
+        self.jobs.append(_Job(executor or self._executor, work, future, calling_place()))
         return future
 
     def set_default_executor(self, executor: object) -> None:

@@ -20,6 +20,8 @@ from raft_ref.aio.traits import Traits
 
 _Result = TypeVar("_Result")
 _UPTIME = 1000.0
+_UNFINISHED = "the crash comes before this work in a thread has ended"
+_UNSYNCED = "this file loses writes that had no flush and fsync; power_loss = False accepts that"
 
 
 @dataclass(eq=False)
@@ -64,16 +66,18 @@ class Machine:
             process.traits.awaits_replies |= timers.awaits_replies(process)
         return result
 
-    def restart(self, *, loses_power: bool = False) -> None:
-        """Crash, and start again."""
+    def restart(self, *, loses_power: bool = False) -> list[str]:
+        """Crash and start again. Return notes on the writes that are lost."""
         try:
             disk = copy.deepcopy(self.process.server.disk)
         except TypeError as error:
             raise Unsupported(f"self.disk cannot be copied ({error}): keep only data") from None
+        notes = [f"{job.caller}: {_UNFINISHED}" for job in self.process.loop.jobs]
         self.process.crash()
         if loses_power:
-            self.files.lose_power()
+            notes += [f"{writer}: {_UNSYNCED}" for writer in self.files.lose_power()]
         self._start(disk, self.process.loop.now + 1, self.process.state)
+        return [*dict.fromkeys(notes)]
 
     def close(self) -> None:
         """Stop the server, and delete its files."""

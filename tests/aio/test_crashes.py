@@ -13,9 +13,23 @@ def test_a_power_loss_keeps_only_synced_files(tmp_path, storage, term):
         assert "a missing fsync" not in driver.init()["left_out"]
         driver.event("election_timeout", 1)
         assert driver.event("restart", 1)["state"]["current_term"] == 1
-        assert driver.custom(1, "PowerLoss")["state"]["current_term"] == term
+        reply = driver.custom(1, "PowerLoss")
+        assert reply["state"]["current_term"] == term
+        assert ("storages.py:" in str(reply.get("notes"))) == (storage == "Unsynced")
     assert [*users.parent.iterdir()] == [users]
     assert users.read_text() == "[7, 2, []]"
+
+
+def test_a_crash_names_the_unfinished_work_of_threads(tmp_path):
+    source = """
+    class Mine(Calls):
+        async def propose(self, command):
+            await asyncio.to_thread(print)
+    """
+    with driving_source(tmp_path, source) as driver:
+        driver.init()
+        driver.event("propose", 1, command="v1")
+        assert driver.event("restart", 1)["notes"][0].startswith("mine.py:5 in propose: the crash")
 
 
 def test_neither_finally_nor_a_buffer_stores_or_sends(tmp_path):

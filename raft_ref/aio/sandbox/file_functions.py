@@ -12,7 +12,7 @@ from functools import partial
 from importlib import import_module
 from typing import Any
 
-from raft_ref.aio.errors import is_installed, is_ours, refuse_here
+from raft_ref.aio.errors import calling_place, is_installed, is_ours, refuse_here
 from raft_ref.aio.loop import VirtualLoop
 from raft_ref.aio.sandbox.files import Files, using
 from raft_ref.aio.sandbox.patching import when_imported, wrap
@@ -135,6 +135,7 @@ def _stores(files: Files, path: str, *, needs_sync: bool) -> None:
         files.has_stored = True
         if needs_sync:
             files.durable.setdefault(path, None)
+            files.writers[path] = calling_place()
 
 
 def _open_descriptor(

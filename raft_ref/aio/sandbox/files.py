@@ -56,6 +56,8 @@ class Files:
         self.databases: list[Any] = []
         self.durable: dict[str, bytes | None] = {}
         """For each file that needs ``fsync``, what a power loss leaves of it."""
+        self.writers: dict[str, str] = {}
+        """For each of them, the place in the source that has last opened it."""
         self._written: set[str] = set()
         self._is_used = False
         if self.initial and self.initial._is_used:
@@ -96,7 +98,9 @@ class Files:
         """Record a rename. It is durable at once if the file was synced."""
         if source not in self.durable:
             self.durable.pop(target, None)
-        elif (content := self.durable.pop(source)) is None:
+            return
+        self.writers[target] = self.writers.pop(source)
+        if (content := self.durable.pop(source)) is None:
             self.durable.setdefault(target, None)
         else:
             self.durable[target] = content
@@ -113,13 +117,19 @@ class Files:
         while self.databases:
             self.databases.pop().close()
 
-    def lose_power(self) -> None:
-        """Return each file to its content at its last ``fsync``."""
+    def lose_power(self) -> list[str]:
+        """Reset each file to its last ``fsync``, and return the `writers` that lose something."""
+        losers = []
         for path, content in self.durable.items():
+            if not (file := Path(path)).exists():
+                continue
+            if file.read_bytes() != (content or b""):
+                losers.append(self.writers[path])
             if content is None:
-                Path(path).unlink(missing_ok=True)
-            elif os.path.exists(path):
-                Path(path).write_bytes(content)
+                file.unlink()
+            else:
+                file.write_bytes(content)
+        return losers
 
     def remove(self) -> None:
         """Delete all files."""
