@@ -37,6 +37,7 @@ from model_check.ladder.rungs import Rung
 from model_check.ladder.subject import NONDETERMINISM, ObservedRun, Subject
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.replies import InitOk
+from model_check.oracle.adapter.reuse import end_idle_processes, start_reusable
 from model_check.oracle.foreign.determinism import (
     NotDeterministic,
     diagnosed,
@@ -406,7 +407,9 @@ def foreign_subject(
         OutOfTime: at the deadline.
     """
     with enforced(deadline), deadline.phase("testing the adapter"):
-        tested = self_test(setup.adapter, deadline)
+        tested = self_test(setup.adapter, deadline, start=start_reusable)
+    if tested.failure or tested.failed_step or tested.custom_failure:
+        end_idle_processes()  # they may be damaged
     if tested.failure is not None and not tested.can_be_played:
         raise tested.failure
     assert tested.init is not None

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from collections import deque
-from contextlib import ExitStack, closing
+from contextlib import ExitStack
 
 from raft_ref.adapter import Unsupported
 from raft_ref.aio import timers
-from raft_ref.aio.machine import Machine, Setup, deliver
+from raft_ref.aio.machine import Machine, Setup, deliver, spare_machine
 from raft_ref.aio.messages import APPEND, OTHER, REQUESTS, VOTE, VOTE_REPLY, Message
 from raft_ref.aio.process import Process
 from raft_ref.aio.sandbox.files import Files
@@ -46,10 +46,10 @@ def _isolated() -> int:
 def _measure_timeouts(setup: Setup) -> None:
     traits, times = setup.traits, []
     for node in setup.nodes:
-        with closing(Machine(setup, node)) as machine:
+        with spare_machine(setup, node) as machine:
             times.append(machine.run(_time_to_election))
     traits.reads_clock = False
-    with closing(Machine(setup, setup.nodes[0])) as machine:
+    with spare_machine(setup, setup.nodes[0]) as machine:
         punctual = machine.run(_time_to_election)
     traits.reads_clock = times[0] <= 1.25 * punctual
     traits.election_timeout = max(min(punctual, *times), 0.01)
@@ -87,7 +87,7 @@ def _refuse_unreadable(process: Process, kind: str) -> None:
 def _replicate(setup: Setup) -> None:
     traits = setup.traits
     with ExitStack() as stack:
-        cluster = {each: stack.enter_context(closing(Machine(setup, each))) for each in setup.nodes}
+        cluster = {each: stack.enter_context(spare_machine(setup, each)) for each in setup.nodes}
         stack.callback(_note_storage, cluster, traits)
         for machine in [*cluster.values()] * 2:  # the others may first have to time out, too
             machine.run(timers.election_timeout)

@@ -2,15 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from contextlib import closing, suppress
+from contextlib import suppress
 from functools import cache, lru_cache
 from itertools import islice
 from typing import Any, TypeAlias
 
 from raft_ref.aio import timers
 from raft_ref.aio.loop import INSTANT
-from raft_ref.aio.machine import Machine, Setup, deliver
+from raft_ref.aio.machine import Setup, deliver, spare_machine
 from raft_ref.aio.messages import REQUESTS
 from raft_ref.aio.process import Process
 from raft_ref.aio.states import Snapshot
@@ -31,7 +30,7 @@ def sample_timeouts(setup: Setup, node: int) -> list[float]:
     samples = []
     with suppress(Exception):
         for seed in range(_SAMPLES):
-            with closing(Machine(setup, node, seed)) as machine:
+            with spare_machine(setup, node, seed) as machine:
                 start = machine.process.loop.now
                 for event in [timers.election_timeout, Process.finish_jobs] * 2:
                     machine.run(event)
@@ -45,12 +44,6 @@ def sample_timeouts(setup: Setup, node: int) -> list[float]:
 @lru_cache(maxsize=1 << 12)
 def is_reset(setup: Setup, node: int, history: History, source: int, payload: str) -> bool | None:
     """Whether a message, arriving just before the election, would put it off. None if unclear."""
-
-    def on_spare(experiment: Callable[..., Any], *args: Any) -> Any:
-        with closing(Machine(setup, node)) as machine:
-            for event in history:
-                machine.run(*event)
-            return machine.run(experiment, *args)
 
     def receive(process: Process) -> tuple[Snapshot, list[object]]:
         deliver(process, source, payload)
@@ -69,10 +62,24 @@ def is_reset(setup: Setup, node: int, history: History, source: int, payload: st
         return False if delay < 10 * INSTANT else None
 
     with suppress(Exception):  # the check reports the Raft's exceptions, with a run
-        reaction = on_spare(receive)
-        verdict: bool | None = on_spare(receive_late, *on_spare(_next_campaign))
+        given = setup, node, history
+        reaction = _on_spare(*given, receive)
+        verdict: bool | None = _on_spare(*given, receive_late, *_undisturbed_campaign(*given))
         return verdict
     return None
+
+
+def _on_spare(setup: Setup, node: int, history: History, *experiment: Any) -> Any:
+    """Return the result of the event ``experiment`` on a spare server with this history."""
+    with spare_machine(setup, node) as machine:
+        for event in history:
+            machine.run(*event)
+        return machine.run(*experiment)
+
+
+@lru_cache(maxsize=1 << 12)
+def _undisturbed_campaign(setup: Setup, node: int, history: History) -> Any:
+    return _on_spare(setup, node, history, _next_campaign)
 
 
 def _next_campaign(process: Process) -> tuple[int, float]:

@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterator
 from functools import partial
 from itertools import count
 from types import FrameType, ModuleType
-from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple, NoReturn
+from typing import TYPE_CHECKING, Any, NamedTuple, NoReturn
 
 from raft_ref.aio.errors import calling_place, is_ours, refuse_here
 
@@ -79,9 +79,6 @@ def _of_network(name: str) -> Any:
 
 class VirtualLoop(_AbstractLoop):  # type: ignore[misc]
     """The loop of one server. The methods without a docstring are those of asyncio."""
-
-    current: ClassVar[VirtualLoop | None] = None
-    """The loop of the server whose code runs. Without one, patched functions act as usual."""
 
     def __init__(self, now: float) -> None:
         self.now = now
@@ -255,8 +252,17 @@ class VirtualLoop(_AbstractLoop):  # type: ignore[misc]
     sock_connect = _of_network("sock_connect")
 
 
+class _Current:
+    loop: VirtualLoop | None = None
+    """The loop of the server whose code runs. Without one, patched functions act as usual."""
+
+
+# Not an attribute of `VirtualLoop`: each assignment to a class drops CPython's caches for it.
+current = _Current()
+
+
 def running() -> VirtualLoop:
     """The loop of the server whose code runs."""
-    if VirtualLoop.current is None:
+    if current.loop is None:
         raise RuntimeError("no server is running: pass the class to serve() or assert_conforms()")
-    return VirtualLoop.current
+    return current.loop

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import copy
+import sys
 from collections import Counter
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import closing, contextmanager
 from dataclasses import dataclass, field
 from typing import Any, TypeVar
 
@@ -61,7 +63,9 @@ class Machine:
             process.server.activate()
             result = event(process, *args)
             process.end_event()
-        process.asked |= {(m.fields["term"], m.peer) for m in process.sent if m.kind == VOTE}
+        for message in process.sent:
+            if message.kind == VOTE:
+                process.asked.add((message.fields["term"], message.peer))
         if process.traits.is_learning:
             process.traits.awaits_replies |= timers.awaits_replies(process)
         return result
@@ -83,6 +87,19 @@ class Machine:
         """Stop the server, and delete its files."""
         self.process.crash()
         self.files.remove()
+
+
+@contextmanager
+def spare_machine(setup: Setup, node: int, seed: int = 0) -> Iterator[Machine]:
+    """Provide a server for an experiment. It runs without a trace function, so that locations and
+    coverage do not attribute its code to a step of the check."""
+    trace = sys.gettrace()
+    sys.settrace(None)
+    try:
+        with closing(Machine(setup, node, seed)) as machine:
+            yield machine
+    finally:
+        sys.settrace(trace)
 
 
 def deliver(process: Process, source: int, payload: str) -> None:

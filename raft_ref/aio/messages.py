@@ -49,6 +49,7 @@ _MEANINGS = {
 _TYPE_FIELDS = frozenset(_names("|msg|message|rpc", "|type|kind|method|name|action|op|cmd|class"))
 _IS_REPLY = re.compile(r"reply|resp|result|ack\b|res\b|answer")
 _MOST_UNANSWERED = 256
+_COMPACT = json.JSONEncoder(separators=(",", ":"))
 
 
 @dataclass(eq=False)
@@ -80,7 +81,7 @@ class Message:
 
     def payload(self) -> str:
         """The message as a string."""
-        return json.dumps([self.kind, self.fields, self.tag, self.packet], separators=(",", ":"))
+        return _COMPACT.encode([self.kind, self.fields, self.tag, self.packet])
 
     @staticmethod
     def parse(source: int, payload: str) -> Message:

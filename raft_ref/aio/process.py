@@ -14,7 +14,7 @@ from typing import Any
 
 from raft_ref.adapter import Unsupported
 from raft_ref.aio.errors import is_mistake, raise_refusal, refuse
-from raft_ref.aio.loop import VirtualLoop
+from raft_ref.aio.loop import VirtualLoop, current
 from raft_ref.aio.messages import REQUESTS, Message
 from raft_ref.aio.network.interface import Network
 from raft_ref.aio.network.outbox import Outbox
@@ -61,7 +61,7 @@ class Process:
         Raises:
             Unsupported: if the Raft does something that the kit cannot run.
         """
-        VirtualLoop.current, Files.current = self.loop, self.files
+        current.loop, Files.current = self.loop, self.files
         asyncio._set_running_loop(self.loop)
         sys.modules.update(self.loop.modules)
         self._variables.enter()
@@ -70,7 +70,7 @@ class Process:
         except SystemExit as error:
             raise RuntimeError(f"the server exits with {error.code!r}") from error
         finally:
-            VirtualLoop.current = Files.current = None
+            current.loop = Files.current = None
             asyncio._set_running_loop(None)
             for name in self.loop.modules:
                 sys.modules.pop(name, None)

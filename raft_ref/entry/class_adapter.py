@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+import gc
 import json
 import os
 import sys
@@ -64,6 +65,7 @@ def main() -> None:
     replies = os.dup(1)
     os.dup2(2, 1)  # an import may print
     if given.asyncio and not given.definitions:
+        gc.disable()  # as the kit does later; imports leave little garbage
         from raft_ref.aio import install
 
         install()

@@ -101,7 +101,9 @@ def test_tolerated_findings_begin_with_the_word_of_the_exit_code(
 
 def test_a_failure_of_the_adapter_is_shown_beside_findings(answer, monkeypatch):
     test, failure = foreign.self_test, AdapterFailed("a field is unknown")
-    monkeypatch.setattr(foreign, "self_test", lambda *given: replace(test(*given), failure=failure))
+    monkeypatch.setattr(
+        foreign, "self_test", lambda *given, **_: replace(test(*given), failure=failure)
+    )
     assert "adapter has failed, too: a field is unknown" in flat(answer(1, TWO_VOTES, *TOY))
 
 

@@ -32,16 +32,19 @@ def start_or_reuse(adapter: Adapter) -> Cluster:
     Raises:
         AdapterFailed: as `Adapter.start` does.
     """
-    if not adapter.reuses_processes:
-        return adapter.start()
-    if (cluster := _take_idle(adapter)) is not None:
+    if adapter.reuses_processes and (cluster := _take_idle(adapter)) is not None:
         try:
             cluster.begin(adapter)
         except AdapterFailed:
             pass  # a new process shows whether its past was at fault
         else:
             return cluster
-    return _ReusableCluster(adapter)
+    return start_reusable(adapter)
+
+
+def start_reusable(adapter: Adapter) -> Cluster:
+    """Start a new process, which later searches reuse if ``adapter`` allows that."""
+    return _ReusableCluster(adapter) if adapter.reuses_processes else adapter.start()
 
 
 @atexit.register

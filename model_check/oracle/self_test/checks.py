@@ -137,17 +137,22 @@ class SelfTest:
 
 
 def self_test(
-    adapter: Adapter, deadline: Deadline | None = None, *, is_brief: bool = False
+    adapter: Adapter,
+    deadline: Deadline | None = None,
+    *,
+    is_brief: bool = False,
+    start: Callable[[Adapter], Cluster] | None = None,
 ) -> SelfTest:
     """Test ``adapter`` in two processes, one after the other, up to its first fault. A test
-    that ``is_brief`` takes only one random run.
+    that ``is_brief`` takes only one random run. ``start`` replaces `Adapter.start`.
 
     Raises:
         OutOfTime: at the deadline.
     """
     result, check_time = SelfTest(adapter=adapter), (deadline or Deadline()).check
+    start = start or type(adapter).start
     try:
-        with closing(adapter.start()) as cluster:
+        with closing(start(adapter)) as cluster:
             reader = StepReader.of(adapter, cluster)
             result = replace(result, init=reader.init, hidden=reader.hidden)
             refused = _refused_presets(adapter, cluster)
@@ -161,7 +166,7 @@ def self_test(
             result = replace(result, shortfalls=(why,), failed_step=failure_label(failed.how))
         else:
             result = replace(result, shortfalls=(*_shortfalls(result), *refused))
-        with closing(adapter.start()) as cluster:
+        with closing(start(adapter)) as cluster:
             repeater = StepRepeater(adapter, cluster, reader.initial, check_time)
             for name in repeater.checks(runs):
                 result = replace(result, passed=(*result.passed, name))

@@ -13,7 +13,7 @@ from importlib import import_module
 from typing import Any
 
 from raft_ref.aio.errors import calling_place, is_installed, is_ours, refuse_here
-from raft_ref.aio.loop import VirtualLoop
+from raft_ref.aio.loop import current
 from raft_ref.aio.sandbox.files import Files, using
 from raft_ref.aio.sandbox.patching import when_imported, wrap
 
@@ -173,7 +173,7 @@ def _patch_dbm(dbm: Any) -> None:
 
 def _audit(event: str, arguments: tuple[Any, ...]) -> None:
     """Refuse a write that has bypassed the redirection, as `io.FileIO` does."""
-    if (files := Files.current) is None or VirtualLoop.current is None:
+    if (files := Files.current) is None or current.loop is None:
         return
     if event == "mmap.__new__":  # the flush of a mapped file cannot be seen
         files.durable.clear()

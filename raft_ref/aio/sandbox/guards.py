@@ -17,7 +17,7 @@ from types import FrameType
 from typing import Any
 
 from raft_ref.aio.errors import refuse_here
-from raft_ref.aio.loop import SOCKET_ADVICE, VirtualLoop
+from raft_ref.aio.loop import SOCKET_ADVICE, current
 from raft_ref.aio.sandbox.patching import replace_in_servers, when_imported
 
 _SOCKET = "uses a real socket", SOCKET_ADVICE
@@ -53,7 +53,7 @@ def install() -> None:
 
 
 def _audit(event: str, _: object) -> None:
-    if event in _AUDITED and (VirtualLoop.current or event in _SENDING):
+    if event in _AUDITED and (current.loop or event in _SENDING):
         refuse_here(*_AUDITED[event])
 
 
@@ -66,7 +66,7 @@ def _guard_method(owner: type, name: str, refusal: tuple[str, str]) -> None:
     real = getattr(owner, name)
 
     def guarded(*args: Any, **kwargs: Any) -> Any:
-        return refuse_here(*refusal) if VirtualLoop.current else real(*args, **kwargs)
+        return refuse_here(*refusal) if current.loop else real(*args, **kwargs)
 
     setattr(owner, name, guarded)
 
@@ -87,7 +87,7 @@ class Watchdog:
         signal.setitimer(signal.ITIMER_REAL, 0)
 
     def _check(self, _: int, frame: FrameType | None) -> None:
-        loop, now = VirtualLoop.current, time.process_time()
+        loop, now = current.loop, time.process_time()
         if loop is None or frame is None:
             return
         callback, instruction = (loop, loop.callbacks), (frame.f_code, frame.f_lasti)

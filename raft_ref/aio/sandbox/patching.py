@@ -10,7 +10,7 @@ from importlib.machinery import ModuleSpec
 from types import CellType, FunctionType, MethodType, ModuleType
 from typing import Any
 
-from raft_ref.aio.loop import VirtualLoop
+from raft_ref.aio.loop import current
 
 _replaced: list[MethodType] = []
 _KEEP_ORIGINALS = "posix", "_io", "_thread", "_sqlite3", "threading", "tokenize", "queue"
@@ -28,7 +28,7 @@ def replace_in_servers(module: object, name: str, virtual: Callable[..., Any]) -
     """Replace a function by ``virtual`` whenever a server's code runs."""
 
     def choose(real: Callable[..., Any], /, *args: Any, **kwargs: Any) -> Any:
-        return (virtual if VirtualLoop.current else real)(*args, **kwargs)
+        return (virtual if current.loop else real)(*args, **kwargs)
 
     wrap(module, name, choose)
 

@@ -11,7 +11,7 @@ from collections import Counter
 from hashlib import shake_128
 from typing import Any
 
-from raft_ref.aio.loop import VirtualLoop
+from raft_ref.aio.loop import current
 from raft_ref.aio.sandbox.patching import replace_in_servers, wrap
 
 _SEED = random.Random.seed
@@ -50,9 +50,9 @@ def _entropy(size: int) -> bytes:
 
 
 def _seed_repeatably(self: random.Random, a: Any = None, version: int = 2) -> None:
-    _SEED(self, _entropy(19) if a is None and VirtualLoop.current else a, version)
+    _SEED(self, _entropy(19) if a is None and current.loop else a, version)
 
 
 def _as_completed(real: Any, fs: Any, **options: Any) -> Any:
     """Start coroutines in their given order, not in that of their addresses."""
-    return real([*map(asyncio.ensure_future, fs)] if VirtualLoop.current else fs, **options)
+    return real([*map(asyncio.ensure_future, fs)] if current.loop else fs, **options)
