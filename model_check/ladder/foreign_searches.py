@@ -214,9 +214,8 @@ class AdapterSearches:
         plan = Plan(
             kinds=runs.kinds, walks=runs.walks, workers=1, seed=runs.seed + self.subject.seed
         )
-        if not (goes_on or self.subject.base):
-            return played_result(rung, run_campaign(setup, plan, deadline=deadline))
-        search = partial(self._play_past_violations, rung, plan, setup, deadline)
+        play = self._play_past_violations if goes_on or self.subject.base else _play_to_violation
+        search = partial(play, rung, plan, setup, deadline)
         may_cache = plan.kinds == ("mutants",) and self.tested.failure is None
         return with_shortcuts(search) if may_cache else search(shortcuts=False)
 
@@ -297,6 +296,14 @@ class AdapterSearches:
             max_term=bounds.max_term + initial.current_term,
             max_log=bounds.max_log + initial.log.last_index + no_ops,
         )
+
+
+def _play_to_violation(
+    rung: Rung, plan: Plan, setup: ForeignSetup, deadline: Deadline, *, shortcuts: bool
+) -> RungResult[Finding]:
+    """Play the schedules up to the first violation. With ``shortcuts``, steps are cached."""
+    kind = CachingServers if shortcuts else AdapterServers
+    return played_result(rung, run_campaign(setup, plan, deadline=deadline, kind=kind))
 
 
 def _describe_cut(rung: Rung, stopped_by: str | None) -> str | None:

@@ -91,7 +91,7 @@ class CachingServers(AdapterServers):
         ``state``."""
         events = ((node, event) for event in self._histories[node].events)
         try:
-            *_, reply = self._cluster.perform(node, self._histories[node].events, from_start=True)
+            reply = self._cluster.catch_up([node], {node: self._histories[node].events})[node]
         except StepFailed as failed:
             raise self._new_failure(failed, events) from None
         self._require_state(node, state, reply, events)

@@ -120,11 +120,12 @@ def run_campaign(
     plan: Plan,
     on_progress: Callable[[CampaignProgress], None] = lambda _: None,
     deadline: Deadline | None = None,
+    kind: type[AdapterServers] = AdapterServers,
 ) -> Campaign:
     """Play the runs of ``plan`` up to the first violation, and confirm that on a new process.
 
     When the deadline passes, or on an interrupt, the campaign ends with what was done by then. A
-    finding may then have actions that it does not need.
+    finding may then have actions that it does not need. ``kind`` is as in `player_for`.
 
     Raises:
         AdapterFailed: if the adapter is at fault.
@@ -133,7 +134,7 @@ def run_campaign(
     progress = CampaignProgress()
     violating: Finding | None = None
     with deadline.phase("starting the adapter"):
-        first = player_for(setup)
+        first = player_for(setup, kind)
     with closing(first) as player:
         setup = setup.declaring(player.reader.init.features)
         plan = replace(plan.for_features(setup.features), voters=setup.adapter.voters)
