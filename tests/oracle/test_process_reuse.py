@@ -51,6 +51,12 @@ def test_only_the_servers_may_differ(change, is_reused):
     assert (second.id == first.id, len(second.init.nodes)) == (is_reused, other.servers)
 
 
+def test_a_process_that_must_be_new_is_reused_afterwards():
+    start_or_reuse(ADAPTER).close()
+    (new := reuse.start_reusable(ADAPTER)).close()
+    assert new.id == start_or_reuse(ADAPTER).id == 1
+
+
 def test_the_earlier_owner_cannot_touch_the_process(ended):
     (first := start_or_reuse(ADAPTER)).close()
     first.kill()
