@@ -8,6 +8,9 @@ import pytest
 from model_check.drive.run import Run, RunMove
 from model_check.drive.stabilize import stabilize
 from model_check.oracle.adapter.process import AdapterFailed, AdapterProcess
+from model_check.oracle.foreign.confirm import confirm
+from model_check.oracle.foreign.live_servers import LiveServers
+from model_check.oracle.foreign.recheck import recheck
 from model_check.oracle.guided import prefetch
 from model_check.oracle.guided.adapter import AdapterServers
 from raft_ref import ElectionTimeout, Restart
@@ -44,6 +47,19 @@ def test_a_known_run_takes_one_exchange_for_each_batch(election, monkeypatch, mo
     monkeypatch.setattr(prefetch, "MOST_PREFETCHED", most)
     assert taken(election.servers, election.moves, election.moves).states == election.states
     assert seen[1:] == sizes  # the first exchange resets; a restart has two requests
+
+
+def test_confirming_takes_only_the_last_step_alone(election, monkeypatch):
+    servers, actions = election.servers, [move.action for move in election.moves]
+    live = LiveServers(servers.process.cluster, servers.reader)
+    live.reset()
+    run = recheck(servers.given, servers.reader, actions, live.step).run
+    seen, exchange = [], AdapterProcess.exchange
+    monkeypatch.setattr(
+        AdapterProcess, "exchange", lambda it, sent: seen.append(len(sent)) or exchange(it, sent)
+    )
+    confirm(servers.given.adapter, servers.reader, run)
+    assert seen[-2:] == [6, 1]
 
 
 def test_a_run_may_leave_the_expected_steps_anywhere(election):

@@ -136,6 +136,9 @@ LOCAL_COMMANDS: dict[tuple[str, ...], Callable[[], tuple[str, ...]]] = {}
 
 _IMPORT_TIMEOUT = 60.0
 """Seconds for a class's ``init``, which includes its imports. Other tests may load the machine."""
+MOST_PREFETCHED = 256
+"""The most steps in one exchange. It bounds the memory for replies, the time between two checks of
+the deadline, and the work that is lost if the run takes other steps."""
 _MOST_REPEATED = 256
 """The maximum number of events in one ``repeat``, to which one step timeout applies."""
 _repeated = lru_cache(maxsize=1 << 13)(repeated_event)

@@ -64,6 +64,7 @@ def confirm(
                 servers.reset()
             except AdapterFailed as failed:
                 raise RunInputs(adapter, ()).not_repeated(failed, is_certain=False) from None
+            servers.expect(RunInputs.of(adapter, (moment.action for moment in run.moments)))
         done: list[tuple[NodeId, ForeignEvent]] = []
         for number, moment in enumerate(run.moments, start=1):
             before_each()

@@ -49,11 +49,13 @@ def confirmed(setup: ForeignSetup, run: Run[ForeignMessage]) -> Finding:
     # In a shortened run, something else may be violated first.
     space = replace(setup.space, ignored=frozenset({*PROPERTY_NAMES, *RULES_BY_ID} - {name}))
     baseline = setup.baseline if name in RULES_BY_ID or is_promise(name) else ()
+    inputs = RunInputs.of(setup.adapter, (move.action for move in run.moves))
     with closing(start_or_reuse(setup.adapter)) as cluster:
         reader = StepReader.of(setup.adapter, cluster)
         alone = replace(setup, space=space, baseline=baseline).declaring(reader.init.features)
         servers = LiveServers(cluster, reader)
         servers.reset()
+        servers.expect(inputs)
         taken, breach, _ = recheck(alone, reader, (move.action for move in run.moves), servers.step)
     finding = promise_finding(taken, alone, name) if is_promise(name) else finding_in(taken, breach)
     if setup.base and finding is not None:  # earlier violations of the same kind were old
@@ -63,7 +65,7 @@ def confirmed(setup: ForeignSetup, run: Run[ForeignMessage]) -> Finding:
     if finding is None or name not in (finding.violation.property, finding.label):
         raise NotRepeated(
             f"the servers are not deterministic: a run violated {name}, but not on a new process",
-            inputs=RunInputs.of(setup.adapter, (move.action for move in run.moves)),
+            inputs=inputs,
         )
     confirm(setup.adapter, reader, finding.run)
     if finding.is_broken_rule or is_promise(name):

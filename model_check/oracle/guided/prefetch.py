@@ -11,14 +11,11 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import islice
 from typing import TypeAlias
 
+from model_check.oracle.adapter.cluster import MOST_PREFETCHED
 from model_check.oracle.adapter.observed import ForeignEvent
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.replies import EventReply
 from raft_ref import NodeId, NodeState
-
-MOST_PREFETCHED = 256
-"""The most steps in one exchange. It bounds the memory for replies, the time between two checks of
-the deadline, and the work that is lost if the run takes other steps."""
 
 LocalEvent: TypeAlias = tuple[NodeId, ForeignEvent]
 
