@@ -18,7 +18,7 @@ from model_check.cli.conform_shared import (
 )
 from model_check.cli.coverage import CoverageRecorder
 from model_check.cli.exit_codes import EXIT_CODES
-from model_check.cli.known_bugs import hurry_over_known_bugs, with_names
+from model_check.cli.known_bugs import bugs_to_pass_over, with_names
 from model_check.cli.ladder import (
     LADDER_OPTIONS,
     LadderOptions,
@@ -164,6 +164,9 @@ def conform_command(options: _ConformOptions, /) -> int:
 def _ladder(
     options: _ConformOptions, setup: ForeignSetup
 ) -> tuple[PlanResult[Finding], ForeignSubject]:
+    # A stored run has its own cluster and settings, and more conditions than a baseline should.
+    is_plain = not (chosen("servers") or setup.adapter.options or options.baseline.baseline_path)
+    known_bugs = bugs_to_pass_over(setup, options.ladder, uses_stored_runs=is_plain)
     deadline, plan = deadline_of(options.max_seconds), options.plan
 
     def check(setup: ForeignSetup) -> tuple[PlanResult[Finding], ForeignSubject]:
@@ -174,7 +177,7 @@ def _ladder(
                 subject.fixed_servers = setup.adapter.servers
             else:
                 subject.refuse_undeclared_size()
-            hurry_over_known_bugs(subject, options.ladder)
+            subject.known_bugs = known_bugs
             result = run_ladder(
                 options.ladder, subject, deadline, where=plan, profile=options.limit
             )

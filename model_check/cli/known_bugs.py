@@ -17,7 +17,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Sequence
 from contextlib import closing
 from dataclasses import replace
-from functools import cache, partial
+from functools import partial
 from typing import TypeAlias
 
 import click
@@ -36,6 +36,7 @@ from model_check.findings.signature import Signature
 from model_check.kernel.deadline import Deadline
 from model_check.ladder.costs import CUT_SHORT
 from model_check.ladder.foreign import ForeignSubject
+from model_check.ladder.known import BugsOfRelease, signatures_to_explain
 from model_check.ladder.results import RungFinding
 from model_check.ladder.verdict import PlanResult
 from model_check.libraries.catalogue import LibraryChoice, LibraryError, choice_of
@@ -45,14 +46,13 @@ from model_check.libraries.known_bugs import (
     matching_bugs,
     races_before,
     without_chance_races,
-    without_consequences,
 )
 from model_check.libraries.projects.base import built_base, choose_project_base
 from model_check.libraries.projects.file import ProjectAdapter
-from model_check.oracle.adapter.observed import settings_of
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.foreign.finding import Finding
 from model_check.oracle.guided.against import comparison_with
+from model_check.oracle.setup import ForeignSetup
 
 _Cause: TypeAlias = tuple[Cost, list[RungFinding[Finding]]]
 
@@ -120,11 +120,7 @@ class BugNames:
         self, finding: RungFinding[Finding]
     ) -> list[tuple[Signature, Sequence[SettingValue]]]:
         """Return the signatures by which ``finding`` is named, with the settings of its run."""
-        settings = settings_of(finding.counterexample.run.initial)
-        signatures = finding.signatures.of_finding
-        if finding.is_shortened:  # a longer run may pass a known bug by chance
-            signatures = without_consequences(self._bugs, finding.signatures, settings)
-        return [(signature, settings) for signature in signatures]
+        return signatures_to_explain(self._bugs, finding)
 
     def _confirms(
         self, bug: KnownBug, is_shown_by: Callable[[tuple[str, ...]], bool]
@@ -159,26 +155,25 @@ class BugNames:
             return built_base(base, partial(answers_init, checked), tell, "known").command
 
 
-def hurry_over_known_bugs(subject: ForeignSubject, options: LadderOptions) -> None:
-    """Let a quick check of a tested release spend less time on known bugs, unless the exit code
-    depends on the consequences that are found."""
-    checked = choice_of(subject.setup.adapter)
-    if checked is None or subject.base is not None:
-        return
-    is_tested = checked.version in checked.library.versions
-    if is_tested and (options.depth, options.fail_on) == ("quick", "any"):
-        subject.are_known = partial(_are_known_in, checked)
-
-
-@cache
-def _names_in(release: LibraryChoice) -> BugNames:
-    return BugNames(release, Deadline())
-
-
-def _are_known_in(release: LibraryChoice, findings: Sequence[RungFinding[Finding]]) -> bool:
-    names = _names_in(release)
-    signatures = [pair for finding in findings for pair in names.to_explain(finding)]
-    return bool(names.of_cause(signatures, lambda _: True))
+def bugs_to_pass_over(
+    setup: ForeignSetup, options: LadderOptions, *, uses_stored_runs: bool
+) -> BugsOfRelease | None:
+    """Return the known bugs on which a quick check of a library spends less time; None if the exit
+    code depends on their consequences. For a checkout, this builds the newest tested release."""
+    checked = choice_of(setup.adapter)
+    if checked is None or setup.base or (options.depth, options.fail_on) != ("quick", "any"):
+        return None
+    library, version, release = checked.library, checked.version, tuple[str, ...]()
+    if version not in library.versions:
+        if options.stop_at_first or setup.baseline:  # the release may not be needed at all
+            return None
+        version = library.versions[0]
+        try:
+            release = library_command(LibraryChoice(name=checked.name, version=version))
+        except click.ClickException:  # `with_names` warns of that
+            return None
+    bugs = [bug for bug in known_bugs_of(library) if version in bug.versions]
+    return BugsOfRelease(library, bugs, release, uses_stored_runs)
 
 
 def with_names(

@@ -153,8 +153,11 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
 
     def _is_known(self, cause: PresumedCause[CounterexampleT]) -> bool:
         """Whether ``cause`` is a documented bug, and this check gives such bugs less time."""
-        are_known = self._subject.are_known
-        return are_known is not None and are_known([found.reported for found in cause.findings])
+        findings = [found.reported for found in cause.findings]
+        with self._deadline.finishing():  # the answer is also needed once the time is up
+            return bool(findings) and all(
+                self._subject.is_known(finding, Deadline()) for finding in findings
+            )
 
     def _combined_cause(self) -> list[PresumedCause[CounterexampleT]]:
         return [cause for cause in self._groups.combined_cause() if not self._is_known(cause)]

@@ -11,11 +11,11 @@ with the conditions of its run. A *breach* is a step that breaks a rule.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing, contextmanager
 from dataclasses import dataclass, replace
 from functools import cached_property
-from typing import Any, Self, cast
+from typing import Any, Protocol, Self, cast
 
 from model_check.drive.against.comparison import BaseComparison
 from model_check.drive.consequences.guides import ClusterShape, shape_of
@@ -64,6 +64,20 @@ from spec.monitor.profiles import Profile
 from spec.properties import PROPERTY_NAMES
 
 
+class KnownBugs(Protocol):
+    """The documented bugs of an implementation; see `model_check.ladder.known`."""
+
+    def includes(
+        self, finding: RungFinding[Finding], subject: ForeignSubject, deadline: Deadline
+    ) -> bool:
+        """Return whether a shortened ``finding`` is confirmed as known."""
+
+    def stored_finding(
+        self, run: Run[ForeignMessage], subject: ForeignSubject, deadline: Deadline
+    ) -> RungFinding[Finding] | None:
+        """Return the finding of a stored run that stands in for ``run``, if there is such a run."""
+
+
 @dataclass
 class ForeignSubject(Subject[Finding]):
     """An external implementation as the system under test; `foreign_subject` creates it."""
@@ -77,6 +91,8 @@ class ForeignSubject(Subject[Finding]):
     """The first error of the adapter itself. After it, runs go on, but explorations are skipped.
     Nondeterminism replaces an earlier error, and ends the check."""
     seed: int = 0
+    known_bugs: KnownBugs | None = None
+    """The documented bugs, if the check gives them less time."""
     kind = "adapter"
     _has_old_crash_in_self_test = False
 
@@ -268,6 +284,31 @@ class ForeignSubject(Subject[Finding]):
         )
         simpler = self.finding_of(variant, (), deadline)
         return simpler if simpler and simpler.labels == finding.labels else finding
+
+    def shortened_finding(
+        self,
+        run: Run[Any],
+        deadline: Deadline,
+        confirmed: Callable[[Run[Any]], RungFinding[Finding]],
+        *,
+        is_hasty: bool = False,
+    ) -> RungFinding[Finding]:
+        """Return the shortened finding of ``run``. For a known bug, return the finding of its
+        stored run, or else shorten with fewer attempts."""
+        if (known := self.known_bugs) and not deadline.ended:
+            try:
+                if stored := known.stored_finding(run, self, deadline):
+                    return stored
+                found = super().shortened_finding(run, deadline, confirmed, is_hasty=True)
+                if deadline.ended or self.is_known(self.with_signatures(found), deadline):
+                    return found
+            except KeyboardInterrupt as interrupt:  # the finding must not be lost
+                deadline.interrupted(interrupt)
+        return super().shortened_finding(run, deadline, confirmed, is_hasty=is_hasty)
+
+    def is_known(self, finding: RungFinding[Finding], deadline: Deadline) -> bool:
+        """Whether ``finding`` is confirmed as one of the `known_bugs`."""
+        return self.known_bugs is not None and self.known_bugs.includes(finding, self, deadline)
 
     def with_signatures(self, finding: RungFinding[Finding]) -> RungFinding[Finding]:
         """Return ``finding`` with its signatures. The broken rule that it names as its explanation

@@ -35,6 +35,9 @@ def plan_notes(result: PlanResult[CounterexampleT]) -> Iterator[Note]:
     """Yield the notes that apply to both ``check`` and ``conform``."""
     if unshortened := [finding.names[0] for finding in result.findings if not finding.is_shortened]:
         yield _unshortened_note(unshortened)
+    if stored := sorted({found.stored_run for found in result.findings if found.stored_run}):
+        text = f"stored runs stand in for the long runs that found known bugs: {', '.join(stored)}"
+        yield Note(text, caveat=("note", text, "some known bugs are shown by their stored runs"))
     if result.is_tolerated:
         text = f"no finding is bad enough for --fail-on {result.costs[0].fail_on}"
         if reason := result.why_worse_may_be_missed:

@@ -50,6 +50,8 @@ class RungFinding(Generic[CounterexampleT]):
     """Whether the base shows it too."""
     accepted_breaches: tuple[RuleViolation, ...] = ()
     """The breaches of rules in its run that are in the baseline, or that the base shows too."""
+    stored_run: str | None = None
+    """The name of a known bug's schedule, if it stands in for the run that the search found."""
 
     @property
     def labels(self) -> tuple[str, ...]:

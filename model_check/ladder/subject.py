@@ -82,9 +82,6 @@ class Subject(ABC, Generic[CounterexampleT]):
     baseline: Baseline = ()
     base: BaseComparison | None = None
     """The comparison with the build from before a change, whose violations do not count."""
-    are_known: Callable[[Sequence[RungFinding[CounterexampleT]]], bool] | None = None
-    """Returns whether some findings are documented bugs. It is set only if such bugs should get
-    less time."""
     claims: FindingClaims | None = None
     """The violations that parallel rungs are about to report; set only in a worker's copy."""
     tolerated: tuple[RungFinding[CounterexampleT], ...] = ()
@@ -237,20 +234,17 @@ class Subject(ABC, Generic[CounterexampleT]):
         run: Run[Any],
         deadline: Deadline,
         confirmed: Callable[[Run[Any]], RungFinding[CounterexampleT]],
+        *,
+        is_hasty: bool = False,
     ) -> RungFinding[CounterexampleT]:
-        """Return the finding of ``run``, shortened until the deadline and then ``confirmed``. A
-        documented bug (`are_known`) gets only a quick shortening."""
+        """Return the finding of ``run``, shortened until the deadline and then ``confirmed``."""
+        shortest, is_minimal = shortened_within(run, deadline, is_hasty=is_hasty)
+        with deadline.finishing():
+            return replace(confirmed(shortest), is_shortened=is_minimal)
 
-        def attempt(*, is_hasty: bool) -> RungFinding[CounterexampleT]:
-            shortest, is_minimal = shortened_within(run, deadline, is_hasty=is_hasty)
-            with deadline.finishing():
-                return replace(confirmed(shortest), is_shortened=is_minimal)
-
-        if self.are_known:
-            found = attempt(is_hasty=True)
-            if deadline.ended or self.are_known([self.with_signatures(found)]):
-                return found
-        return attempt(is_hasty=False)
+    def is_known(self, finding: RungFinding[CounterexampleT], deadline: Deadline) -> bool:
+        """Whether ``finding`` is a documented bug, and this check gives such bugs less time."""
+        return False
 
     def is_accepted_harm(self, finding: RungFinding[CounterexampleT], deadline: Deadline) -> bool:
         """Whether a part of the run of ``finding`` does the same harm without its new breaches of

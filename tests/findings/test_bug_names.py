@@ -23,7 +23,7 @@ class Checked(Fake):
     """A library whose releases 1 and 2 have ``bug``, as the subject of a check."""
 
     __hash__ = object.__hash__
-    name, version, base, are_known = "toy", None, None, None
+    name, version, base, adapter, baseline = "toy", None, None, None, ()
     library, setup = Fake(versions=("1", "2", "3"), unusual_conditions={}), Fake(adapter=None)
     builds, shown_by, shows_breaches = "12", "2", True
 
@@ -51,7 +51,7 @@ def checked(monkeypatch):
     checked.bug.versions, checked.bug.corrupts_state = ("1", "2"), True
     monkeypatch.setattr(known_bugs, "choice_of", lambda _: checked)
     monkeypatch.setattr(known_bugs, "known_bugs_of", lambda _: [checked.bug])
-    monkeypatch.setattr(known_bugs, "settings_of", lambda _: ())
+    monkeypatch.setattr("model_check.ladder.known.settings_of", lambda _: ())
     monkeypatch.setattr(known_bugs, "library_command", checked.command)
     monkeypatch.setattr(known_bugs, "comparison_with", lambda it: Release(version=it, close=tuple))
     return checked
@@ -129,14 +129,22 @@ def test_a_cause_that_fails_the_check_comes_before_an_unknown_one(checked):
 
 
 @pytest.mark.parametrize(
-    "case",
-    [{}, {"version": None}, {"base": "a revision"}, {"depth": "deep"}, {"fail_on": "safety"}],
+    ("case", "release"),
+    [
+        ({}, ()),
+        ({"version": None}, "1"),
+        ({"version": None, "builds": ""}, None),
+        ({"version": None, "stop_at_first": True}, None),
+        ({"base": "a revision"}, None),
+        ({"depth": "deep"}, None),
+        ({"fail_on": "safety"}, None),
+    ],
 )
-def test_only_a_plain_quick_check_of_a_tested_release_hurries(checked, case):
-    vars(checked).update({"version": "1", "depth": "quick", "fail_on": "any"} | case)
-    known_bugs.hurry_over_known_bugs(checked, checked)
-    answers = checked.are_known and [checked.are_known([finding(it)]) for it in (KNOWN, OTHER)]
-    assert answers == (None if case else [True, False])
+def test_only_a_plain_quick_check_passes_over_known_bugs(checked, case, release):
+    plain = {"version": "1", "depth": "quick", "fail_on": "any", "stop_at_first": False}
+    vars(checked).update(plain | case)
+    known = known_bugs.bugs_to_pass_over(checked, checked, uses_stored_runs=True)
+    assert (known and known.release) == release
 
 
 def test_only_a_confirmed_bug_whose_search_was_skipped_shows_its_recorded_harm(checked):

@@ -3,18 +3,16 @@
 from __future__ import annotations
 
 import json
-import pickle
 import sys
 from concurrent.futures import Executor, Future
 from contextlib import closing
 from dataclasses import replace
 from itertools import pairwise
 from pathlib import Path
-from types import SimpleNamespace
 
 import pytest
 
-from model_check.cli.known_bugs import _one_for_each_bug, hurry_over_known_bugs
+from model_check.cli.known_bugs import _one_for_each_bug
 from model_check.cli.main import run
 from model_check.drive.consequences.causes import earlier_liveness_rules, grouped, rules_to_blame
 from model_check.drive.consequences.guides import known_guides
@@ -33,7 +31,6 @@ from model_check.ladder.execution import Workers, run_plan
 from model_check.ladder.results import RungFinding, RungResult
 from model_check.ladder.rungs import DEPTHS
 from model_check.ladder.verdict import PlanResult
-from model_check.libraries.catalogue import LibraryChoice
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.foreign.result import ReplayResult
 from model_check.oracle.guided.adapter import AdapterServers
@@ -219,7 +216,7 @@ def two_broken_rules(steps, monkeypatch, tmp_path):
 
 
 def test_a_known_bug_is_not_searched_but_the_new_bug_beside_it_is(two_broken_rules):
-    two_broken_rules.subject.are_known = lambda found: all("TERM-ADOPT" in it.names for it in found)
+    two_broken_rules.subject.is_known = lambda found, _: "TERM-ADOPT" in found.names
     new, known = with_costs(two_broken_rules, Deadline()).costs
     assert (new.rules, new.consequence) == (("VOTE-UP-TO-DATE",), "loses a committed entry")
     assert (known.rules, known.steps, known.kind) == (("TERM-ADOPT",), 0, "unknown")
@@ -292,34 +289,10 @@ def test_the_skipped_search_of_a_known_bug_does_not_say_that_there_is_no_consequ
     steps(5)
     found = first_finding("commit-by-half", 500)
     (full,) = with_costs(found, Deadline()).costs
-    found.subject.are_known = lambda _: True
+    found.subject.is_known = lambda *_: True
     (brief,) = with_costs(found, Deadline()).costs
     assert (full.kind, brief.kind, brief.stopped_by) == ("none", "unknown", costs.CUT_SHORT)
     assert brief.steps == 0 < full.steps
-
-
-def test_only_a_quick_check_of_a_release_that_fails_anyway_hurries(monkeypatch):
-    def hurries(version="0.7.0", depth="quick", fail_on="any"):
-        choice = LibraryChoice(name="raft-rs", version=version)
-        monkeypatch.setattr("model_check.cli.known_bugs.choice_of", lambda _: choice)
-        subject = SimpleNamespace(setup=setup_of(), base=None, are_known=None)
-        hurry_over_known_bugs(subject, SimpleNamespace(depth=depth, fail_on=fail_on))
-        return subject.are_known and pickle.dumps(subject.are_known)  # workers get a copy
-
-    assert hurries()
-    assert not any([hurries("0.0.1"), hurries(depth="standard"), hurries(fail_on="safety")])
-
-
-def test_a_finding_that_is_not_known_is_shortened_as_usual():
-    rung, subject = (
-        replace(rung_named("core", "random-1"), steps=500),
-        CoreSubject(mutant="commit-by-half"),
-    )
-    asked = []
-    subject.are_known = asked.append
-    (found,) = run_plan(subject, [rung], Deadline(), stop_at_first=True).findings
-    assert found.counterexample is not asked[0][0].counterexample
-    assert found.actions == first_finding("commit-by-half", 500).findings[0].actions
 
 
 def test_causes_with_one_confirmed_name_are_listed_once():

@@ -1,0 +1,168 @@
+"""Saves the time that a check would spend on explaining a library's known bugs again.
+
+A search must still find the bug. Its run is then not shortened: the bug's stored schedule is played
+in its place, up to the same violation. No consequence is searched for either.
+
+In a checkout, a new bug may look like a known bug. So a violation counts as known there only if a
+release shows it in the same run, or in a variation of it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from contextlib import closing, suppress
+from dataclasses import dataclass, field, replace
+from typing import Any
+
+from model_check.drive.guided.continuing import ContinuingChecker
+from model_check.drive.healing.phase import with_phase_of
+from model_check.drive.run import Run
+from model_check.drive.shorten import shortened_within
+from model_check.findings.settings import SettingValue
+from model_check.findings.signature import Signature
+from model_check.findings.stall import Stall
+from model_check.kernel.deadline import Deadline
+from model_check.ladder.foreign import ForeignSubject, KnownBugs
+from model_check.ladder.results import RungFinding
+from model_check.libraries.catalogue import Library
+from model_check.libraries.known_bugs import (
+    KnownBug,
+    matching_bugs,
+    shipped_schedules,
+    without_consequences,
+)
+from model_check.oracle.adapter.observed import settings_of
+from model_check.oracle.adapter.process import AdapterFailed
+from model_check.oracle.adapter.settings import BASE, options_for
+from model_check.oracle.foreign.finding import Finding
+from model_check.oracle.guided.adapter import AdapterServers
+from model_check.oracle.guided.against import comparison_with
+from model_check.oracle.schedules.interpreter import play_once
+from model_check.oracle.schedules.parser import parse_text_schedule
+from model_check.oracle.schedules.steps import TextSchedule
+from model_check.oracle.wire.messages import ForeignMessage
+from model_check.raft.bounds import Bounds
+
+
+def signatures_to_explain(
+    bugs: Sequence[KnownBug], finding: RungFinding[Finding]
+) -> list[tuple[Signature, Sequence[SettingValue]]]:
+    """Return the signatures by which ``finding`` is named, with the settings of its run."""
+    settings = settings_of(finding.counterexample.run.initial)
+    signatures = finding.signatures.of_finding
+    if finding.is_shortened:  # a longer run may pass a known bug by chance
+        signatures = without_consequences(bugs, finding.signatures, settings)
+    return [(signature, settings) for signature in signatures]
+
+
+@dataclass
+class BugsOfRelease(KnownBugs):
+    """The ``bugs`` of one release of a ``library``."""
+
+    library: Library
+    bugs: Sequence[KnownBug]
+    release: tuple[str, ...] = ()
+    """The command of that release's adapter; empty if the release itself is checked."""
+    uses_stored_runs: bool = True
+    _compared: list[tuple[Finding, bool]] = field(default_factory=list)
+    """The findings that were tried on the release, and whether it has shown them."""
+
+    def includes(
+        self, finding: RungFinding[Finding], subject: ForeignSubject, deadline: Deadline
+    ) -> bool:
+        """Return whether the entries of the bugs fit ``finding``, and the release shows it."""
+        matches = matching_bugs(self.bugs, signatures_to_explain(self.bugs, finding))
+        return bool(matches) and self._release_shows(finding, subject, deadline)
+
+    def stored_finding(
+        self, run: Run[ForeignMessage], subject: ForeignSubject, deadline: Deadline
+    ) -> RungFinding[Finding] | None:
+        """Return the finding of the stored run that stands in for ``run``. Return None unless
+        exactly one known bug fits, and has a stored run to the same violation."""
+        if not self.uses_stored_runs or (found := _last_signature(run)) is None:
+            return None
+        bugs = [bug for bug in self.bugs if matching_bugs([bug], [(found, run.servers.settings)])]
+        if len(bugs) != 1 or not (stored := self._replayed(bugs[0], run, found, subject, deadline)):
+            return None
+        if self.release:
+            own = subject.with_signatures(subject.confirmed(run))
+            if not self._release_shows(own, subject, deadline):
+                return None
+        return stored
+
+    def _release_shows(
+        self, finding: RungFinding[Finding], subject: ForeignSubject, deadline: Deadline
+    ) -> bool:
+        if not self.release:
+            return True
+        for earlier, is_shown in self._compared:
+            if earlier is finding.counterexample:
+                return is_shown
+        is_shown = False
+        # If the release cannot be asked, the finding gets the full work.
+        with suppress(AdapterFailed), closing(comparison_with(self.release)) as release:
+            release.begin(deadline, presumes=False)
+            is_shown = subject.is_shown_by(release, finding, with_breaches=True)
+        self._compared.append((finding.counterexample, is_shown))
+        return is_shown
+
+    def _replayed(
+        self,
+        bug: KnownBug,
+        like: Run[ForeignMessage],
+        found: Signature,
+        subject: ForeignSubject,
+        deadline: Deadline,
+    ) -> RungFinding[Finding] | None:
+        """Return the first finding in the stored runs of ``bug`` that has the violation and key of
+        ``found``, with which the run ``like`` ends."""
+        for name, schedule in self._schedules(bug):
+            with suppress(AdapterFailed):  # a checkout need not support the schedule's settings
+                if finding := _finding_in(schedule, like, subject, deadline):
+                    (own, *_) = subject.with_signatures(finding).signatures.of_finding
+                    if (own.violates, own.key) == (found.violates, found.key):
+                        return replace(finding, stored_run=name)
+        return None
+
+    def _schedules(self, bug: KnownBug) -> Iterator[tuple[str, TextSchedule]]:
+        paths = shipped_schedules(self.library)
+        for name in (bug.name, *bug.more_schedules):
+            if name in paths:
+                yield name, parse_text_schedule(paths[name].read_text(encoding="utf-8"))
+
+
+def _last_signature(run: Run[ForeignMessage]) -> Signature | None:
+    """Return the signature of the crash, stall, broken promise or broken rule that ends ``run``.
+    A violated property has none: only shortening tells which bug has led to it."""
+    checker = run.checker
+    if not isinstance(checker, ContinuingChecker) or checker.is_harmed:
+        return None
+    for promise in run.servers.promises.values():
+        if promise.label == run.label:
+            return checker.known.of_promise(promise)
+    return run.ending or checker.breaches.get(run.label)
+
+
+def _finding_in(
+    schedule: TextSchedule, like: Run[ForeignMessage], subject: ForeignSubject, deadline: Deadline
+) -> RungFinding[Finding] | None:
+    """Play ``schedule`` up to the violation of the run ``like``, and return its finding, if any."""
+    bounds = Bounds(servers=schedule.servers, voters=schedule.voters)
+    setup = subject.searches.setup_for(bounds, frozenset()).aged(schedule.age)
+    if schedule.network.name != setup.space.network:
+        return None
+    adapter = replace(setup.adapter, options=(*schedule.options.items(),))
+    played = play_once(replace(setup, adapter=adapter), schedule).replay.uncut
+    stall = played.violation if isinstance(played.violation, Stall) else None
+    moments = played.moments[: stall.begins if stall else None]
+    actions: list[Any] = [moment.action for moment in moments]
+    adapter = replace(setup.adapter, settings=options_for(settings_of(played.initial)))
+    with closing(AdapterServers(replace(setup, adapter=adapter))) as servers:
+        run = with_phase_of(stall if like.stall else None, Run.of(servers, actions, like.violated))
+        if run.label != like.label:
+            return None
+        if BASE not in schedule.options:  # most of the adapter's fixed settings are needless
+            run, _ = shortened_within(run, deadline, is_hasty=True)
+    finding = subject.confirmed(run)
+    # An earlier broken rule would count as found, although no search has found it.
+    return finding if finding.labels == (like.label,) else None
