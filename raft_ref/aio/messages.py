@@ -173,10 +173,13 @@ class MessageReader:
         self.unanswered: list[Message] = []
         self.arriving: Message | None = None
         """The message that the current event delivers."""
+        self.terms: set[int | None] = set()
+        """The terms of the messages that have arrived."""
 
     def receive(self, message: Message, channel: Hashable = None) -> None:
         """Note that a message has reached the Raft."""
         message.channel, self.arriving = channel, message
+        self.terms.add(message.fields.get("term"))
         if message.kind in REQUESTS:
             self.unanswered = [*self.unanswered[-_MOST_UNANSWERED:], message]
 

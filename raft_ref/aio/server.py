@@ -11,7 +11,7 @@ from functools import partial
 from types import ModuleType
 from typing import Any, ClassVar, NamedTuple
 
-from raft_ref.aio.errors import is_installed, is_ours, refuse
+from raft_ref.aio.errors import CallFailed, is_installed, is_ours, refuse
 from raft_ref.aio.loop import running
 
 
@@ -138,4 +138,10 @@ class _Stub:
     def __getattr__(self, method: str) -> Callable[..., Coroutine[Any, Any, Any]]:
         if method.startswith("__"):
             raise AttributeError(method)
-        return partial(self._call, method)
+        return partial(self._invoke, method)
+
+    async def _invoke(self, method: str, /, *args: Any, **kwargs: Any) -> Any:
+        try:
+            return await self._call(method, *args, **kwargs)
+        except CallFailed:
+            raise running().network.stub_error(kwargs.get("timeout")) from None

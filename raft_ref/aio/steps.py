@@ -102,8 +102,13 @@ class StepRecorder:
         """Finish the open step, unless it is empty or a write has interrupted it halfway."""
         step = self.open
         is_empty = step.before == step.after and not step.messages and not step.notes
-        if not is_empty and not (is_writing and step.is_halfway()):
+        if not is_empty and not (is_writing and step.is_halfway() and not self._campaigns(step)):
             self._finish()
+
+    def _campaigns(self, step: Step) -> bool:
+        """Whether a candidate's new term, and so its unchanged vote, is that of a new election."""
+        is_adopted = step.after.current_term in self._messages.terms
+        return step.after.role == "candidate" and not is_adopted
 
     def _finish(self) -> None:
         step, self.open = self.open, Step(self.open.after, self.open.after)

@@ -94,3 +94,12 @@ def test_an_election_at_the_start_is_a_step_of_its_own(tmp_path):
             (step,) = driver.finish(1)
             assert (step["continues"], len(step["messages"])) == ({"type": "election_timeout"}, 2)
             driver.event("restart", 1)
+
+
+def test_a_second_election_shows_while_its_write_is_pending(tmp_path):
+    with started(tmp_path, "Calls storage=Threaded") as driver:
+        driver.init()
+        driver.event("election_timeout", 1)
+        driver.finish(1)
+        state = driver.event("election_timeout", 1)["state"]
+    assert (state["current_term"], state["busy"]) == (2, True)

@@ -93,3 +93,30 @@ def test_global_variables_and_a_sentinel(tmp_path):
         assert driver.init()["unsupported"] == ["restart"]
         driver.commit()
         assert driver.states[3]["log"] == [ENTRY]
+
+
+def test_a_stub_takes_a_number_and_fails_as_grpc_would(tmp_path):
+    source = """
+    from unittest.mock import Mock
+
+    class RpcError(Exception):
+        pass
+
+    class Mine(Calls):
+        def node_id(self, server):
+            return "abc"[server - 1]
+
+        def state(self):
+            return super().state()._replace(voted_for=None)
+
+        async def propose(self, command):
+            sys.modules["grpc"] = sys.modules["grpc.aio"] = Mock(AioRpcError=RpcError)
+            try:
+                await self.stub(2).term_at(0)
+            except RpcError:
+                self.node.term = 9
+    """
+    with driving_source(tmp_path, source) as driver:
+        driver.init()
+        driver.event("propose", 1, command="v1")
+        assert driver.custom(1, "CallTimeout", 2)["state"]["current_term"] == 9

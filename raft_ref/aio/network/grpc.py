@@ -8,6 +8,8 @@ from __future__ import annotations
 import asyncio
 import inspect
 import sys
+from collections.abc import Callable
+from functools import cache
 from types import SimpleNamespace
 from typing import Any, NoReturn, Self
 
@@ -34,6 +36,25 @@ def _refuse(*_: object, **__: object) -> NoReturn:
     refuse_here("uses blocking or streaming gRPC", advice)
 
 
+def stub_error(timeout: float | None) -> Exception:
+    """The `CallFailed` of a stub. If the Raft uses gRPC, its ``except RpcError`` catches it too."""
+    if (aio := sys.modules.get("grpc.aio")) is None:
+        return CallFailed()
+    return _no_reply(_also_call_failed(aio.AioRpcError), timeout)
+
+
+@cache
+def _also_call_failed(kind: type) -> type:
+    return type(kind.__name__, (kind, CallFailed), {})
+
+
+def _no_reply(kind: Callable[..., Exception], timeout: float | None) -> Exception:
+    grpc = sys.modules["grpc"]
+    codes, empty = grpc.StatusCode, grpc.aio.Metadata()
+    code = codes.UNAVAILABLE if timeout is None else codes.DEADLINE_EXCEEDED
+    return kind(code, empty, empty, "no reply")
+
+
 async def _nothing(*_: object, **__: object) -> None:
     pass
 
@@ -48,10 +69,7 @@ class _Channel:
                 async with asyncio.timeout(timeout):
                     return await running().network.calls.call(self._target, method, (request,), {})
             except TimeoutError as error:
-                grpc = sys.modules["grpc"]
-                codes, empty = grpc.StatusCode, grpc.aio.Metadata()
-                code = codes.UNAVAILABLE if timeout is None else codes.DEADLINE_EXCEEDED
-                raise grpc.aio.AioRpcError(code, empty, empty, "no reply") from error
+                raise _no_reply(sys.modules["grpc"].aio.AioRpcError, timeout) from error
 
         return call
 

@@ -13,6 +13,7 @@ from raft_ref.aio.network.asgi import serve_asgi
 from raft_ref.aio.network.calls import Calls
 from raft_ref.aio.network.datagrams import Endpoint
 from raft_ref.aio.network.framing import Decoder
+from raft_ref.aio.network.grpc import stub_error
 from raft_ref.aio.network.outbox import Outbox
 from raft_ref.aio.network.streams import Connection, Listener, Streams
 
@@ -21,6 +22,7 @@ class Network:
     """The network of one server. The methods without a docstring are those of asyncio's loop."""
 
     serve_asgi = staticmethod(serve_asgi)
+    stub_error = staticmethod(stub_error)
 
     def __init__(self, outbox: Outbox) -> None:
         self._outbox, self.decoder = outbox, Decoder(outbox.server)

@@ -33,8 +33,10 @@ class Outbox:
         self.tokens, self._on_send = tokens, on_send
 
     def resolve(self, name: Any) -> int:
-        """The server with a name or address, which the running task is about to contact."""
-        if (peer := self.states.number(name)) is None:
+        """The server with a number, name or address, which the running task is about to contact."""
+        server = self.server
+        is_number = name in server.servers and not isinstance(server.node_id(name), int)
+        if (peer := int(name) if is_number else self.states.number(name)) is None:
             advice = "Nothing was sent. Return the Raft's own from address() or node_id()"
             refuse_here(f"contacts {name!r}, which is no server's address or name", advice)
         self.note_contact(peer)
