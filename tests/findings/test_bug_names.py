@@ -83,7 +83,7 @@ def names(checked, *findings):
         ({"shows_breaches": False}, NAMED, "", False),
         ({"version": "1", "builds": ""}, NAMED, NAMED, False),
         ({"version": "3"}, "", "", False),
-        ({"base": "a revision"}, "", "", False),
+        ({"base": Fake(is_known_bug=KNOWN.covers)}, "", "", False),
         ({"builds": "2"}, NAMED, NAMED, True),
         ({"builds": ""}, LIKE, LIKE, True),
         ({"shown_by": AdapterFailed("no answer")}, LIKE, LIKE, True),
@@ -122,6 +122,17 @@ def test_only_confirmed_causes_merge_and_unknown_causes_come_first(checked, show
     checked.shown_by = shown_by
     unknown = finding(OTHER, "LogMatching"), finding(OTHER, "Progress")
     assert names(checked, finding(), finding(KNOWN, "Totality"), *unknown) == ["", "", *known]
+
+
+@pytest.mark.parametrize(("fail_on", "marks"), [("any", [False, True]), ("safety", [True, False])])
+def test_with_a_base_a_cause_like_an_old_bug_comes_last_unless_it_alone_fails(
+    checked, fail_on, marks
+):
+    checked.base = Fake(is_known_bug=KNOWN.covers)
+    findings = finding(KNOWN, "LogMatching"), finding(OTHER, fail_on=fail_on)
+    result = PlanResult(subject=checked, planned=(), costed=findings)
+    costs = known_bugs.with_names(result, checked, checked.deadline).costs
+    assert [cost.resembles_old for cost in costs] == marks
 
 
 def test_a_cause_that_fails_the_check_comes_before_an_unknown_one(checked):
