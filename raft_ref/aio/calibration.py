@@ -7,10 +7,10 @@ from contextlib import ExitStack
 
 from raft_ref.adapter import Unsupported
 from raft_ref.aio import timers
+from raft_ref.aio.files import Files
 from raft_ref.aio.machine import Machine, Setup, deliver, spare_machine
 from raft_ref.aio.messages import APPEND, OTHER, REQUESTS, VOTE, VOTE_REPLY, Message
 from raft_ref.aio.process import Process
-from raft_ref.aio.sandbox.files import Files
 from raft_ref.aio.sandbox.variables import Variables
 from raft_ref.aio.traits import Traits
 

@@ -12,8 +12,8 @@ from types import FrameType
 from typing import NoReturn
 
 from raft_ref.adapter import Unsupported
-from raft_ref.aio.sandbox.files import using
-from raft_ref.entry import packages
+from raft_ref.aio.files import using
+from raft_ref.files import packages
 
 _STANDARD_LIBRARY = os.path.dirname(os.__file__) + os.sep
 _KIT = os.path.dirname(os.path.dirname(__file__)) + os.sep

@@ -12,9 +12,9 @@ from typing import Any, TypeVar
 
 from raft_ref.adapter import Unsupported
 from raft_ref.aio import timers
+from raft_ref.aio.files import Files
 from raft_ref.aio.messages import VOTE, Message
 from raft_ref.aio.process import Process
-from raft_ref.aio.sandbox.files import Files
 from raft_ref.aio.sandbox.randomness import reseed
 from raft_ref.aio.server import AsyncioServer
 from raft_ref.aio.states import INITIAL, Snapshot

@@ -14,12 +14,12 @@ from typing import Any
 
 from raft_ref.adapter import Unsupported
 from raft_ref.aio.errors import is_mistake, raise_refusal, refuse
+from raft_ref.aio.files import Files
 from raft_ref.aio.loop import VirtualLoop, current
 from raft_ref.aio.messages import REQUESTS, Message
 from raft_ref.aio.network.interface import Network
 from raft_ref.aio.network.outbox import Outbox
 from raft_ref.aio.races import race_note
-from raft_ref.aio.sandbox.files import Files
 from raft_ref.aio.sandbox.variables import Variables
 from raft_ref.aio.server import AsyncioServer
 from raft_ref.aio.states import Snapshot

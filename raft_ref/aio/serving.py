@@ -14,10 +14,10 @@ from functools import cache
 from raft_ref import adapter
 from raft_ref.aio.adapter import AsyncioAdapter
 from raft_ref.aio.calibration import calibrate
+from raft_ref.aio.files import Files
 from raft_ref.aio.machine import Setup
 from raft_ref.aio.network import grpc, http
 from raft_ref.aio.sandbox import clock, file_functions, guards, patching, randomness, threads
-from raft_ref.aio.sandbox.files import Files
 from raft_ref.aio.sandbox.variables import record_initial_values
 from raft_ref.aio.server import AsyncioServer
 

@@ -9,5 +9,6 @@ It knows nothing of Raft, and is not part of the core.
   even if they are `indented`.
 - `syntax`: why a text is no JSON.
 - `documents`: files that are read whole, as text, JSON or TOML.
+- `packages`: which source files belong to installed packages.
 - `text`: the way out, for what users have written.
 """

@@ -38,7 +38,7 @@ from model_check.libraries.projects.trees import Tree, TreeFile
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.process import AdapterFailed
 from raft_ref.entry import CLASS_ADAPTER
-from raft_ref.entry.packages import is_installed
+from raft_ref.files.packages import is_installed
 
 FIRST_START = 900.0
 """Seconds within which an adapter with probes must start. A command such as ``cargo run`` compiles

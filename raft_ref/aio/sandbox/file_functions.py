@@ -13,8 +13,8 @@ from importlib import import_module
 from typing import Any
 
 from raft_ref.aio.errors import calling_place, is_installed, is_ours, refuse_here
+from raft_ref.aio.files import Files, using
 from raft_ref.aio.loop import current
-from raft_ref.aio.sandbox.files import Files, using
 from raft_ref.aio.sandbox.patching import when_imported, wrap
 
 _WRITING = os.O_WRONLY | os.O_RDWR | os.O_CREAT | os.O_TRUNC
