@@ -99,6 +99,30 @@ def test_a_wrong_timer_is_reported(play, mistake, rule):
     assert (code, rule in text) == (1, True), text
 
 
+@pytest.mark.parametrize(("mistake", "code"), [("", 0), ("campaign-keeps-timer", 1)])
+def test_a_tick_that_starts_an_election_must_reset_the_timer(play, language, mistake, code):
+    if language != "go":
+        pytest.skip("only the kit for Go sets a library's counters")
+    found, text = play(f"{CORRECT} clocked {mistake}", "timeout 1; settle")
+    assert (found, "TIMER-RESET" in text) == (code, code == 1), text
+
+
+@pytest.mark.parametrize(("mistake", "code"), [("", 0), ("stopped-timer", 1)])
+def test_the_librarys_own_clock_must_replace_a_lost_leader(play, mistake, code):
+    steps = "timeout 1; settle; heal despite cut 1 -> 2 cut 1 -> 3 cut 2 -> 1 cut 3 -> 1"
+    found, text = play(f"{CORRECT} clocked {mistake}", steps)
+    assert (found, "with real ticks" in text) == (code, code == 1), text
+
+
+@pytest.mark.parametrize(
+    ("steps", "code"), [("apply 1; request 1; settle", 0), ("request 1; settle; apply 1", 1)]
+)
+def test_entries_can_be_applied_over_a_snapshot_that_does_not_wait(play, steps, code):
+    start = "servers 2; manual applies; timeout 1; settle"
+    found, text = play("state entries sync send restore-now apply", f"{start}; {steps}")
+    assert (found, "APPLY-ORDER" in text) == (code, code == 1), text
+
+
 def test_a_removed_leader_serves_reads_until_its_late_shutdown(play):
     code, text = play(f"{CORRECT} removals", f"{REMOVED}; read 1")
     assert (code, "LinearizableReads" in text) == (1, True), text

@@ -20,6 +20,10 @@ func main() {
 		runWith(func(v variant) *removable { return &removable{v} })
 	case has("empty"):
 		runWith(func(v variant) *joint { return &joint{v} })
+	case has("clocked"):
+		runWith(func(v variant) *clocked { return &clocked{variant: v} })
+	case has("restore-now"):
+		runWith(func(v variant) *compacting { return &compacting{v} })
 	case has("wrong-signature"):
 		runWith(func(v variant) *nearReader { return &nearReader{v} })
 	case has("no-pointer"):
@@ -63,6 +67,13 @@ func runWith[N kit.Node[Message]](wrap func(variant) N) {
 			if old = elapsed; has("never-resets") {
 				elapsed = next
 			}
+			return old
+		}
+	}
+	if has("clocked") {
+		library.SwapElapsed = func(n N, next int) (old int) {
+			c := any(n).(*clocked)
+			old, c.elapsed = c.elapsed, next
 			return old
 		}
 	}
@@ -139,6 +150,13 @@ func (v variant) perform(call string, ready *Ready) {
 		h.Apply(ready.Committed...)
 	case "apply-after-save":
 		h.AfterSave(ready.Committed)
+	case "restore-now": // a snapshot stands in for entry 2
+		if len(ready.Committed) == 1 && ready.Committed[0].Index == 2 {
+			snapshot := kit.Snapshot{Index: 2, Term: ready.Term, Members: h.Machine().Members}
+			h.SaveCompaction(snapshot, 2)
+			h.RestoreNow(snapshot)
+			ready.Committed = nil
+		}
 	case "compaction":
 		h.SaveCompaction(h.Machine(), 0)
 	case "at-once":
@@ -189,6 +207,35 @@ type joint struct{ variant }
 
 func (*joint) EnterJoint(changes []kit.Change) { _ = changes[0] }
 func (*joint) LeaveJoint()                     {}
+
+type compacting struct{ variant }
+
+func (*compacting) Compact(kit.Snapshot, uint64) {}
+
+// clocked counts ticks. Every message resets its election timer.
+type clocked struct {
+	variant
+	elapsed int
+}
+
+func (c *clocked) Step(from uint64, m Message) {
+	c.elapsed = 0
+	c.variant.Step(from, m)
+}
+
+func (c *clocked) Timeout(timer kit.Timer) {
+	kit.Tick(timer, &c.elapsed, new(int), 10, func() { c.AdvanceClock(0) })
+}
+
+func (c *clocked) AdvanceClock(random int) {
+	if c.raft.Role == Leader {
+		c.raft.Replicate()
+	} else if c.elapsed++; c.elapsed >= 10+random/100 && !(has("stopped-timer") && c.raft.Term > 0) {
+		if c.raft.Campaign(); !has("campaign-keeps-timer") {
+			c.elapsed = 0
+		}
+	}
+}
 
 type nearReader struct{ variant }
 

@@ -26,6 +26,12 @@ pub fn library() -> Library<Node> {
     if has("always-resets") {
         return library.swap_elapsed(|_, _| 0);
     }
+    if has("clocked") {
+        return library.advance_clock(advance_clock);
+    }
+    if has("restore-now") {
+        return library.compact(|_, _, _| {});
+    }
     if !has("removals") {
         return library;
     }
@@ -42,6 +48,17 @@ pub fn library() -> Library<Node> {
                 node.host.read_ready(id, node.raft.commit);
             }
         })
+}
+
+/// Counts ticks. Every message resets the election timer.
+fn advance_clock(node: &mut Node, random: u64) {
+    node.elapsed += 1;
+    if node.raft.role == Role::Leader {
+        node.raft.replicate();
+    } else if node.elapsed >= 10 + random / 100 && !has("stopped-timer") {
+        node.elapsed = 0;
+        node.raft.campaign();
+    }
 }
 
 pub fn features(settings: &Settings) -> Features {
@@ -103,6 +120,13 @@ fn perform(node: &Node, call: &str, ready: &mut Ready) {
         "apply-after-save" => {
             let committed = take(&mut ready.committed);
             host.after_save(|node| node.host.apply(committed));
+        }
+        // A snapshot stands in for entry 2.
+        "restore-now" if matches!(ready.committed[..], [Entry { index: 2, .. }]) => {
+            let snapshot = kit::Snapshot::new(2, ready.term, host.machine().members);
+            host.save_compaction(snapshot.clone(), 2);
+            ready.committed.clear();
+            host.restore_now(snapshot);
         }
         "compaction" => host.save_compaction(host.machine(), 0),
         "at-once" => assert_eq!(host.machine().index, node.raft.commit),

@@ -31,8 +31,7 @@ func (h *Host[M, E]) applyNext() {
 		h.completeEarly()
 	}
 	if snapshot := h.tasks[0].snapshot; snapshot != nil {
-		h.advanceMachine(*snapshot)
-		h.out.Restored = &Position{Index: snapshot.Index, Term: snapshot.Term}
+		h.RestoreNow(*snapshot)
 		if node, isRestorer := h.node.(Restorer); isRestorer {
 			node.Restored(*snapshot)
 		}

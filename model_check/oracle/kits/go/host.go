@@ -170,11 +170,20 @@ func (h *Host[M, E]) Apply(entries ...E) {
 	}
 }
 
-// Restore passes a leader's snapshot to the apply thread.
+// Restore passes a leader's snapshot to the apply thread, which applies earlier entries first.
 func (h *Host[M, E]) Restore(snapshot Snapshot) {
 	snapshot.Members = snapshot.Members.Sorted()
 	h.tasks = append(h.tasks, task[E]{snapshot: &snapshot})
 	h.applyAtOnce()
+}
+
+// RestoreNow loads a leader's snapshot on the caller's thread, so entries that wait for the apply
+// thread are applied over it. Use it if neither the library nor its documentation orders the two
+// threads. It does not call Restored.
+func (h *Host[M, E]) RestoreNow(snapshot Snapshot) {
+	snapshot.Members = snapshot.Members.Sorted()
+	h.advanceMachine(snapshot)
+	h.out.Restored = &Position{Index: snapshot.Index, Term: snapshot.Term}
 }
 
 // WaitForApply returns when the apply thread has done all its work.

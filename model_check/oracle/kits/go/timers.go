@@ -36,6 +36,10 @@ var TickEvent = protocol.CustomEvent{Name: "raft.tick", Argument: "number", List
 // patience is the number of shortest election timeouts that a random timeout may take.
 const patience = 10
 
+// tickKeptTimer is whether the library has left its counter expired in this event's call of Tick.
+// Only Tick can tell: another Timeout may bypass the code that resets the timer.
+var tickKeptTimer bool
+
 // Tick fires a timer of a library in which one tick advances two counters: the ticks since the
 // election timer and the heartbeat timer were reset. electionTicks is the shortest election
 // timeout. Configure a heartbeat interval of at least two ticks, and get the counters by [Field].
@@ -44,6 +48,7 @@ func Tick[T ~int | ~int32 | ~int64 | ~uint | ~uint32 | ~uint64](timer Timer, ele
 	case ElectionTimer:
 		*election = patience * electionTicks
 		tick()
+		tickKeptTimer = *election >= patience*electionTicks
 		*election = min(*election, electionTicks)
 	case ContactTimer:
 		*election = electionTicks
@@ -63,12 +68,13 @@ func (h *Host[M, E]) watchTimer(event protocol.Event, work func()) {
 	// In these events, the node itself may set the counter.
 	setsCounter := event.Type == "election_timeout" || event.Type == "contact_lost" || event.Type == "custom"
 	if h.swapElapsed == nil || h.node == nil || setsCounter {
-		if work(); h.swapElapsed != nil {
+		tickKeptTimer = false
+		if work(); h.swapElapsed != nil && !(tickKeptTimer && h.elapsed() > 0) {
 			h.out.ElectionTimer = "unknown"
 		}
 		return
 	}
-	before := h.swapElapsed(h.node, 0)
+	before := h.elapsed()
 	h.swapElapsed(h.node, max(before, 1)) // a counter at 0 would hide a reset
 	work()
 	if after := h.swapElapsed(h.node, before); after != max(before, 1) {
@@ -77,6 +83,12 @@ func (h *Host[M, E]) watchTimer(event protocol.Event, work func()) {
 			h.out.ElectionTimer = "reset"
 		}
 	}
+}
+
+func (h *Host[M, E]) elapsed() int {
+	elapsed := h.swapElapsed(h.node, 0)
+	h.swapElapsed(h.node, elapsed)
+	return elapsed
 }
 
 // TimeoutSamples is the number of election timeouts that raft-ref needs of each server.

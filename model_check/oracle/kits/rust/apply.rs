@@ -40,8 +40,7 @@ impl<N: Node> Host<N> {
         }
         let snapshot = self.world().tasks.front_mut().and_then(|task| task.snapshot.take());
         if let Some(snapshot) = snapshot {
-            self.world().advance_machine(snapshot.clone());
-            self.world().out.restored = Some(snapshot.last());
+            self.restore_now(snapshot.clone());
             if let Some((restored, node)) = self.setup.library.restored.zip(node.as_deref_mut()) {
                 restored(node, &snapshot);
             }

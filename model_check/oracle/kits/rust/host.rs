@@ -185,10 +185,19 @@ impl<N: Node> Host<N> {
         self.apply_at_once();
     }
 
-    /// Passes a leader's snapshot to the apply thread.
+    /// Passes a leader's snapshot to the apply thread, which applies earlier entries first.
     pub fn restore(&self, snapshot: Snapshot) {
         self.world().tasks.push_back(Task::new(Some(snapshot), Vec::new()));
         self.apply_at_once();
+    }
+
+    /// Loads a leader's snapshot on the caller's thread, so entries that wait for the apply thread
+    /// are applied over it. Use it if neither the library nor its documentation orders the two
+    /// threads. It does not call [`crate::Library::restored`].
+    pub fn restore_now(&self, snapshot: Snapshot) {
+        let mut world = self.world();
+        world.out.restored = Some(snapshot.last());
+        world.advance_machine(snapshot);
     }
 
     /// Returns when the apply thread has done all its work. That work needs the node, so write
