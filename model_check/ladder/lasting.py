@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from itertools import chain
 from random import Random
 
 from model_check.drive.availability.scenarios import (
@@ -11,11 +12,13 @@ from model_check.drive.availability.scenarios import (
     random_scenario,
 )
 from model_check.drive.availability.search import NO_START, LastingFaultSearch
-from model_check.drive.failures import TOO_MANY
+from model_check.drive.failures import MOST_WASTE, TOO_MANY
+from model_check.drive.healing.lasting.guarantees import promise_against, why_promised
 from model_check.drive.healing.lasting.phase import why_impossible
 from model_check.drive.healing.phase import lacking
 from model_check.drive.run import Run
 from model_check.findings.availability import AvailabilityLimit
+from model_check.findings.lasting_fault import SURVIVES
 from model_check.findings.stall import PROGRESS
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.explore import without_garbage_collection
@@ -31,6 +34,9 @@ from model_check.oracle.guided.settings import uniform_settings
 from model_check.oracle.schedules.limits import limit_in
 from model_check.oracle.wire.messages import ForeignMessage
 
+PROMISE_DRAWS = 16
+"""The draws of settings among which to look for those that promise progress."""
+
 
 @without_garbage_collection()
 def lasting_fault_result(
@@ -38,7 +44,9 @@ def lasting_fault_result(
 ) -> RungResult[Finding]:
     """Return the findings and the limits of availability that ``rung`` shows on ``servers``."""
     if missing := lacking(servers):
-        return RungResult(rung=rung, unjudged={PROGRESS: missing})
+        promise = next((name for name in servers.promises if name.startswith(SURVIVES)), None)
+        reason = promise and f"{promise} cannot be judged: provide {', '.join(missing)}"
+        return RungResult(rung=rung, unjudged={PROGRESS: missing}, inconclusive_reason=reason)
     if len(servers.initial) < 3:
         return RungResult.skipped(rung, "no majority remains under a fault")
     search = LastingFaultSearch[ForeignMessage](deadline.check, subject.base)
@@ -50,7 +58,8 @@ def lasting_fault_result(
             return rung_finding(confirmed(servers.given, run))
 
     try:
-        for run in search.runs(_trials(servers, chance), rung.steps):
+        planned = search.runs(_trials(servers, chance), rung.steps)
+        for run in chain(planned, search.runs(_promised_trials(servers, chance, search))):
             if run.stall is None:
                 findings.append(subject.shortened_finding(run, deadline, finding_of))
             elif run.stall.is_limit:
@@ -58,7 +67,7 @@ def lasting_fault_result(
                 limits.append(limit_in(servers.given, repeated, run.stall))
             else:
                 findings.append(finding_of(run))
-        stopped_by = TOO_MANY if search.steps < rung.steps else None
+        stopped_by = TOO_MANY if servers.waste >= MOST_WASTE else None
     except KeyboardInterrupt as interrupt:
         stopped_by = deadline.interrupted(interrupt)
     # Other searches report the settings with which a cluster never works.
@@ -70,6 +79,7 @@ def lasting_fault_result(
         survived=search.survived,
         incomplete=stopped_by and f"stopped by {stopped_by}",
         has_gone_on=True,
+        inconclusive_reason=search.inconclusive_reason,
         remark=f"some lasting faults were not judged: {undecided}" if undecided else None,
         size=search.steps,
     )
@@ -104,3 +114,25 @@ def _trials(servers: AdapterServers, chance: Random) -> Iterator[tuple[AdapterSe
             [*directed_scenarios(nodes)] if is_directed else [random_scenario(nodes, chance)]
         )
         yield from configured(chance.choice(scenarios), "")
+
+
+def _promised_trials(
+    servers: AdapterServers, chance: Random, search: LastingFaultSearch[ForeignMessage]
+) -> Iterator[tuple[AdapterServers, Scenario]]:
+    """Yield the directed scenarios that ``search`` has not yet tried with settings that promise
+    progress, so that no promise goes untested. Tell it of those that cannot begin."""
+    if servers.waste >= MOST_WASTE:
+        return
+    free = free_settings(servers.reader.init.settings, dict(servers.given.adapter.options))
+    presets = [DEFAULTS, *preset_names(free), *[""] * PROMISE_DRAWS] if free else []
+    drawn = (servers.with_settings(uniform_settings(free, chance, preset)) for preset in presets)
+    clusters = [it for it in (*drawn, servers) if it and not lacking(it)]
+    for scenario in directed_scenarios(range(1, len(servers.initial) + 1)):
+        fault = scenario.fault
+        promising = [it for it in clusters if why_promised(it, fault)]
+        possible = [it for it in promising if not why_impossible(it, fault)]
+        yield from ((it, scenario) for it in possible if scenario not in search.promised)
+        # Features promise nothing about a fault that is impossible, such as clocks under leases.
+        owing = possible or [it for it in promising if promise_against(it, fault)]
+        if owing and scenario not in search.promised:
+            search.note_undecided(owing[0], scenario, why_impossible(owing[0], fault) or NO_START)

@@ -12,11 +12,11 @@ import pytest
 
 from model_check.cli.main import run as run_command
 from model_check.drive.availability.scenarios import directed_scenarios, random_scenario
-from model_check.drive.availability.search import LastingFaultSearch
+from model_check.drive.availability.search import MAJORITY_STALLS, LastingFaultSearch
+from model_check.drive.healing.lasting.clocks import ScheduledTimers
+from model_check.drive.healing.lasting.phase import BRIEF_TIMEOUTS, LONG_TIMEOUTS
 from model_check.findings.promises import LibraryPromise
 from model_check.ladder.runs import LASTING
-from model_check.ladder.subject import Subject
-from model_check.ladder.verdict import PlanResult
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.core import COMMAND as CORE
 from model_check.oracle.adapter.custom import check_declarations
@@ -29,6 +29,7 @@ from model_check.raft.check import Setup
 from model_check.raft.custom_events import EventDeclaration
 from tests.support import in_process
 from tests.support.clocked_adapter import COMMAND as CLOCKED
+from tests.support.partial_plans import use_only
 
 SCENARIOS = [*directed_scenarios(range(1, 4))]
 DEAF_LEADER, DEAF_FOLLOWER, FAST_CANDIDATE, _, _, FAILING_LEADER, MUTE_LEADER, _ = SCENARIOS
@@ -41,12 +42,21 @@ def _without_processes(monkeypatch):
     monkeypatch.setattr(Adapter, "start", in_process.start)
 
 
-def searched(command, scenarios, base=None, **options):
+@pytest.fixture(autouse=True)
+def _without_long_waits(monkeypatch):
+    monkeypatch.setattr("model_check.drive.availability.search.LONG_TIMEOUTS", BRIEF_TIMEOUTS)
+
+
+def finished(command, scenarios, base=None, **options):
     adapter = Adapter(command=command, servers=3, options=(*options.items(),), step_timeout=60)
     setup = ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
     search = LastingFaultSearch(lambda: None, base)
     with closing(AdapterServers(setup)) as servers:
-        runs = [*search.runs([(servers, scenario) for scenario in scenarios], 10**6)]
+        return search, [*search.runs([(servers, scenario) for scenario in scenarios])]
+
+
+def searched(*arguments, **options):
+    search, runs = finished(*arguments, **options)
     assert not search.undecided
     return runs
 
@@ -86,11 +96,17 @@ def test_a_declared_feature_that_does_not_work_is_a_violation(rule, name):
         ("promises", FAILING_LEADER, {}),
         ("ignores-errors", FAILING_LEADER, {"leader-with-failing-disk": "limit"}),
         ("ignores-errors promises", FAILING_LEADER, {"leader-with-failing-disk": "violation"}),
+        ("chatty promises", FAILING_LEADER, {}),
         ("stopped-timer", MUTE_LEADER, {"stall-with-two-way-cut": "violation"}),
     ],
 )
 def test_real_ticks_and_write_errors_reach_the_library(habits, scenario, expected):
     assert stalls((*CLOCKED, *habits.split()), [scenario]) == expected
+
+
+def test_a_late_recovery_is_no_violation(monkeypatch):
+    monkeypatch.setattr("model_check.drive.availability.search.LONG_TIMEOUTS", LONG_TIMEOUTS)
+    assert not stalls((*CLOCKED, "slow-watchdog", "promises"), [FAILING_LEADER])
 
 
 def test_a_server_that_fails_under_a_fault_is_reported():
@@ -125,11 +141,44 @@ def test_every_scenario_leaves_a_majority_and_can_be_saved(servers):
         assert line.step.fault == fault
 
 
-def test_a_limit_is_reported_and_replayed_without_failing(monkeypatch, tmp_path, capsys):
-    monkeypatch.setattr(Subject, "plan", lambda *_: (replace(LASTING[0], steps=1),))
-    monkeypatch.setattr(PlanResult, "inconclusive_reason", None)
-    monkeypatch.setattr("model_check.ladder.execution.missed_situations", lambda *_: ())
+@pytest.fixture
+def _one_scenario(monkeypatch, tmp_path):
+    use_only(monkeypatch, lambda _: [replace(LASTING[0], steps=1)])
     monkeypatch.chdir(tmp_path)
+
+
+@pytest.mark.usefixtures("_one_scenario")
+@pytest.mark.parametrize(
+    ("habits", "code", "words"),
+    [
+        ("no-errors", 0, "random timeouts"),
+        ("no-errors promises", 4, "failing-disk cannot be judged: the adapter does not provide"),
+        ("ignores-errors promises", 1, "every write of S1 fails, commits stop"),
+    ],
+)
+def test_a_promise_is_tried_beyond_the_steps_or_is_inconclusive(habits, code, words, capsys):
+    flags = "--depth", "quick", "--workers", "1"
+    assert run_command(["conform", *flags, "--", *CLOCKED, *habits.split()]) == code
+    assert words in " ".join(capsys.readouterr().out.split())
+
+
+@pytest.mark.parametrize(("features", "is_inconclusive"), [("true", True), ("false", False)])
+def test_a_stall_that_scheduled_timers_may_cause_is_no_pass(features, is_inconclusive, monkeypatch):
+    monkeypatch.setattr(ScheduledTimers, "tick", lambda _: ())
+    search, runs = finished(CORE, [MUTE_LEADER], pre_vote=features, check_quorum=features)
+    assert (runs, [*search.undecided]) == ([], [MAJORITY_STALLS])
+    assert ("raft.tick" in (search.inconclusive_reason or "")) == is_inconclusive
+
+
+@pytest.mark.parametrize(("old", "is_inconclusive"), [("", True), ("no-errors", False)])
+def test_a_promise_that_the_base_leaves_open_too_is_no_fault_of_a_change(old, is_inconclusive):
+    with closing(comparison_with((*CLOCKED, "promises", old))) as base:
+        search, _ = finished((*CLOCKED, "promises", "no-errors"), [FAILING_LEADER], base)
+    assert bool(search.inconclusive_reason) == is_inconclusive
+
+
+@pytest.mark.usefixtures("_one_scenario")
+def test_a_limit_is_reported_and_replayed_without_failing(tmp_path, capsys):
     name, report = "leader-without-quorum", tmp_path / "report.json"
 
     def conform(*arguments):

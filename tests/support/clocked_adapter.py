@@ -1,7 +1,8 @@
 """The toy Raft with timers that run by ticks, and a disk that can fail.
 
-Its arguments are habits: ``resets-on-term``, ``ignores-errors`` and ``eager`` are legal, and
-``promises`` declares progress under a failing disk. ``stopped-timer`` and ``panics`` are bugs.
+Its arguments are habits: ``resets-on-term``, ``ignores-errors``, ``eager``, ``slow-watchdog`` and
+``chatty`` are legal. ``promises`` declares progress under a failing disk, and ``no-errors`` keeps
+the disk from failing. ``stopped-timer`` and ``panics`` are bugs.
 """
 
 from __future__ import annotations
@@ -31,7 +32,7 @@ class ClockedServer(CallingServer):
         return super().restart()
 
     def custom_events(self):
-        return EVENTS
+        return EVENTS[:1] if "no-errors" in sys.argv else EVENTS
 
     def documented_promises(self):
         return [PROMISE] * ("promises" in sys.argv)
@@ -55,7 +56,8 @@ class ClockedServer(CallingServer):
             return super().propose(command)
         if "panics" in sys.argv:
             raise OSError("no space left")
-        if "ignores-errors" not in sys.argv:
+        waits = "slow-watchdog" in sys.argv and self.elapsed < 400
+        if "ignores-errors" not in sys.argv and not waits:
             self.raft.role = "follower"
         return []
 
@@ -70,6 +72,8 @@ class ClockedServer(CallingServer):
             accepts or (is_later and (led or "resets-on-term" in sys.argv))
         ):
             self.elapsed = 0
+        if "chatty" in sys.argv and led and raft.role == "leader" and self.elapsed:
+            sent = sent or self.heartbeat_timeout()  # answers each reply, once its clock runs
         return sent
 
     def state(self):

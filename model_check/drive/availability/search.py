@@ -2,13 +2,15 @@
 
 A stall is a violation if progress is owed (see `why_owed`), or if the *base*, the build before a
 change, makes progress. A harmless change may alter who wins a race between timers, so the builds
-are compared under many seeds. Any other stall is a limit of availability.
+are compared under many seeds. Any other stall is a limit of availability. If promised progress
+can be neither shown nor refuted, the search is inconclusive.
 """
 
 from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
+from math import inf
 from typing import Any, Generic
 
 from msgspec.structs import replace
@@ -16,8 +18,16 @@ from msgspec.structs import replace
 from model_check.drive.against.comparison import BaseComparison
 from model_check.drive.availability.scenarios import Scenario
 from model_check.drive.failures import MOST_WASTE, is_known
+from model_check.drive.healing import exemptions
 from model_check.drive.healing.healer import Healing
-from model_check.drive.healing.lasting.phase import BRIEF_TIMEOUTS, TIMEOUTS, heal_despite
+from model_check.drive.healing.lasting.guarantees import why_promised
+from model_check.drive.healing.lasting.phase import (
+    BRIEF_TIMEOUTS,
+    LONG_TIMEOUTS,
+    NEVER_QUIET,
+    TIMEOUTS,
+    heal_despite,
+)
 from model_check.drive.run import Run
 from model_check.drive.servers import MessageT, Servers
 from model_check.findings.base import kind_of
@@ -34,6 +44,13 @@ LEAST_STEPS = 200
 """The steps that a scenario counts as at least, since it resets the servers."""
 NO_START = "the cluster commits nothing even without a fault"
 MAJORITY_STALLS = "the healthy servers stall even by themselves"
+REMEDIES = {
+    **exemptions.REMEDIES,
+    NO_START: "see what raft-ref adapter test reports",
+    MAJORITY_STALLS: f"declare the event {TICK}, so that the library's own timers run",
+    NEVER_QUIET: "let a timer repeat those messages",
+}
+"""For each reason why a scenario cannot be judged, what the user can do about it."""
 
 
 class LastingFaultSearch(Generic[MessageT]):
@@ -47,15 +64,23 @@ class LastingFaultSearch(Generic[MessageT]):
         """The number of scenarios with progress, by the kind of their fault."""
         self.undecided = Counter[str]()
         """The number of scenarios that could not be judged, by reason."""
+        self.promised: set[Scenario] = set()
+        """The scenarios that have begun on servers that promise progress in them."""
+        self.inconclusive_reason: str | None = None
+        """The first promise of progress that could not be judged, with the remedy."""
         self._seen: set[object] = set()
 
     def runs(
-        self, trials: Iterable[tuple[Servers[MessageT], Scenario]], steps: int
+        self, trials: Iterable[tuple[Servers[MessageT], Scenario]], steps: float = inf
     ) -> Iterator[Run[MessageT]]:
         """Try ``trials`` for this many ``steps``, and yield a run for each kind of stall or of
         failed server. It ends early if failed servers waste too much time."""
         for servers, scenario in trials:
             healing = self._try(servers, scenario)
+            if healing.undecided != NO_START and why_promised(servers, scenario.fault):
+                self.promised.add(scenario)
+                if healing.undecided and not self.inconclusive_reason:
+                    healing = self._try(servers, scenario, TIMEOUTS)
             self.steps += max(healing.steps, LEAST_STEPS)
             if healing.stall:
                 yield from self._examined(servers, scenario, healing.stall)
@@ -63,6 +88,21 @@ class LastingFaultSearch(Generic[MessageT]):
                 yield from self._without_stall(healing, scenario)
             if self.steps >= steps or servers.waste >= MOST_WASTE:
                 return
+
+    def note_undecided(self, servers: Servers[MessageT], scenario: Scenario, why: str) -> None:
+        """Count a scenario that cannot be judged. If it has a promise of progress, the search is
+        inconclusive, unless the base has the same promise and shows no progress either."""
+        self.undecided[why] += 1
+        fault, promised = scenario.fault, why_promised(servers, scenario.fault)
+        if self.inconclusive_reason or not promised or why in exemptions.NOT_OWED:
+            return
+        old = self._base.servers_like(servers) if self._base else None
+        if old and why_promised(old, fault) and not _survives(self._try(old, scenario, TIMEOUTS)):
+            return
+        remedy = REMEDIES.get(why, "change that, or remove the promise")
+        self.inconclusive_reason = (
+            f"{promised}, but the fault {fault.kind} cannot be judged: {why} ({remedy})"
+        )
 
     def _try(
         self,
@@ -80,8 +120,10 @@ class LastingFaultSearch(Generic[MessageT]):
     ) -> Iterator[Run[MessageT]]:
         """Count a phase that has not stalled, or yield its run if a server fails in a new way."""
         run = healing.run
-        if healing.undecided:
-            self.undecided[healing.undecided] += 1
+        if healing.undecided == NO_START:  # other settings may work
+            self.undecided[NO_START] += 1
+        elif healing.undecided:
+            self.note_undecided(run.servers, scenario, healing.undecided)
         elif not run.violated:
             self.survived[scenario.fault.kind] += 1
         if not run.failure or run.label in self._seen:
@@ -112,21 +154,37 @@ class LastingFaultSearch(Generic[MessageT]):
             return
         nodes = whole.run.nodes
         alone = scenario._replace(fault=isolating(scenario.fault.healthy(nodes), nodes))
-        if without_fault := self._try(servers, alone, TIMEOUTS).stall:
+        if without_fault := self._stall_of_majority(servers, alone):
             # The fault is not to blame. Without real ticks, the scheduled timers may be, and
             # fault-free phases decide that more carefully.
             if TICK not in servers.custom_events:
-                self.undecided[MAJORITY_STALLS] += 1
+                self.note_undecided(servers, scenario, MAJORITY_STALLS)
                 return
             if {*alone.fault.cut} != {*scenario.fault.cut}:
                 yield from self._examined(servers, alone, without_fault)
                 return
+        if verdict == "violation" and self._recovers_late(servers, scenario):
+            return
         self._seen.add((whole.stall.symptom, verdict))
         if self._base and is_old:
             signature = whole.run.checker.known.of_stall(whole.stall)
             self._base.old[kind_of(signature), "similar run"] += 1
         else:
             yield whole.run if is_new else self._simplified(whole.run, scenario)
+
+    def _stall_of_majority(self, servers: Servers[MessageT], alone: Scenario) -> Stall | None:
+        """Return the stall of the healthy servers ``alone``. Only the first gets a long wait."""
+        timeouts = TIMEOUTS if MAJORITY_STALLS in self._seen else LONG_TIMEOUTS
+        if stall := self._try(servers, alone, timeouts).stall:
+            self._seen.add(MAJORITY_STALLS)
+        return stall
+
+    def _recovers_late(self, servers: Servers[MessageT], scenario: Scenario) -> bool:
+        """Return whether a stall ends within `LONG_TIMEOUTS`, and count it as survived if so."""
+        if recovers := _survives(longer := self._try(servers, scenario, LONG_TIMEOUTS)):
+            self.steps += longer.steps
+            self.survived[scenario.fault.kind] += 1
+        return recovers
 
     def _is_new(
         self, base: BaseComparison, servers: Servers[MessageT], scenario: Scenario, stall: Stall
@@ -137,8 +195,7 @@ class LastingFaultSearch(Generic[MessageT]):
             return not stall.is_limit
 
         def base_survives(seeds: range) -> bool:
-            tried = (self._try(old, scenario, TIMEOUTS // 2, seed) for seed in seeds)
-            return not any(healing.undecided or healing.run.violated for healing in tried)
+            return all(_survives(self._try(old, scenario, TIMEOUTS // 2, seed)) for seed in seeds)
 
         if not base_survives(range(SEEDS)):
             return False
@@ -170,6 +227,10 @@ class LastingFaultSearch(Generic[MessageT]):
             return run
         whole = self._try(servers, simplest, TIMEOUTS)
         return whole.run if is_alike(whole) else run
+
+
+def _survives(healing: Healing[Any]) -> bool:
+    return not (healing.undecided or healing.run.violated)
 
 
 def _faults_of(servers: Servers[Any]) -> object:

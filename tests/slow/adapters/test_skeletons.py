@@ -16,6 +16,7 @@ import pytest
 
 from model_check.cli.main import run
 from model_check.oracle.skeletons import SKELETONS, skeleton_files
+from tests.support.partial_plans import exit_codes_of_timed_searches
 
 DEBIANS_CRATES = """
 [source]
@@ -48,3 +49,4 @@ def test_a_skeleton_conforms_as_it_is_written(
     if any(name.lower().startswith("simulation") for name in skeleton_files(language)):
         assert run(["conform", "--depth=quick", *command]) == 0
         assert json.loads(Path("report.json").read_text())["coverage"]["simulated_steps"] > 0
+    assert exit_codes_of_timed_searches(monkeypatch, *command) == {0}

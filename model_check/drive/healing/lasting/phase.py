@@ -16,7 +16,7 @@ from model_check.drive.healing import exemptions
 from model_check.drive.healing.cluster import RunningCluster
 from model_check.drive.healing.healer import Healing
 from model_check.drive.healing.lasting.clocks import TIMEOUT_TICKS, RealTicks, ScheduledTimers
-from model_check.drive.healing.lasting.guarantees import promise_against, why_owed
+from model_check.drive.healing.lasting.guarantees import promise_against, why_owed, why_promised
 from model_check.drive.healing.lasting.mechanisms import mechanism_of
 from model_check.drive.run import NEW_COMMAND, Run, RunMove
 from model_check.drive.servers import MessageT, Servers
@@ -34,6 +34,9 @@ TIMEOUTS = 30
 """The minimum election timeouts after which the cluster has stalled."""
 BRIEF_TIMEOUTS = 10
 """The timeouts after which a stall is likely."""
+LONG_TIMEOUTS = 100
+"""The timeouts for which a stall must last before a search reports a violation. Backoff, a wide
+range of timeouts and a slow watchdog are all legal."""
 IDLE_TIMEOUTS = 3
 """The timeouts between the two commands. Every election timer that is not reset expires in them."""
 CONTESTED_TIMEOUTS = 3
@@ -43,6 +46,8 @@ SHOWN_TIMEOUTS = 4
 """The timeouts that the run of a stall shows."""
 MOVES_PER_SERVER = 100
 """The limit on the moves that follow from one event, for each server."""
+MOVES_PER_TICK = 20
+"""The moves in a tick, for each server, while servers answer each other without end."""
 NEVER_QUIET = "servers answer each other without end"
 
 
@@ -104,6 +109,7 @@ class _Phase(Generic[MessageT]):
         """The tick at which a command was last seen to be committed."""
         self._steps: list[MonitoredStep] = []
         self._is_endless = False
+        """Whether messages are left over from the last tick, so that they now take time."""
         self._takes_errors = DISK_FAILS in run.servers.custom_events
 
     def result(self, timeouts: int) -> Healing[MessageT]:
@@ -111,20 +117,24 @@ class _Phase(Generic[MessageT]):
         if not self._healthy.has_quorums():
             return Healing(run, 0, exemptions.NO_QUORUM)
         self._begin()
-        middle, overflows = timeouts * TIMEOUT_TICKS // 2, 0
+        middle, overflows, last_busy = timeouts * TIMEOUT_TICKS // 2, 0, 0
         for now in range(1, 2 * middle + 1):
+            if self._is_endless:
+                last_busy = now
+                self._stabilize(MOVES_PER_TICK * len(run.nodes))
             for node in self._chance.sample(run.nodes, len(run.nodes)):
                 self._advance(node, now)
             if self._serves_client(now) or run.violated:
                 return self._ended(run)
-            if self._is_endless:
-                return self._ended(run, NEVER_QUIET)
+            if self._is_endless and not why_promised(run.servers, self._fault):
+                return self._ended(run, NEVER_QUIET)  # only a promise is worth the many steps
             if now == SHOWN_TIMEOUTS * TIMEOUT_TICKS:
                 shown = run.copy()
             if now == middle:  # only the second half explains a stall
                 self._steps, overflows = [], len(run.links.overflows)
-        if not {*self._fault.cut}.issuperset(run.links.overflows[overflows:]):
-            return self._ended(run, exemptions.FULL_LINK)
+        has_lost = not {*self._fault.cut}.issuperset(run.links.overflows[overflows:])
+        if has_lost or last_busy > middle:  # the losses or the delays may be to blame
+            return self._ended(run, exemptions.FULL_LINK if has_lost else NEVER_QUIET)
         shown.violated, shown.stall = PROGRESS, self._stall(timeouts, self._last_commit > middle)
         return self._ended(shown)
 
@@ -181,9 +191,12 @@ class _Phase(Generic[MessageT]):
         run, start = self._run, len(self._run.moves)
         limit = MOVES_PER_SERVER * len(run.nodes)
         take_moves(run, run.moves_for(node, event), limit=limit, take=self._take)
-        if len(run.moves) == start or self._is_endless:
-            return
-        crashed: set[NodeId] = set()
+        if len(run.moves) > start and not self._is_endless:
+            self._stabilize(limit)
+
+    def _stabilize(self, limit: int) -> None:
+        """Take up to ``limit`` of the deliveries, writes and applies that the fault allows."""
+        run, crashed = self._run, set[NodeId]()
 
         def is_possible(move: RunMove[MessageT]) -> bool:
             # A server that writes as it starts would crash again without end.
@@ -233,7 +246,7 @@ class _Phase(Generic[MessageT]):
             evidence=evidence,
             symptom=mechanism.name,
             obstacle=mechanism.words,
-            promise=promise_against(run, fault),
+            promise=promise_against(run.servers, fault),
             fault=fault,
             is_limit=not owed,
             cure=mechanism.cure,

@@ -1,0 +1,18 @@
+"""Lasting faults and timer rules report neither the core nor its harmless mutants."""
+
+import pytest
+
+from model_check.oracle.adapter.core import COMMAND
+from model_check.raft.mutants import MUTANTS
+from tests.detection.soundness import CONTROLS
+from tests.support.partial_plans import exit_codes_of_timed_searches
+
+HARMLESS = [f"mutant={name}" for name in CONTROLS if not MUTANTS[name].stops_progress]
+
+
+@pytest.mark.parametrize(
+    "options", ["disk=async", "disk=async pre_vote=true check_quorum=true", *HARMLESS]
+)
+def test_a_correct_raft_passes_on_five_seeds(options, monkeypatch):
+    flags = (f"--option={option}" for option in options.split())
+    assert exit_codes_of_timed_searches(monkeypatch, *flags, "--", *COMMAND) == {0}

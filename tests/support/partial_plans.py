@@ -1,0 +1,28 @@
+"""Lets ``conform`` run a part of its plan, and pass although that part exercises little."""
+
+from dataclasses import replace
+
+from model_check.cli.main import run
+from model_check.ladder.subject import Subject
+from model_check.ladder.verdict import PlanResult
+
+
+def use_only(monkeypatch, choose):
+    """Replace each plan with the searches that ``choose`` returns for it."""
+    plan = Subject.plan
+    monkeypatch.setattr(Subject, "plan", lambda subject, depth: (*choose(plan(subject, depth)),))
+    monkeypatch.setattr(PlanResult, "_without_effect", lambda _: ())
+    monkeypatch.setattr("model_check.ladder.execution.missed_situations", lambda *_: ())
+
+
+def exit_codes_of_timed_searches(monkeypatch, *arguments):
+    """Return the exit codes on five seeds of the lasting faults of ``quick``, and of a few random
+    runs for the timer rules."""
+
+    def timed(plan):
+        first = next(rung for rung in plan if rung.name.startswith("random"))
+        return replace(first, steps=1000), *(rung for rung in plan if rung.has_lasting_faults)
+
+    use_only(monkeypatch, timed)
+    conform = "conform", "--depth=quick", "--workers=1"
+    return {run([*conform, f"--seed={seed}", *arguments]) for seed in range(5)}
