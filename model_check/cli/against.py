@@ -25,7 +25,7 @@ from model_check.libraries.projects.base import built_base, choose_project_base
 from model_check.libraries.projects.file import Project
 from model_check.libraries.projects.trees import Tree
 from model_check.oracle.adapter.cluster import Adapter, OptionsRefused
-from model_check.oracle.adapter.declarations import REPEAT, WIDE_LIMITS
+from model_check.oracle.adapter.declarations import HAS_EQUAL_TIMEOUTS, REPEAT, WIDE_LIMITS
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.replies import InitOk
 from model_check.oracle.guided.against import BaseDifferences, comparison_with
@@ -99,7 +99,7 @@ def _declared(init: InitOk) -> set[str]:
     """Return the names of all that lets a check reach or see more."""
     own = (*(event.name for event in init.events), *(promise.name for promise in init.promises))
     settings = (setting.option for setting in init.settings)
-    return {*init.provided, *init.features, *own, *settings} - {REPEAT}
+    return {*init.provided, *init.features, *own, *settings} - {REPEAT, HAS_EQUAL_TIMEOUTS}
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -387,7 +387,12 @@ def text_of_foreign_ladder(result: PlanResult[Finding], subject: ForeignSubject)
         ("settings", _describe_drawn_settings(subject)),
         *_verbose_rows(result),
         ("network", setup.space.network),
-        ("rules", describe_rules(setup, result.unjudged, sent=result.sent)),
+        (
+            "rules",
+            describe_rules(
+                setup, result.unjudged, sent=result.sent, provided=subject.init.provided
+            ),
+        ),
     )
     advice = advice_after_stop(result.stopped_by, CHECK_ADAPTER)
     if result.stopped_by and _simulates_slowly(result):

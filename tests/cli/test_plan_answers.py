@@ -55,7 +55,9 @@ def test_a_pass_names_what_the_adapter_leaves_out(answer, monkeypatch):
     assert all(
         each in omitted for each in ("crashes before a write", "lagging apply", "witnesses")
     ), text
+    assert "random timeouts" in omitted
     assert "restarts" not in omitted
+    assert "timer resets" not in omitted
     assert "batch" not in text
 
 

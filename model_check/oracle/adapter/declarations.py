@@ -61,6 +61,8 @@ PARTIAL_FINGERPRINTS = "partial_fingerprints"
 """In `InitOk.reports`: fingerprints omit state, so no state may be taken for another."""
 ELECTION_TIMER = "election_timer"
 """In `InitOk.reports`: that field of a reply, which says whether the event has reset the timer."""
+ELECTION_TIMEOUTS = "election_timeouts"
+"""In `InitOk.provided`: that field of ``init_ok`` has samples."""
 HAS_EQUAL_TIMEOUTS = "election_timeouts=equal"
 """In `InitOk.provided`: a majority of the servers shares one fixed election timeout."""
 CAPABILITIES = (

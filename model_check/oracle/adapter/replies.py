@@ -23,6 +23,7 @@ from model_check.oracle.adapter.declarations import (
     BASIC_EVENTS,
     BASIC_NAMES,
     CAPABILITIES,
+    ELECTION_TIMEOUTS,
     FEATURE_REPORTS,
     HAS_EQUAL_TIMEOUTS,
     HAS_WIDE_LIMITS,
@@ -191,7 +192,9 @@ class InitOk(AdapterReply, frozen=True, kw_only=True, tag="init_ok"):
     def provided(self) -> frozenset[str]:
         """The names of all fields that the adapter gives and all events that it can cause."""
         implied = [] if MEMBERSHIP.isdisjoint(self.features) else ["snapshot_members"]
-        if self.election_timeouts and majority_shares_timeout(self.election_timeouts):
+        if self.election_timeouts:
+            implied.append(ELECTION_TIMEOUTS)
+        if majority_shares_timeout(self.election_timeouts):
             implied.append(HAS_EQUAL_TIMEOUTS)
         return (BASIC_NAMES - {*self.unobservable, *self.unsupported}) | {*self.reports, *implied}
 

@@ -6,8 +6,11 @@ from collections import Counter
 from collections.abc import Mapping, Sequence
 from typing import Literal, TypeAlias
 
+from model_check.oracle.adapter.declarations import ELECTION_TIMER
 from raft_ref import ResetElectionTimer
 from spec.extensions.timers.evidence import TimerUnobserved
+from spec.rule_forms import Rule
+from spec.rules import TIMER_RULES
 
 TimerEffect: TypeAlias = Literal["kept", "reset", "unknown"]
 TimerOutput: TypeAlias = ResetElectionTimer | TimerUnobserved
@@ -20,6 +23,17 @@ TIMER_OUTPUTS: Mapping[TimerEffect, tuple[TimerOutput, ...]] = {
 MIN_SAMPLES = 20
 """Even if there are only two likely timeouts, two servers then seem to share a fixed one less than
 once in 10¹¹ times."""
+
+
+def reports_timer(provided: frozenset[str]) -> bool:
+    """Return whether an adapter that provides these fields shows the resets of its timer."""
+    return provided >= {ELECTION_TIMER, "current_term", "role"}
+
+
+def timer_rules(provided: frozenset[str]) -> list[Rule]:
+    """Return the timer rules that bind an adapter that provides these fields."""
+    usable = provided if reports_timer(provided) else provided - {ELECTION_TIMER}
+    return [rule for rule in TIMER_RULES if rule.observes <= usable]
 
 
 def timer_effect(outputs: Sequence[object]) -> TimerEffect:

@@ -27,6 +27,8 @@ class ForeignResult(ABC):
     """The implementation's name, as the adapter gives it."""
     hidden: frozenset[str]
     """The fields that the adapter does not give."""
+    provided: frozenset[str] = frozenset()
+    """The fields that it gives, and the events that it can cause."""
     judged: tuple[str, ...]
     """The properties that could be checked."""
     unjudged: dict[str, tuple[str, ...]]
@@ -95,6 +97,7 @@ class ReplayResult(ForeignResult):
             setup=setup,
             name=reader.init.name,
             hidden=reader.hidden,
+            provided=reader.init.provided,
             judged=tuple(prop.name for prop in judged),
             unjudged={**(undecided or {}), **unjudged(setup.space, reader.hidden)},
             findings=() if finding is None else (finding,),

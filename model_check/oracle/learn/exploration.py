@@ -334,6 +334,7 @@ class _ConformanceCheck:
             name=self._table.init.name,
             judged=tuple(each.name for each in self._judged),
             hidden=self._table.hidden,
+            provided=self._table.init.provided,
             unjudged=self._unjudged | self._rule_check.undecided,
             exploration=self._found,
             sent=frozenset(message.kind for message in self._table.messages),

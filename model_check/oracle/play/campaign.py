@@ -182,6 +182,7 @@ def campaign_of(
         judged=tuple(each for each in setup.space.applicable_properties if each not in not_judged),
         unjudged=not_judged,
         hidden=reader.hidden,
+        provided=reader.init.provided,
         findings=(),
         sent=frozenset(progress.sent),
     )

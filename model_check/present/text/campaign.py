@@ -45,7 +45,12 @@ def text_of_campaign(campaign: Campaign) -> VerdictText:
         *coverage_rows(progress),
         ("steps", f"{progress.steps:,}, in {progress.seconds:.1f} s"),
         ("properties", ", ".join(campaign.judged)),
-        ("rules", describe_rules(setup, campaign.unjudged, sent=campaign.sent)),
+        (
+            "rules",
+            describe_rules(
+                setup, campaign.unjudged, sent=campaign.sent, provided=campaign.provided
+            ),
+        ),
         *reached_rows(progress.reached, campaign.milestones),
     )
     counts, space = dict(coverage_rows(progress)), setup.space

@@ -48,7 +48,16 @@ def text_of_conformance(result: Conformance) -> VerdictText:
         ("explored", describe_figures(found)),
         ("by", _describe_engine(result)),
         ("properties", ", ".join(result.judged)),
-        ("rules", describe_rules(setup, result.unjudged, result.steps_judged, sent=result.sent)),
+        (
+            "rules",
+            describe_rules(
+                setup,
+                result.unjudged,
+                result.steps_judged,
+                sent=result.sent,
+                provided=result.provided,
+            ),
+        ),
         *reached_rows(found.reached, result.milestones),
     )
     return replace(

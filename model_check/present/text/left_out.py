@@ -1,10 +1,14 @@
-"""The faults that an adapter does not cause, and about which a pass therefore says nothing."""
+"""The faults and timer reports that an adapter lacks, and about which a pass says nothing."""
 
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator
 
-from model_check.oracle.adapter.declarations import INITIAL_SNAPSHOT
+from model_check.oracle.adapter.declarations import (
+    ELECTION_TIMEOUTS,
+    ELECTION_TIMER,
+    INITIAL_SNAPSHOT,
+)
 from model_check.present.text.notes import Note
 
 FAULTS = {
@@ -12,8 +16,10 @@ FAULTS = {
     "disk": "crashes before a write",
     "apply_turn": "lagging apply",
     INITIAL_SNAPSHOT: "high terms and indexes",
+    ELECTION_TIMER: "timer resets",
+    ELECTION_TIMEOUTS: "random timeouts",
 }
-"""Each fault, by the name that an adapter must provide for it."""
+"""Each fault or report, by the name that an adapter must provide for it."""
 
 
 def notes_on_left_out(provided: Collection[str], left_out: Collection[str]) -> Iterator[Note]:

@@ -39,6 +39,7 @@ from model_check.libraries.projects.file import project_of
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.observed import settings_of
 from model_check.oracle.adapter.process import AdapterFailed
+from model_check.oracle.adapter.timers import timer_rules
 from model_check.oracle.describe import server_name
 from model_check.oracle.foreign.finding import Finding
 from model_check.oracle.foreign.result import ForeignResult, ReplayResult
@@ -340,12 +341,14 @@ def describe_rules(
     steps: int | None = None,
     *,
     sent: Iterable[str] | None = None,
+    provided: frozenset[str] = frozenset(),
 ) -> str:
     """Return how many rules were checked, on how many steps, and with which allowed deviations.
-    A rule about messages counts only if one of its kinds was ``sent``."""
+    A rule about messages counts only if one of its kinds was ``sent``, and a timer rule only if its
+    report is ``provided``."""
     if not setup.space.rules:
         return ""
-    rules = reported_rules(setup.features)
+    rules = [*reported_rules(setup.features), *timer_rules(provided)]
     unsent = () if sent is None else rules_without_messages(setup.space, sent)
     judged = sum(rule.id not in unjudged and rule.id not in unsent for rule in rules)
     which = f"all {judged}" if judged == len(rules) else f"{judged} of {len(rules)}"
@@ -368,7 +371,10 @@ def text_of_replay(replay: ReplayResult, *, shows_length: bool = True) -> Verdic
         ("servers", describe_servers(setup.space)),
         *length,
         ("properties", ", ".join(replay.judged)),
-        ("rules", describe_rules(setup, replay.unjudged, sent=replay.sent)),
+        (
+            "rules",
+            describe_rules(setup, replay.unjudged, sent=replay.sent, provided=replay.provided),
+        ),
     )
     return replace(
         verdict_text(replay, reason, rows),
