@@ -24,7 +24,7 @@ _CALL_TIMEOUT = {
 }
 _EXECUTOR_DONE = {
     "name": "ExecutorDone",
-    "description": "work in a thread ends",
+    "description": "work in a thread, or a short sleep, ends",
     "argument": "number",
     "max": 7,
     "listed_only": True,
@@ -138,7 +138,10 @@ class AsyncioAdapter(AdapterServer):
         is_next, callbacks = not process.steps.finished, process.loop.callbacks
         if not process.loop.jobs:
             self._stored, self._promised = process.state, None
+        jobs = [*process.loop.jobs]
         self._machine.run(event, *args)
+        if jobs != process.loop.jobs[: len(jobs)]:  # a sleep also ends when time passes
+            self._stored = self._promised = None
         if process.loop.callbacks > callbacks:
             self._record(event.__name__, *args)
             history = self._history

@@ -12,6 +12,8 @@ from raft_ref.aio.machine import Machine, Setup, deliver, spare_machine
 from raft_ref.aio.messages import APPEND, OTHER, REQUESTS, VOTE, VOTE_REPLY, Message
 from raft_ref.aio.process import Process
 from raft_ref.aio.sandbox.variables import Variables
+from raft_ref.aio.sleeps import Site
+from raft_ref.aio.states import Snapshot
 from raft_ref.aio.traits import Traits
 
 _LONGEST_TIMEOUT = 1000.0
@@ -29,13 +31,13 @@ def calibrate(setup: Setup) -> None:
         isolated, setup.traits = _isolated(), Traits()
         try:
             _measure_timeouts(setup)
-            _replicate(setup)
+            _classify_sleeps(setup)
         except Unsupported:
             if isolated == _isolated():
                 raise
         except Exception:  # noqa: S112 - the check meets it again, and reports it with a run
             continue
-    setup.traits.is_learning = False
+    setup.traits.is_learning, setup.traits.sleeps.begun = False, None
 
 
 def _isolated() -> int:
@@ -53,11 +55,17 @@ def _measure_timeouts(setup: Setup) -> None:
         punctual = machine.run(_time_to_election)
     traits.reads_clock = times[0] <= 1.25 * punctual
     traits.election_timeout = max(min(punctual, *times), 0.01)
+    traits.sleeps.longest = traits.election_timeout / 3
 
 
 def _time_to_election(process: Process) -> float:
     start, writing_ticks = process.loop.now, 0
+    idle, sleeps = process.state, process.traits.sleeps
+    sleeps.begun = []
     for _ in timers.ticks(process, _LONGEST_TIMEOUT):
+        if process.state is idle:
+            sleeps.of_timers.update(site for site, _ in sleeps.begun)
+        sleeps.begun.clear()
         process.traits.has_periodic_jobs |= writing_ticks > 0
         writing_ticks += bool(process.loop.jobs)
         process.finish_jobs()
@@ -84,6 +92,28 @@ def _refuse_unreadable(process: Process, kind: str) -> None:
         )
 
 
+class _NewSleeps(Exception):
+    """A handler sleeps at sites that were taken for timers so far."""
+
+
+def _classify_sleeps(setup: Setup) -> None:
+    """`_replicate`, again whenever that shows further sleeps of handlers."""
+    sleeps, newest = setup.traits.sleeps, set[Site]()
+    while True:
+        try:
+            return _replicate(setup)
+        except _NewSleeps:
+            sleeps.of_handlers |= (newest := sleeps.unclassified())
+        except Unsupported:  # as when they repeat without end
+            if not newest:
+                raise
+            sleeps.of_handlers -= newest
+            sleeps.of_timers |= newest
+            newest = set()
+        setup.traits.polled.clear()
+        setup.traits.answers_late = False
+
+
 def _replicate(setup: Setup) -> None:
     traits = setup.traits
     with ExitStack() as stack:
@@ -98,6 +128,8 @@ def _replicate(setup: Setup) -> None:
                     traits.polled.add(VOTE_REPLY)
             if machine.process.state.role == "leader":
                 _commit(cluster, machine)
+                _note_storage(cluster, traits)
+                _crash_after_a_command(machine)
                 return
 
 
@@ -117,25 +149,54 @@ def _commit(cluster: dict[int, Machine], leader: Machine) -> None:
             _exchange(cluster, leader)
 
 
+def _crash_after_a_command(leader: Machine) -> None:
+    traits, server = leader.setup.traits, leader.process.server
+    if traits.stores and server.restarts is not False:
+        leader.run(Process.propose, "v2")
+        leader.run(Process.finish_jobs)
+        log = leader.process.state.log
+        leader.restart()
+        traits.stores_commands_late = len(leader.process.first_state.log) < len(log)
+        # A sole server has no replies by which its other writes could be timed.
+        traits.answers_late |= traits.stores_commands_late and not server.peers
+
+
 def _exchange(cluster: dict[int, Machine], first: Machine) -> None:
     """Deliver the messages of ``first``, and all that follow from them."""
-    in_flight = deque(_take_messages(first))
+    in_flight, traits = deque(_take_messages(first)), first.setup.traits
     for _ in range(_MOST_DELIVERIES):
         if not in_flight:
             return
         source, message = in_flight.popleft()
         receiver = cluster[message.peer]
+        before, traits.sleeps.begun = receiver.process.state, []
         receiver.run(deliver, source, message.payload())
         sent = _take_messages(receiver)
         if message.kind in REQUESTS and not any(each.request for _, each in sent):
-            receiver.run(timers.await_poll)
-            sent += _take_messages(receiver)
+            sent += _late_messages(receiver, before)
             if any(each.request for _, each in sent):
-                first.setup.traits.polled.add(message.kind)
+                traits.polled.add(message.kind)
             elif message.kind != APPEND or message.fields["entries"]:
                 receiver.process.sent = [each for _, each in sent]
                 _refuse_unreadable(receiver.process, f"{message.kind}Reply")
         in_flight += sent
+
+
+def _late_messages(receiver: Machine, before: Snapshot) -> list[tuple[int, Message]]:
+    """Wait for the reply to a request, and learn why it is late."""
+    traits, sent = receiver.setup.traits, []
+    for _ in range(_ROUNDS):
+        if traits.sleeps.unclassified():
+            raise _NewSleeps
+        state = receiver.process.state
+        receiver.run(timers.await_poll)
+        sent += _take_messages(receiver)
+        if any(each.request for _, each in sent):
+            traits.answers_late |= state.persistent != before.persistent
+            break
+        if receiver.process.state is state:
+            break
+    return sent
 
 
 def _take_messages(machine: Machine) -> list[tuple[int, Message]]:

@@ -4,14 +4,16 @@ from __future__ import annotations
 
 import asyncio
 import heapq
+import sys
 from collections import deque
 from collections.abc import Callable, Iterator
 from functools import partial
 from itertools import count
-from types import FrameType, ModuleType
+from types import FrameType, ModuleType, SimpleNamespace
 from typing import TYPE_CHECKING, Any, NamedTuple, NoReturn
 
 from raft_ref.aio.errors import calling_place, is_ours, refuse_here
+from raft_ref.aio.sleeps import Sleeps
 
 if TYPE_CHECKING:  # typeshed makes all of its 50 methods abstract
     _AbstractLoop = Any
@@ -20,6 +22,7 @@ else:
 
 INSTANT = 1e-6
 """Timers fire this much late, so that a comparison with their deadline survives rounding."""
+_SLEEP = asyncio.sleep.__code__
 _MOST_CALLBACKS = 50_000
 SOCKET_ADVICE = (
     "Nothing was sent. Use asyncio's streams or datagrams, or replace the transport by self.call()"
@@ -73,6 +76,14 @@ class _Job(NamedTuple):
     caller: str
 
 
+class _Sleep(NamedTuple):
+    """A job that ends with its timer. One clock serves all of them, so they end in order."""
+
+    timer: asyncio.TimerHandle
+    caller: str
+    executor: object = SimpleNamespace(_max_workers=1)
+
+
 def _of_network(name: str) -> Any:
     return property(lambda loop: getattr(loop.network, name))
 
@@ -80,8 +91,8 @@ def _of_network(name: str) -> Any:
 class VirtualLoop(_AbstractLoop):  # type: ignore[misc]
     """The loop of one server. The methods without a docstring are those of asyncio."""
 
-    def __init__(self, now: float) -> None:
-        self.now = now
+    def __init__(self, now: float, sleeps: Sleeps) -> None:
+        self.now, self._sleeps = now, sleeps
         self.network: Any = None
         self.modules: dict[str, ModuleType] = {}
         """The modules of which this server has its own copy."""
@@ -89,8 +100,8 @@ class VirtualLoop(_AbstractLoop):  # type: ignore[misc]
         self.tasks: list[Task] = []
         self.task: Task | None = None
         """The task that runs."""
-        self.jobs: list[_Job] = []
-        """The unfinished calls of executors."""
+        self.jobs: list[_Job | _Sleep] = []
+        """The unfinished calls of executors, and sleeps of handlers."""
         self.timers: list[Timer] = []
         self.errors: list[BaseException] = []
         self.callbacks = 0
@@ -149,7 +160,10 @@ class VirtualLoop(_AbstractLoop):  # type: ignore[misc]
 
     def finish_job(self, position: int) -> None:
         """Make a job ready. It runs even if its future was cancelled, as a thread would."""
-        _, function, future, _ = self.jobs.pop(position)
+        if isinstance(job := self.jobs.pop(position), _Sleep):
+            self.advance(job.timer.when())
+            return
+        _, function, future, _ = job
 
         def work() -> None:
             try:
@@ -180,7 +194,18 @@ class VirtualLoop(_AbstractLoop):  # type: ignore[misc]
     call_soon_threadsafe = call_soon
 
     def call_later(self, delay: float, *args: Any, context: Any = None) -> asyncio.TimerHandle:
-        return self.call_at(self.now + delay, *args, context=context)
+        timer, sleeps = self.call_at(self.now + delay, *args, context=context), self._sleeps
+        if sleeps.of_handlers or sleeps.begun is not None:
+            frame = sys._getframe(1)
+            caller = frame.f_back if frame.f_code is _SLEEP else None
+            if caller and sleeps.is_work((caller.f_code.co_filename, caller.f_lineno), delay):
+                self.jobs.append(_Sleep(timer, calling_place()))
+        return timer
+
+    def _timer_handle_cancelled(self, timer: asyncio.TimerHandle) -> None:
+        """`asyncio.sleep` cancels its timer however it ends."""
+        if self.jobs:
+            self.jobs[:] = [job for job in self.jobs if getattr(job, "timer", None) is not timer]
 
     def call_at(
         self, when: float, callback: Any, *args: Any, context: Any = None
@@ -236,7 +261,7 @@ class VirtualLoop(_AbstractLoop):  # type: ignore[misc]
     def _refuse_running(self, *_: object) -> NoReturn:
         refuse_here("runs or stops the event loop", "Await the Raft's coroutine in start() instead")
 
-    _timer_handle_cancelled = set_debug = get_task_factory = _ignore
+    set_debug = get_task_factory = _ignore
     set_exception_handler = get_exception_handler = default_exception_handler = _ignore
     add_signal_handler = remove_signal_handler = _ignore
     add_reader = add_writer = connect_read_pipe = connect_write_pipe = _refuse_socket

@@ -22,7 +22,7 @@ from raft_ref.aio.traits import Traits
 
 _Result = TypeVar("_Result")
 _UPTIME = 1000.0
-_UNFINISHED = "the crash comes before this work in a thread has ended"
+_UNFINISHED = "the crash comes before this work has ended"
 _UNSYNCED = "this file loses writes that had no flush and fsync; power_loss = False accepts that"
 
 
@@ -61,7 +61,10 @@ class Machine:
         reseed(f"{self._seed} {self.node} {self._starts} {process.loop.callbacks}")
         with process.entered():
             process.server.activate()
+            before = process.state if self._waits_for_storage(event) else None
             result = event(process, *args)
+            if before:
+                timers.await_storage(process, before)
             process.end_event()
         for message in process.sent:
             if message.kind == VOTE:
@@ -69,6 +72,12 @@ class Machine:
         if process.traits.is_learning:
             process.traits.awaits_replies |= timers.awaits_replies(process)
         return result
+
+    def _waits_for_storage(self, event: object) -> bool:
+        traits = self.process.traits
+        if traits.stores_commands_late and event is Process.propose:
+            return True
+        return traits.answers_late and event is not Process.start
 
     def restart(self, *, loses_power: bool = False) -> list[str]:
         """Crash and start again. Return notes on the writes that are lost."""

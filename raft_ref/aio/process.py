@@ -43,7 +43,7 @@ class Process:
         self, server: AsyncioServer, files: Files, traits: Traits, tokens: Counter[str], now: float
     ) -> None:
         self.server, self.files, self.traits = server, files, traits
-        self.loop = VirtualLoop(now)
+        self.loop = VirtualLoop(now, traits.sleeps)
         self.outbox = Outbox(server, self.loop, traits, tokens, self._on_send)
         self.network = self.loop.network = Network(self.outbox)
         self.sent: list[Message] = []
@@ -144,10 +144,14 @@ class Process:
 
     def finish_jobs(self) -> None:
         """Let the executors finish all their work."""
+        traits, start = self.traits, self.loop.now
+        tries_sleeps = traits.is_learning and traits.sleeps.of_handlers
         for _ in range(_MOST_JOBS):
             self.settle()
             if not self.loop.jobs:
                 return
+            if tries_sleeps and self.loop.now > start + 2 * traits.election_timeout:
+                break
             self.loop.finish_job(0)
         refuse("the Raft calls an executor in a loop that never sleeps: replace it in start()")
 

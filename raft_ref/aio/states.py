@@ -32,6 +32,11 @@ class Snapshot(NamedTuple):
     log: Log
     commit_index: int
 
+    @property
+    def persistent(self) -> tuple[int, int | None, Log]:
+        """The fields that must survive a crash."""
+        return self.current_term, self.voted_for, self.log
+
     def term_at(self, index: int) -> int | None:
         """The term of an entry: 0 before the log, and None after it."""
         return None if index > len(self.log) else self.log[index - 1]["term"] if index > 0 else 0

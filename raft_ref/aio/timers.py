@@ -12,6 +12,7 @@ from functools import partial
 from raft_ref.aio.loop import Timer
 from raft_ref.aio.messages import APPEND, PRE_VOTE, VOTE
 from raft_ref.aio.process import Process
+from raft_ref.aio.states import Snapshot
 
 _PUNCTUAL_TICKS = 4
 _PATIENCE, _HORIZON = 8, 200
@@ -138,3 +139,23 @@ def await_poll(process: Process) -> None:
     for _ in ticks(process, process.traits.election_timeout / 2):
         if process.sent or process.state is not before or process.loop.jobs:
             return
+
+
+def await_storage(process: Process, before: Snapshot) -> None:
+    """After a change of the persistent state, let a short time pass for the timer that stores it.
+    A message that depends on the change ends the wait, since the write must precede it."""
+    if process.state.persistent != before.persistent and not _has_gone_on(process):
+        for _ in ticks(process, process.traits.election_timeout / 2):
+            if _has_gone_on(process):
+                return
+
+
+def _has_gone_on(process: Process) -> bool:
+    state = process.state
+    return bool(process.loop.jobs) or any(
+        each.last_index == len(state.log)
+        if each.kind == APPEND
+        else each.agrees or each.kind == VOTE
+        for each in process.sent
+        if each.fields.get("term") == state.current_term
+    )

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
+from raft_ref.aio.sleeps import Sleeps
+
 
 @dataclass
 class Traits:
@@ -28,6 +30,11 @@ class Traits:
     """Whether a reply uses the connection of its request."""
     polled: set[str] = field(default_factory=set)
     """The kinds of messages that a server acts on only after a short sleep."""
+    sleeps: Sleeps = field(default_factory=Sleeps)
+    answers_late: bool = False
+    """Whether it waits for a timer between a change and its reply, as for a group commit."""
+    stores_commands_late: bool = False
+    """Whether a leader appends a command to its log before it begins to store it."""
 
     def learn_offset(self, name: str, offset: int) -> None:
         """Keep the first plausible offset of a kind of index."""

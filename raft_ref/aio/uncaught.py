@@ -37,14 +37,14 @@ class Uncaught:
         for future in unread:
             error = future._exception  # `exception()` would count as reading it
             if future is self.main:
-                raise error
+                raise _single(error)
             if future._log_traceback and not is_network_error(error):
                 if future in self.background or not self._may_be_read(future, error):
-                    raise error
+                    raise _single(error)
                 self._unread.append(future)
         for error in errors:
             if not is_network_error(error):
-                raise error
+                raise _single(error)
         return [note for each in failed if (note := _ended_loop(each._exception))]
 
     def _may_be_read(self, future: Any, error: BaseException) -> bool:
@@ -54,6 +54,13 @@ class Uncaught:
             for task in self._loop.tasks
             for group, is_awaited in _groups(task)
         )
+
+
+def _single(error: BaseException) -> BaseException:
+    """The first exception in a group, preferably no failed call. All groups have the same text."""
+    while isinstance(error, BaseExceptionGroup):
+        error = min(error.exceptions, key=is_network_error)
+    return error
 
 
 def _groups(task: Any) -> Iterator[tuple[list[Any], bool]]:

@@ -58,6 +58,12 @@ class Mine(Calls):
     async def job(self, _):
         asyncio.get_running_loop().run_in_executor(None, int, "planted")
 
+    async def group(self, command):
+        if command:
+            return self.node.spawn(self.group(None))
+        async with asyncio.TaskGroup() as group:
+            group.create_task(fail(KeyError))
+
     async def twice(self, _):
         await fail(asyncio.InvalidStateError)
 
@@ -88,7 +94,7 @@ def test_a_handled_exception_is_no_crash(adapter, command):
     assert take(adapter, command)["state"]["role"] == "candidate"
 
 
-@pytest.mark.parametrize("command", ["never_read", "held", "main_loop", "job", "twice"])
+@pytest.mark.parametrize("command", ["never_read", "held", "main_loop", "job", "twice", "group"])
 def test_an_unhandled_exception_is_a_crash(adapter, command):
     with pytest.raises(AdapterError, match=r"13: .*planted"):
         take(adapter, command)

@@ -110,7 +110,7 @@ class _Server:
         # A Raft may have a second server, for its clients.
         earlier = getattr(calls.handle, "__self__", None)
         self._services: list[Any] = earlier._services if isinstance(earlier, _Server) else []
-        calls.handle = self._handle
+        self._handle_other, calls.handle = calls.handle, self._handle
 
     def add_generic_rpc_handlers(self, handlers: Any) -> None:
         self._services += handlers
@@ -125,10 +125,12 @@ class _Server:
         await (asyncio.Event().wait() if timeout is None else asyncio.sleep(timeout))
         return True
 
-    async def _handle(self, method: str, request: object) -> Any:
+    async def _handle(self, method: str, /, *args: Any, **kwargs: Any) -> Any:
+        if not method.startswith("/"):  # a call of `AsyncioServer.stub`
+            return await self._handle_other(method, *args, **kwargs)
         for service in self._services:
             if handler := service.service(SimpleNamespace(method=method)):
-                result = handler.unary_unary(request, _Context())
+                result = handler.unary_unary(*args, _Context())
                 return await result if inspect.isawaitable(result) else result
         return refuse(f"no gRPC service has the method {method}: add its servicer in start()")
 
