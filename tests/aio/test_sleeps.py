@@ -10,7 +10,7 @@ class Slow(storages.Memory):
 
     async def save(self, state):
         await {}
-        await super().save(state)
+        self.write(state)
 
 storages.Memory, Mine = Slow, Calls
 

@@ -27,7 +27,12 @@ from model_check.oracle.adapter.old_start import (
     starts_at,
     wrong_start,
 )
-from model_check.oracle.adapter.process import AdapterFailed, AdapterProcess, Unanswered
+from model_check.oracle.adapter.process import (
+    STEP_TIMEOUT,
+    AdapterFailed,
+    AdapterProcess,
+    Unanswered,
+)
 from model_check.oracle.adapter.replies import (
     AnyReply,
     ErrorReply,
@@ -135,7 +140,7 @@ LOCAL_COMMANDS: dict[tuple[str, ...], Callable[[], tuple[str, ...]]] = {}
 """In a worker: for a command of another machine, a function that returns the command here."""
 
 _IMPORT_TIMEOUT = 60.0
-"""Seconds for a class's ``init``, which includes its imports. Other tests may load the machine."""
+"""Seconds for ``init`` in Python, which includes the imports. Other tests may load the machine."""
 MOST_PREFETCHED = 256
 """The most steps in one exchange. It bounds the memory for replies, the time between two checks of
 the deadline, and the work that is lost if the run takes other steps."""
@@ -201,7 +206,9 @@ class Cluster(AdapterProcess):
         self.settings = settings
 
     def _start_servers(self, init: InitRequest) -> InitOk:
-        if CLASS_ADAPTER in self._adapter.command:
+        command = self._adapter.command
+        is_script = self._timeout == STEP_TIMEOUT and any(".py" in word for word in command)
+        if is_script or CLASS_ADAPTER in command:
             self._timeout = max(self._timeout, _IMPORT_TIMEOUT)
         try:
             (reply,) = self.exchange([init])
