@@ -51,6 +51,7 @@ _RULES_OF_PROMISE = {
     "election-timer": ("TIMER-RESET", "TIMER-KEEP"),
     "election-timer-reset": ("TIMER-RESET", "TIMER-KEEP"),
     "election-tick": ("TIMER-VARIES",),
+    "election-timeout": ("TIMER-VARIES",),
 }
 """The rules that check a part of what these promises of shipped libraries checked in 0.5.0. They
 may fail at a later step than the promise did."""

@@ -7,6 +7,7 @@ import pytest
 from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
+    Candidate,
     Entry,
     InstallSnapshot,
     Log,
@@ -15,6 +16,8 @@ from raft_ref import (
     PreVote,
     PreVoteReply,
     Receive,
+    RequestVote,
+    RequestVoteReply,
     ResetElectionTimer,
     Send,
     TimeoutNow,
@@ -83,3 +86,29 @@ def test_a_follower_that_pulls_must_reset_only_when_it_gets_entries():
     assert broken(reply, earlier=earlier) == OPTIONAL
     after = replace(FOLLOWER, persistent=PersistentState(2, log=Log(entries)))
     assert broken(reply, earlier=earlier, after=after) == REQUIRED
+
+
+STRICT = replace(FOLLOWER, has_strict_timer=True)
+
+
+@pytest.mark.parametrize("voters", [(1, 2, 3), (2, 3)])
+@pytest.mark.parametrize(
+    ("messages", "expected"),
+    [
+        ((HEARTBEAT,), OPTIONAL),
+        ((replace(HEARTBEAT, prev_log_index=4), replace(ACK, success=False)), REQUIRED),
+        ((SNAPSHOT, ACK), REQUIRED),
+        ((replace(SNAPSHOT, term=1), ACK), FORBIDDEN),
+        ((RequestVote(**IN, **EMPTY), RequestVoteReply(**OUT, vote_granted=True)), REQUIRED),
+        ((PRE_VOTE, replace(REFUSAL, term=3, vote_granted=True)), FORBIDDEN),
+        ((replace(ACK, **IN),), FORBIDDEN),
+    ],
+)
+def test_a_strict_timer_has_fewer_choices(messages, expected, voters):
+    assert broken(*messages, before=STRICT, voters=voters) == expected
+
+
+def test_a_strict_timer_is_reset_by_any_candidacy():
+    for before, expected in (FOLLOWER, OPTIONAL), (STRICT, REQUIRED):
+        after = replace(before, persistent=PersistentState(3, 1), role=Candidate(frozenset({1})))
+        assert broken(TimeoutNow(**IN), before=before, after=after) == expected

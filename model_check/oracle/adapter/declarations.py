@@ -63,11 +63,13 @@ ELECTION_TIMER = "election_timer"
 """In `InitOk.reports`: that field of a reply, which says whether the event has reset the timer."""
 ELECTION_TIMEOUTS = "election_timeouts"
 """In `InitOk.provided`: that field of ``init_ok`` has samples."""
+STRICT_TIMER = "strict_timer"
+"""In `InitOk.reports`: the timer rules leave fewer resets optional, and also bind non-voters."""
 HAS_EQUAL_TIMEOUTS = "election_timeouts=equal"
 """In `InitOk.provided`: a majority of the servers shares one fixed election timeout."""
 CAPABILITIES = (
     *(SOLE_VOTER_WAITS, INITIAL_SNAPSHOT, REPEAT, WIDE_LIMITS, MEMBERS_ON_ARRIVAL, SPLIT_WRITES),
-    ELECTION_TIMER,
+    *(ELECTION_TIMER, STRICT_TIMER),
     *(RESENDS_SNAPSHOTS, ANSWERS_EVERY_READ, NO_UNKNOWN_FETCHES, PARTIAL_FINGERPRINTS),
 )
 DECLARED_AS = {"reads": "read", "backlog": "apply_turn"}
@@ -90,6 +92,7 @@ _FEATURES_OF = {
     **NEEDS,
 }
 """Without one of these features, no rule would check the event, field or variant."""
+_NEEDED_REPORTS = {"apply_turn": "applied", SPLIT_WRITES: "disk", STRICT_TIMER: ELECTION_TIMER}
 
 
 def check_features(features: frozenset[str], provided: frozenset[str]) -> None:
@@ -104,10 +107,9 @@ def check_features(features: frozenset[str], provided: frozenset[str]) -> None:
     for name, needed in _FEATURES_OF.items():
         if name in provided | features and features.isdisjoint(needed):
             raise ValueError(f"init_ok lists {name!r}: add {' or '.join(needed)} to features")
-    if "apply_turn" in provided and "applied" not in provided:
-        raise ValueError("init_ok lists 'apply_turn': add applied to reports")
-    if SPLIT_WRITES in provided and "disk" not in provided:
-        raise ValueError(f"init_ok lists {SPLIT_WRITES!r}: add disk to reports")
+    for name, report in _NEEDED_REPORTS.items():
+        if name in provided and report not in provided:
+            raise ValueError(f"init_ok lists {name!r}: add {report} to reports")
     if INITIAL_SNAPSHOT in provided and not provided >= {"current_term", "log"}:
         raise ValueError(f"init_ok lists {INITIAL_SNAPSHOT!r}: report current_term and log")
     for name, feature in FEATURES.items():

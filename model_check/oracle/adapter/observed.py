@@ -26,6 +26,7 @@ from model_check.oracle.adapter.declarations import (
     HAS_WIDE_LIMITS,
     MEMBERS_ON_ARRIVAL,
     SOLE_VOTER_WAITS,
+    STRICT_TIMER,
     require_as_declared,
 )
 from model_check.oracle.adapter.replies import (
@@ -252,6 +253,7 @@ def _translated(
         harmless_kinds=harmless_kinds,
         has_wide_limits=HAS_WIDE_LIMITS in provided,
         reports_timer=provided >= {ELECTION_TIMER, "current_term", "role"},
+        has_strict_timer=STRICT_TIMER in provided,
         has_equal_timeouts=HAS_EQUAL_TIMEOUTS in provided,
         disk=disk,
         waiting=waiting,

@@ -41,6 +41,8 @@ class ReportedState(NodeState):
     """Whether it is configured to campaign without asking for pre-votes."""
     reports_timer: bool = field(default=False, kw_only=True)
     """Whether its outputs show the resets of its election timer."""
+    has_strict_timer: bool = field(default=False, kw_only=True)
+    """Whether it declares the narrower causes for a reset that etcd raft and its ports have."""
     has_equal_timeouts: bool = field(default=False, kw_only=True)
     """Whether a majority of its cluster shares one fixed election timeout."""
 

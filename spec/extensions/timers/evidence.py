@@ -36,13 +36,15 @@ from raft_ref.messages import (
     RequestVoteReply,
     TimeoutNow,
 )
-from raft_ref.types import Leader, NodeState
+from raft_ref.types import Candidate, Leader, NodeState
 from spec.extensions.disk.evidence import ExtendedState, ReportedState
 from spec.extensions.pulling.messages import FetchReply, PullRequest
-from spec.observation.events import ObservedEvent
+from spec.observation.events import HarmlessMessage, ObservedEvent
 
 _NO_CAUSE = ClientRequest, ReadRequest, ChangeRequest, TransferRequest, Compact, WriteCompleted
 """The events that say nothing about a leader or an election, and in which no time passes."""
+_NO_STRICT_CAUSE = PreVote, PreVoteReply, RequestVoteReply, AppendEntriesReply, HarmlessMessage
+"""The further messages that do not reset a strict timer, unless the leader has sent them."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -93,11 +95,27 @@ class TimerStep(NamedTuple):
         )
 
     @property
+    def strict_cause(self) -> str | None:
+        """The cause for which only a strict timer must be reset in this step, if there is one."""
+        message, after = self.received, self.after
+        if isinstance(after.role, Candidate) and after.current_term > self.before.current_term:
+            return "election"
+        if message is None or message.term != after.current_term:
+            return None
+        replies = [sent for sent in self.sent if sent.destination == message.source]
+        if replies and isinstance(message, AppendEntries | InstallSnapshot):
+            return "request"
+        grants = any(isinstance(it, RequestVoteReply) and it.vote_granted for it in replies)
+        return "vote" if grants and isinstance(message, RequestVote) else None
+
+    @property
     def allows_reset(self) -> bool:
         """Whether the step itself is a cause for a reset."""
         before, after = self.before, self.after
         if before.current_term != after.current_term or type(before.role) is not type(after.role):
             return True
+        if after.has_strict_timer and isinstance(self.received or self.event, _NO_STRICT_CAUSE):
+            return False
         if (message := self.received) is None:
             return not isinstance(self.event, _NO_CAUSE)
         is_current = message.term >= after.current_term
@@ -122,7 +140,7 @@ class TimerEvidence:
     allows_reset: bool = False
     may_have_reset: bool = False
     required_by: str | None = None
-    """``append``, ``vote`` or ``election``."""
+    """``append``, ``request``, ``vote`` or ``election``."""
     has_append: bool = False
     """Whether an AppendEntries of the current leader has arrived that matches the log."""
     has_vote_request: bool = False
@@ -149,6 +167,8 @@ class TimerEvidence:
             required_by = "append"
         elif has_vote_request and _votes(step):
             required_by = "vote"
+        elif after.has_strict_timer:
+            required_by = required_by or step.strict_cause
         return TimerEvidence(
             self.allows_reset or step.allows_reset,
             self.may_have_reset or step.resets or TimerUnobserved in map(type, step.outputs),

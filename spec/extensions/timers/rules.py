@@ -9,11 +9,13 @@ from raft_ref.messages import PreVote, RequestVote
 from raft_ref.types import Leader
 from spec.extensions.disk.evidence import ReportedState, reported_members
 from spec.extensions.timers.evidence import TimerStep, reporting_timer
+from spec.observation.events import UnknownMessage
 from spec.observation.observed_step import ObservedStep
 from spec.rule_forms import Mismatch, rule
 
 _AFTER = {
     "append": "it has accepted an AppendEntries of its leader",
+    "request": "it has answered a request of its leader",
     "vote": "it has granted its vote",
     "election": "it has started an election",
 }
@@ -27,9 +29,11 @@ def _timer_step(step: ObservedStep) -> TimerStep | None:
     return TimerStep(step.before.state, step.event, state, step.outputs)
 
 
-def _stays_voter(step: ObservedStep) -> bool:
-    """Return whether the server has a vote among unchanged members. Other servers start no
-    election, and a change of the members may start the timer."""
+def _is_bound(step: ObservedStep, timed: TimerStep) -> bool:
+    """Return whether the server has a strict timer, or a vote among unchanged members. Other
+    servers start no election, and a change of the members may start the timer."""
+    if timed.after.has_strict_timer:
+        return True
     before, after = step.before, step.after
     reported = reported_members(after.state)
     if (before.members, reported_members(before.state)) != (after.members, reported):
@@ -52,7 +56,8 @@ def timer_reset(step: ObservedStep) -> Mismatch | None:
     if timed is None or timed.resets or timed.after.has_pending_work:
         return None
     evidence = step.before.evidence.timer.including(timed)
-    if evidence.may_have_reset or (cause := evidence.required_by) is None or not _stays_voter(step):
+    cause = evidence.required_by
+    if evidence.may_have_reset or cause is None or not _is_bound(step, timed):
         return None
     where = f"the election timer after {_AFTER[cause]}"
     return Mismatch(where, "a reset", "no reset", key=f"no-reset-after/{cause}")
@@ -72,15 +77,19 @@ def timer_keep(step: ObservedStep) -> Mismatch | None:
     timed = _timer_step(step)
     if timed is None or not timed.resets:
         return None
-    if step.before.evidence.timer.allows_reset or timed.allows_reset or not _stays_voter(step):
+    if step.before.evidence.timer.allows_reset or timed.allows_reset or not _is_bound(step, timed):
         return None
     message = timed.received
-    if message and message.source in step.before.evidence.leaders:
+    arrived = step.event if isinstance(step.event, UnknownMessage) else message
+    if arrived and arrived.source in step.before.evidence.leaders:
         return None  # any message shows that the leader is alive
-    what = kind = type(message or step.event).__name__
+    is_unknown = isinstance(arrived, UnknownMessage)
+    what = kind = "message" if is_unknown else type(message or step.event).__name__
     if message and message.term < timed.after.current_term:
         what += " of an earlier term"
-    elif isinstance(message, RequestVote | PreVote):
+    elif isinstance(
+        message, RequestVote if timed.after.has_strict_timer else (RequestVote, PreVote)
+    ):
         what += " that it does not grant"
     where = f"the election timer after the {what}"
     return Mismatch(where, "no reset", "a reset", key=f"reset-by/{kind}")
