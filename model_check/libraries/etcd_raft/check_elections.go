@@ -14,15 +14,15 @@ var (
 	namedLeader = promise("named-leader", "doc.go, MsgApp and MsgHeartbeat; node.go, Node.ForgetLeader",
 		"Lead is the leader that a follower has heard from in its term and not forgotten, the server itself if it leads, or None.")
 	electionTimer = promise("election-timer", "raft.go, Config.ElectionTick and raft.electionElapsed",
-		"A snapshot, a rejected append and a new candidacy or leadership reset the election timer, as does any append at a learner. Replies and pre-votes do not, and at a leader only a transfer does.")
+		"A leader's timer starts with its term, and only a transfer or its expiry resets it. Ready, Advance, ApplyConfChange, ForgetLeader and reports reset no timer.")
 	campaigns = promise("campaigns", "doc.go, MsgHup; node.go, Node.Campaign",
-		"A voter campaigns on a timeout, Campaign or MsgTimeoutNow, unless it must first apply a snapshot or a change.")
+		"A voter campaigns on a timeout, Campaign or MsgTimeoutNow, unless it must first apply a snapshot or a change, or has two uncommitted changes.")
 	requestsVotes = promise("requests-votes", "doc.go, MsgVote and MsgPreVote; raft.go, campaignTransfer",
 		"An election forgets earlier votes and asks each other voter: for a pre-vote with PreVote, but in a transfer for a marked vote.")
 	answersVotes = promise("answers-votes", "doc.go, MsgVote; raft.go, raft.Step",
-		"A request for a vote is answered unless it is stale or the server has a recent leader; one for a pre-vote even if it is stale.")
+		"A request for a vote is answered unless it is stale or the server has a recent leader; one for a pre-vote even if it is stale. Term 0 has no refusals.")
 	restoresSnapshot = promise("restores-snapshot", "doc.go, MsgSnap; raft.go, raft.restore",
-		"A follower without unapplied changes or an open MsgStorageApply commits a snapshot that names it, and hands its content on unchanged. It ignores other snapshots.")
+		"A follower that has applied its changes commits a snapshot that names it, and hands its content on unchanged. It ignores other snapshots, and may decline to replace its log during a MsgStorageApply.")
 	countsVotes = promise("counts-votes", "doc.go, MsgVoteResp",
 		"A candidacy ends when a quorum has granted its vote or no longer can, and not on other replies of its term.")
 	grantsVotes = promise("grants-votes", "doc.go, MsgVote and MsgPreVote",
@@ -86,23 +86,18 @@ func (s *server) checkNamedLeader(o *observation) {
 	s.require(namedLeader, o.kind != callForget || o.keepsRole(), "ForgetLeader changes the role or the term")
 }
 
-// checkTimer reports a reset to raft-ref's rules, and checks the cases that those leave open.
+// checkTimer reports a reset to raft-ref's rules. Those know neither the library's own calls, nor that
+// a leader times its quorum check and its transfer with the same counter.
 func (s *server) checkTimer(o *observation) {
 	if o.resetsTimer {
 		s.out.ElectionTimer = "reset"
 	}
-	isExempt := o.before.leads() || !o.after.isVoter(s.config.ID)
 	switch {
-	case o.isFromLeader():
-		isRuled := !isExempt && (o.kind == pb.MsgHeartbeat || o.kind == pb.MsgApp && o.grants(pb.MsgAppResp))
-		s.require(electionTimer, o.resetsTimer || isRuled, "the election timer keeps running")
-	case !o.keepsRole():
-		isDue := choose(o.isTick, isExempt, o.after.leads() || o.after.RaftState == raft.StateCandidate)
-		s.require(electionTimer, o.resetsTimer || !isDue, "the election timer keeps running")
-	case o.isTick, o.kind == pb.MsgHup, o.before.transferee != o.after.transferee, o.grants(pb.MsgVoteResp):
-	case isExempt, o.kind < 0, raft.IsResponseMsg(o.kind), o.grants(pb.MsgPreVoteResp):
-		isOfLeader := o.from != raft.None && o.from == o.after.Lead && o.term == o.after.term
-		s.require(electionTimer, !o.resetsTimer || isOfLeader, "the election timer is reset without a cause")
+	case o.isTick && o.before.leads() && !o.after.leads(), o.after.leads() && !o.keepsRole():
+		s.require(electionTimer, o.resetsTimer, "the timer keeps running")
+	case o.isTick, !o.keepsRole(), o.kind == pb.MsgHup, o.before.transferee != o.after.transferee:
+	case o.before.leads(), o.kind < 0, raft.IsLocalMsg(o.kind):
+		s.require(electionTimer, !o.resetsTimer, "the timer is reset without a cause")
 	}
 }
 
@@ -133,10 +128,20 @@ func (s *server) checkSnapshot(o *observation) {
 	index, members := offered.applied, offered.members
 	if !slices.Contains(slices.Concat(members.Voters, members.Outgoing, members.Learners), s.config.ID) {
 		s.require(restoresSnapshot, o.after.first <= max(o.before.first, o.before.applied+1), "snapshot %d does not name the server, and is restored", index)
-	} else if isApplying := s.isAsync && len(s.applyQueue) > 0; !isApplying && !slices.ContainsFunc(s.entriesIn(o.after.applied, o.after.commit), isChange) {
+	} else if !s.declinesForApply(o) && !slices.ContainsFunc(s.entriesIn(o.after.applied, o.after.commit), isChange) {
 		isAcknowledged := o.grants(pb.MsgAppResp) && get(o.lastSent(pb.MsgAppResp, o.from).Index) >= index
 		s.require(restoresSnapshot, o.after.commit >= index && isAcknowledged, "snapshot %d is not committed and acknowledged", index)
 	}
+}
+
+// declinesForApply tells whether a follower has left its log alone, and claimed nothing new, for a
+// snapshot that would have overtaken the entries at its apply thread.
+func (s *server) declinesForApply(o *observation) bool {
+	last := lastIncluded(o.snapshot)
+	wouldReplace := last.Index > o.before.commit && s.termAt(last.Index) != last.Term
+	claims := o.grants(pb.MsgAppResp) && get(o.lastSent(pb.MsgAppResp, o.from).Index) > o.before.commit
+	return s.isAsync && len(s.applyQueue) > 0 && wouldReplace && !claims &&
+		o.after.commit == o.before.commit && o.after.last == o.before.last
 }
 
 func (s *server) checkLeader(o *observation) {
@@ -159,6 +164,7 @@ func (s *server) checkCampaign(o *observation) {
 	isAble := o.before.isVoter(s.config.ID) && raft.IsEmptySnap(s.unstable().snapshot) &&
 		!slices.ContainsFunc(s.entriesIn(o.before.applied, o.before.commit), isChange)
 	hasBegun := len(o.sent) > 0 || o.after.leads()
+	// With two uncommitted changes, the rule MEMBERS-KNOWN-COMMITTED forbids an election.
 	s.require(campaigns, hasBegun || !isAble || s.countChangesAfter(o.before.commit) > 1, "no election begins")
 	s.require(campaigns, !hasBegun || isAble, "an election begins at a server that must not campaign")
 }
@@ -192,11 +198,12 @@ func (s *server) checkVote(o *observation) {
 		lastTerm = s.inMemory().Base().Term
 	}
 	mayIgnore := s.config.CheckQuorum && (s.inContact() || o.after.leads()) && !o.isTransfer
-	isDue := choose(o.term < o.before.term, o.kind == pb.MsgPreVote, !mayIgnore && o.after.term > 0) // a refusal cannot have term 0
+	isUpToDate := o.logTerm > lastTerm || o.logTerm == lastTerm && o.index >= o.after.last
+	canAnswer := isUpToDate || o.after.term > 0 // a refusal has the server's term, and 0 marks a local message
+	isDue := choose(o.term < o.before.term, o.kind == pb.MsgPreVote, !mayIgnore && canAnswer)
 	s.require(answersVotes, !isDue || o.lastSent(reply, o.from) != nil, "%v of server %d gets no answer", o.kind, o.from)
 	isFree := o.term > o.before.term && !mayIgnore ||
 		o.term == o.before.term && o.kind == pb.MsgVote && o.before.Lead == raft.None && (o.before.vote == raft.None || o.before.vote == o.from)
-	isUpToDate := o.logTerm > lastTerm || o.logTerm == lastTerm && o.index >= o.after.last
 	s.require(grantsVotes, !isFree || !isUpToDate || o.grants(reply), "%v of server %d is not granted", o.kind, o.from)
 }
 

@@ -189,7 +189,8 @@ func (f followerStep) transition() (state tracker.StateType, lowest, highest uin
 	switch {
 	case f.rejectsProbe(): // checkReplication compares Next with Match
 		return state, 1, max(min(f.index, f.hint+1), old.Match+1)
-	case f.isAck() && f.index == 0 && f.new.State == state: // it may answer a request of an earlier term
+	case state == tracker.StateProbe && f.isAck() && f.index == 0 && f.new.State == state:
+		// The reply to a request of an earlier term looks the same, so the probe may go on unchanged.
 	case state == tracker.StateProbe && (isNew || f.isAck() && f.index == old.Match && !isBefore36),
 		state == tracker.StateSnapshot && isNew && reconnects:
 		state, next = tracker.StateReplicate, f.index+1

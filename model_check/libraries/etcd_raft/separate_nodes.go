@@ -6,6 +6,7 @@ package main
 
 import (
 	"math"
+	"slices"
 
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -20,7 +21,7 @@ var (
 	bootstrap = promise("bootstrap", "bootstrap.go, RawNode.Bootstrap; node.go, StartNode",
 		"Bootstrap needs peers and an empty Storage, and commits a ConfChangeAddNode for each peer.")
 	electionTick = promise("election-tick", "raft.go, Config.ElectionTick",
-		"An election timeout is at least ElectionTick; a leader's timeout, and a follower's contact, last ElectionTick.")
+		"An election timeout is at least ElectionTick, and is drawn for each election; a leader's timeout, and a follower's contact, last ElectionTick.")
 	tickQuiesced = promise("tick-quiesced", "rawnode.go, RawNode.TickQuiesced",
 		"TickQuiesced advances the clock, and does nothing else.")
 	boundedMemory = promise("bounded-memory", "read_only.go, readOnly; log_unstable.go, unstable; tracker/inflights.go, Inflights",
@@ -202,6 +203,9 @@ func (s *server) checkTicks() {
 	}
 	s.require(electionTick, shortElection <= shortest && longest < patience*shortElection,
 		"the election timeouts are too short or too long")
+	if first := sampleTimeouts([]uint64{1}); first != nil && slices.Min(first[0]) < slices.Max(first[0]) { // or TIMER-VARIES fails
+		s.require(electionTick, shortest < longest, "a node keeps its first election timeout")
+	}
 
 	n = newSeparate(separateConfig(1, 1, 2))
 	if quiesced, exists := any(n).(interface{ TickQuiesced() }); exists { // it is deprecated

@@ -1,5 +1,5 @@
 // This file gives a separate node of etcd's Raft library the data of a later version, as a rolling
-// upgrade or a downgrade does. promises.go reports a broken promise to raft-ref.
+// upgrade or a downgrade does. raft-ref reports a panic as a crash.
 
 package main
 
@@ -8,32 +8,53 @@ import (
 	"raftref/kit"
 )
 
-var unknownFields = declare(Promise{Name: "unknown-fields", Harm: "progress", Source: "raftpb/confstate.go, ConfState.Equivalent",
-	Text: "A node accepts stored and received data with a protobuf field that it does not know."})
-
 // laterField is the encoding of field 1000 with the value 1.
 var laterField = []byte{0xc0, 0x3e, 1}
 
-func (s *server) checkUnknownFields() {
-	accepts := func(what string, use func(separateNode)) {
-		n := newSeparate(separateConfig(1, 1, 2))
-		s.require(unknownFields, !panics(func() { use(n); n.drain() }), "the node panics on %s", what)
-	}
-	m, entry, change, conf := &pb.Message{}, &pb.Entry{}, &pb.ConfChange{}, &pb.ConfState{}
-	for _, err := range []error{unmarshal(laterField, m), unmarshal(laterField, entry), unmarshal(laterField, change), unmarshal(laterField, conf)} {
-		kit.Check(err)
-	}
-	one, two := set[uint64](1), set[uint64](2)
-	accepts("an append", func(n separateNode) {
-		entry.Index, entry.Term = two, one
-		m.Type, m.From, m.Term, m.Index, m.LogTerm, m.Entries = set(pb.MsgApp), two, one, one, one, []pbEntry{pass(entry)}
-		kit.Check(n.Step(pass(m)))
-	})
-	accepts("a change", func(n separateNode) { n.ApplyConfChange(change) })
-	accepts("a stored ConfState", func(separateNode) {
-		config, disk := separateConfig(1), initialImage(nil, Position{Index: 1, Term: 1})
+// laterData has a use of each kind of data with that field. An event makes only one, so that a panic
+// on one kind neither hides the others nor ends many runs.
+var laterData = [...]func(separateNode){
+	func(n separateNode) {
+		m := &pb.Message{}
+		kit.Check(unmarshal(laterField, m))
+		n.receiveEntry(m, &pb.Entry{})
+	},
+	func(n separateNode) {
+		entry := &pb.Entry{}
+		kit.Check(unmarshal(laterField, entry))
+		n.receiveEntry(&pb.Message{}, entry)
+	},
+	func(n separateNode) {
+		change := &pb.ConfChange{}
+		kit.Check(unmarshal(laterField, change))
+		n.ApplyConfChange(change)
+	},
+	func(separateNode) {
+		config, disk, conf := separateConfig(1), initialImage(nil, Position{Index: 1, Term: 1}), &pb.ConfState{}
+		kit.Check(unmarshal(laterField, conf))
 		conf.Voters, disk.snapshot.conf = []uint64{1, 2}, conf
 		config.Storage = disk.load()
 		newSeparate(config)
-	})
+	},
+	func(n separateNode) {
+		single := &pb.ConfChangeSingle{}
+		kit.Check(unmarshal(laterField, single))
+		change := &pb.ConfChangeV2{}
+		change.Changes = append(change.Changes, pass(single))
+		n.ApplyConfChange(change)
+	},
+}
+
+// receiveEntry fills in an append of server 2, and delivers it.
+func (n separateNode) receiveEntry(m *pb.Message, entry *pb.Entry) {
+	one, two := set[uint64](1), set[uint64](2)
+	entry.Index, entry.Term = two, one
+	m.Type, m.From, m.Term, m.Index, m.LogTerm, m.Entries = set(pb.MsgApp), two, one, one, one, []pbEntry{pass(entry)}
+	kit.Check(n.Step(pass(m)))
+}
+
+func useLaterData(_ *server, e Event) {
+	n := newSeparate(separateConfig(1, 1, 2))
+	laterData[e.Argument](n)
+	n.drain()
 }

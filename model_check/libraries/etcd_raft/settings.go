@@ -170,7 +170,7 @@ func (s *settings) declarations(hasPreVote bool) Adapter {
 			a.Reports = append(a.Reports, strings.Fields(reports)...)
 		}
 	}
-	declare(true, "noop", "applied redirect answers election_timer initial_snapshot wide_limits")
+	declare(true, "noop", "applied redirect answers election_timer strict_timer initial_snapshot wide_limits")
 	declare(true, "", "resends_snapshots answers_every_read no_unknown_fetches")
 	declare(s.hasSlowDisk, "", "disk apply_turn")
 	declare(s.hasSlowDisk && !isBefore36, "", "sole_voter_waits")

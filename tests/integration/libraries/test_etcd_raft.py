@@ -168,7 +168,7 @@ def test_the_bugs_show_without_raft_ref(library: str, api: int, fixed: list[str]
     with project(library, tests, api) as tools:
         tools.run("go", "mod", "edit", f"-require={choice.library.package}@v{choice.version}")
         printed = tools.run("go", "test", "-v", f"-skip={'|'.join(fixed)}", "api.go", *tests)
-    assert printed.count("--- PASS") == 19 - len(fixed)
+    assert printed.count("--- PASS") == 20 - len(fixed)
 
 
 def test_the_name_that_a_finding_prints_leads_to_its_option():

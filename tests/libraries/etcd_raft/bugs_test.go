@@ -151,6 +151,27 @@ func TestMemberInALaterTerm(t *testing.T) {
 	wantCommands(t, s3)
 }
 
+// The clock of server 3 runs three times as fast, and its log is outdated. Server 1 is down.
+func TestRefusedCandidateResetsTimer(t *testing.T) {
+	for _, hasPreVote := range []bool{false, true} {
+		n := newNetwork(3, raft.Config{PreVote: hasPreVote})
+		s1, s2, s3 := n.peers[0], n.peers[1], n.peers[2]
+		n.elect(s1, s2, s3)
+		n.propose("new", s1, s2)
+		hasCampaigned := false
+		for range 100 * electionTick {
+			for _, p := range []*peer{s3, s3, s3, s2} {
+				p.Tick()
+				hasCampaigned = hasCampaigned || s2.Status().RaftState != raft.StateFollower
+				n.run(s2, s3)
+			}
+		}
+		if hasLeader := s3.Status().Lead != raft.None; hasCampaigned != hasPreVote || hasLeader && !hasPreVote {
+			t.Errorf("PreVote is %t: server 2 campaigns: %t; a server leads: %t", hasPreVote, hasCampaigned, hasLeader)
+		}
+	}
+}
+
 func TestApplyAfterSnapshot(t *testing.T) {
 	n := newNetwork(3, raft.Config{AsyncStorageWrites: true})
 	s1, s2, s3 := n.peers[0], n.peers[1], n.peers[2]

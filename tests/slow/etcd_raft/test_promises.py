@@ -29,7 +29,6 @@ TIMING = read_edits(NAME, "timing.toml")
 BROKEN_IN_THE_RELEASE = {
     "status-auto-leave",
     "conf-state-not-nil",
-    "unknown-fields",
     "empty-acknowledgement",
     "joint-of-one",
     "leaves-joint",
@@ -39,10 +38,12 @@ LATE_READY = LIBRARIES / "etcd_raft/late-ready.txt"
 OTHER_RUNS = {
     **dict.fromkeys(["calls-cancel", "stopped-node", "tick-returns"], "nil-after-stop"),
     **dict.fromkeys(["ready-ends", "ready-is-stable", "max-committed-size-per-ready"], LATE_READY),
+    "restores-snapshot/while-applying": "apply-after-snapshot",
     "writes-once": LIBRARIES / "etcd_raft/overlapping-writes.txt",
 }
 OPTIONS = {
     "calls-return": {"node": "true"},
+    "answers-votes/in-term-0": {"pre_vote": "true"},
     "one-ready": {"node": "true"},
     "committed-are-stored": {"async_storage_writes": "true"},
     "max-inflight-bytes": {"max_inflight_bytes": "1"},
@@ -105,7 +106,7 @@ def test_each_promise_has_a_mutant():
     adapter = Adapter(command=adapter_command(NAME), servers=1, step_timeout=60)
     with closing(adapter.start()) as cluster:
         declared = {promise.name for promise in cluster.init.promises}
-    assert declared == {*MUTANTS, *BROKEN_IN_THE_RELEASE}
+    assert declared == {name.partition("/")[0] for name in MUTANTS} | BROKEN_IN_THE_RELEASE
 
 
 @pytest.mark.parametrize("promise", MUTANTS)
@@ -114,4 +115,4 @@ def test_a_broken_promise_is_reported(promise, source, monkeypatch):
     run = OTHER_RUNS.get(promise, EVERY_CALL)
     replay = played_on(NAME, run, source, **OPTIONS.get(promise, {})).replay
     labels = {finding.label for finding in promise_findings(replay.run, replay.setup)}
-    assert promise in {label.partition(": ")[2] for label in labels}
+    assert promise.partition("/")[0] in {label.partition(": ")[2] for label in labels}
