@@ -14,9 +14,7 @@ const FROM_LEADER: &[MessageType] = &[MsgAppend, MsgHeartbeat, MsgSnapshot];
 impl Peer {
     pub fn check_elections(&self, done: &Completed) {
         self.check_leader_id(done);
-        if !self.has_timer_rule(done) {
-            self.check_timer(done);
-        }
+        self.check_timer(done);
         self.check_campaign(done);
         self.check_vote_requests(done);
         self.check_vote(done);
@@ -37,33 +35,21 @@ impl Peer {
         require_eq!(LEADER_ID, raft.leader_id, expected, "leader_id of the {:?}", raft.state);
     }
 
-    /// Returns whether raft-ref's rules decide if this call resets the timer.
-    fn has_timer_rule(&self, done: &Completed) -> bool {
-        let Call::Step(message) = done.call else { return false };
-        let answers = |kind, reject| done.sent(kind).is_some_and(|it| it.reject == reject);
-        let is_ruled = match message.msg_type {
-            MsgHeartbeat | MsgRequestVote => true,
-            MsgAppend => !answers(MsgAppendResponse, true),
-            MsgRequestPreVote => !answers(MsgRequestPreVoteResponse, false),
-            _ => false,
-        };
-        is_ruled && !self.leads() && self.node.raft.promotable()
-    }
-
+    /// Checks what raft-ref's timer rules do not know: the library's own calls, and that a leader
+    /// times its quorum check and its transfer with the same counter.
     fn check_timer(&self, done: &Completed) {
         let (raft, before) = (&self.node.raft, &done.before);
+        let is_ruled =
+            matches!(done.call, Call::Step(_) | Call::Propose | Call::Read | Call::Transfer(_));
+        if !self.leads() && (is_ruled || raft.state != before.role) {
+            return;
+        }
         let has_restarted = raft.election_elapsed < before.elapsed;
-        let starts_transfer = raft.lead_transferee.is_some_and(|id| before.transferee != Some(id));
-        let must_restart = done.received(FROM_LEADER).is_some() && !self.leads()
-            || raft.vote != before.vote && raft.vote != INVALID_ID
-            || raft.state != before.role && self.leads()
-            || raft.term != before.term && raft.state == Candidate
+        let must_restart = raft.state != before.role
             || done.call == Call::Tick && self.leads() && before.elapsed + 1 >= ELECTION_TICKS
-            || starts_transfer;
-        let may_restart = (raft.term, raft.state) != (before.term, before.role)
-            || matches!(done.call, Call::Tick | Call::Campaign)
-            || matches!(done.call, Call::Step(message) if message.from == raft.leader_id)
-            || done.sent(MsgRequestVoteResponse).is_some_and(|answer| !answer.reject);
+            || raft.lead_transferee.is_some_and(|id| before.transferee != Some(id));
+        let may_restart =
+            raft.term != before.term || matches!(done.call, Call::Tick | Call::Campaign);
         require!(TIMER_RESET, has_restarted || !must_restart, "the timer keeps running");
         require!(TIMER_RESET, !has_restarted || must_restart || may_restart, "the timer restarts");
     }

@@ -9,6 +9,14 @@ use raft::eraftpb::MessageType::*;
 
 impl Peer {
     pub fn check_messages(&self, done: &Completed) {
+        for message in done.made {
+            require!(
+                OUTBOUND,
+                message.to != self.node.raft.id,
+                "{:?} is for the server itself",
+                message.msg_type
+            );
+        }
         self.check_outdated_request(done);
         if !self.leads() {
             self.check_answered(done);

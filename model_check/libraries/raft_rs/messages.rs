@@ -34,9 +34,9 @@ pub fn decode(payload: &str) -> Option<(u64, Message)> {
     Some((round.parse().ok()?, Message::parse_from_bytes(&from_hex(hex)?).ok()?))
 }
 
-/// Returns the messages, sorted by receiver.
+/// Returns the messages for other servers, sorted by receiver. `check_messages` reports the rest.
 pub fn by_receiver(messages: impl Iterator<Item = protocol::Message>) -> Vec<protocol::Message> {
-    let mut messages = Vec::from_iter(messages);
+    let mut messages = Vec::from_iter(messages.filter(|m| m.to != m.from));
     messages.sort_by_key(|m| m.to); // the library iterates over a hash map
     messages
 }

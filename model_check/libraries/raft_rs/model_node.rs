@@ -95,7 +95,6 @@ fn check_election_timer(node: &mut RawNode<Store>, config: &Config) {
     let range = timeouts(config);
     let is_within = range.contains(&lowest) && range.contains(&highest);
     require!(ELECTION_TIMER, is_within, "a timeout is outside {range:?}");
-    require!(ELECTION_TIMER, lowest < highest || range.len() == 1, "timeouts are not random");
     for timeout in [lowest, highest].into_iter().filter(|_| is_within) {
         node.raft.set_randomized_election_timeout(timeout);
         let ticks = ticks_until(node, |raft| !raft.msgs.is_empty());
@@ -103,8 +102,23 @@ fn check_election_timer(node: &mut RawNode<Store>, config: &Config) {
     }
 }
 
+/// Returns the election timeouts of new nodes, until two differ or the protocol has enough. Returns
+/// `None` if the library starts no node, which a run then shows.
+pub fn sample_timeouts(id: u64) -> Option<Vec<u64>> {
+    let draw =
+        || try_node(&Config::new(id), id).ok().map(|it| it.raft.randomized_election_timeout());
+    let mut samples = Vec::new();
+    while samples.len() < 20 && samples.first() == samples.last() {
+        samples.push(std::panic::catch_unwind(draw).ok()?? as u64);
+    }
+    Some(samples)
+}
+
 /// Checks that a new follower or candidate draws its timeout again, which ends split votes.
 fn check_new_timeouts() {
+    if sample_timeouts(1).is_some_and(|first| first.first() == first.last()) {
+        return; // TIMER-VARIES reports a fixed timeout
+    }
     let changes: [fn(&mut Raft<Store>); 2] =
         [|raft| raft.become_follower(raft.term, 2), |raft| raft.become_candidate()];
     for change in changes {

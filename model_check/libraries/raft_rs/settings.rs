@@ -144,7 +144,7 @@ impl Settings {
     pub fn about(&self) -> About {
         let mut features = vec!["noop"];
         let mut reports = vec!["applied", "redirect", "answers", "initial_snapshot", "wide_limits"];
-        reports.push("election_timer");
+        reports.extend(["election_timer", "strict_timer"]);
         reports.extend(["resends_snapshots", "answers_every_read", "no_unknown_fetches"]);
         for (_, more_features, more_reports) in SWITCHES.iter().filter(|(name, ..)| self.has(name))
         {
@@ -159,11 +159,13 @@ impl Settings {
         if self.application.split_writes && self.servers().any(|id| self.is_asynchronous(id)) {
             reports.push("split_writes");
         }
+        let timeouts: Option<_> = self.servers().map(crate::model_node::sample_timeouts).collect();
         About {
             name: "raft-rs",
             features,
             reports,
             harmless_kinds: vec![FORWARDED_COMMAND, FORWARDED_TRANSFER],
+            election_timeouts: timeouts.unwrap_or_default(),
             events: events::declared(self),
             promises: promises::ALL.into(),
             ..About::default()

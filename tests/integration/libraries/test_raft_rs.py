@@ -91,7 +91,7 @@ def test_a_commit_by_pre_vote_is_a_tolerated_departure() -> None:
 def test_the_bugs_show_without_raft_ref() -> None:
     with project("raft-rs", {"tests/bugs.rs": FILES / "bugs.rs"}) as cargo:
         (cargo.work / "adapter/adapter.rs").write_text("fn main() {}")  # or Cargo compiles it, too
-        assert "15 passed" in cargo.run("cargo", "test", "--release", "--test=bugs")
+        assert "16 passed" in cargo.run("cargo", "test", "--release", "--test=bugs")
 
 
 def test_the_self_test_notices_a_repeat_that_skips_its_events() -> None:

@@ -382,3 +382,17 @@ fn a_server_with_entries_but_no_term_panics_on_a_pre_vote() {
     cluster.crash_before_hard_state(3);
     cluster.node(3).step(late_request).unwrap();
 }
+
+#[test]
+fn a_refused_candidate_with_a_fast_clock_keeps_a_voter_from_campaigning() {
+    let mut cluster = Cluster::new(&[1, 2, 3], &[]);
+    cluster.elect(1, &[1, 2, 3]);
+    cluster.write(1, &[1, 2]);
+    for id in [3, 3, 3, 2].repeat(100 * Config::default().election_tick) {
+        cluster.node(id).tick();
+        assert_eq!(cluster.node(2).raft.state, raft::StateRole::Follower);
+        cluster.settle(&[2, 3]);
+    }
+    let voter = &cluster.node(2).raft;
+    assert!(voter.term > 100 && voter.leader_id == raft::INVALID_ID);
+}
