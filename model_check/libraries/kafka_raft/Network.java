@@ -169,7 +169,7 @@ final class Network extends Api.Channel {
   }
 
   private void emit(Outgoing message, Messages.View view) {
-    String payload = message.packet.encode();
+    String payload = message.packet.encodable(host.settings.bareErrors).encode();
     if (view.kind().startsWith("AppendEntries")) {
       view.fields().put("name", Messages.ownKind(message.packet.data()));
     }

@@ -28,10 +28,6 @@ record Packet(boolean isRequest, int correlationId, ApiMessage data) {
 
   String encode() {
     if (data instanceof FetchSnapshotResponseData response && !response.topics().isEmpty()) {
-      if (Responses.part(response).unalignedRecords() == null) {
-        Promise.ENCODABLE.check(false, "a FetchSnapshot response has null as its records");
-        return failure(Errors.UNKNOWN_SERVER_ERROR).encode(); // as Kafka's server does
-      }
       alignRecords(Responses.part(response));
     }
     var cache = new ObjectSerializationCache();
@@ -47,6 +43,16 @@ record Packet(boolean isRequest, int correlationId, ApiMessage data) {
     if (part.unalignedRecords() instanceof UnalignedMemoryRecords chunk) {
       part.setUnalignedRecords(MemoryRecords.readableRecords(chunk.buffer()));
     }
+  }
+
+  /** Returns this packet, or what is sent in its place if it cannot be encoded. */
+  Packet encodable(boolean sendsBareError) {
+    if (!(data instanceof FetchSnapshotResponseData response) || response.topics().isEmpty()
+        || Responses.part(response).unalignedRecords() != null) return this;
+    Promise.ENCODABLE.check(false, "a FetchSnapshot response has null as its records");
+    if (sendsBareError) return failure(Errors.UNKNOWN_SERVER_ERROR);
+    Responses.part(response).setUnalignedRecords(MemoryRecords.EMPTY);
+    return this;
   }
 
   /** Returns a response to the same call that has nothing but this error. */

@@ -17,7 +17,7 @@ final class Settings extends Options {
   private static final int MEBIBYTE = 1 << 20;
 
   final boolean isDynamic, membership, snapshots, slowDisk, splitWrites, slowListener;
-  final boolean hasBrokers, failingConnections, slowPolls;
+  final boolean hasBrokers, failingConnections, slowPolls, bareErrors;
   private final boolean staleBootstrap;
   final VoterSet initialVoters;
   final Map<Integer, InetSocketAddress> staticVoters = new TreeMap<>();
@@ -41,6 +41,10 @@ final class Settings extends Options {
     slowPolls = choice("slow_polls", 4, "each poll outlasts the backoff after a failed request");
     staleBootstrap =
         choice("stale_bootstrap", 4, "a dead address replaces a server's own bootstrap address");
+    // Off by default, since runs that were saved without this setting deliver the intended error.
+    bareErrors = common(setting("bare_errors", false).draw(true, true, true, false)
+        .about("as in Kafka, UNKNOWN_SERVER_ERROR replaces a response that cannot be encoded"),
+        Options::parseFlag);
     if (!membership && cluster.voters().size() < cluster.nodes().size()) {
       throw refusal("observers need the options kraft_version=1 and membership=true");
     }
