@@ -117,6 +117,9 @@ impl SharedHost {
         self.attempt(Operation::InstallSnapshot)?;
         if self.get().machine.has_started {
             let is_durable = self.get().settings.durable != Durable::Snapshot;
+            if is_durable && self.get().settings.split_installs {
+                self.write(|stored| stored.machine = Some(meta.clone())).await;
+            }
             self.write(|stored| {
                 stored.snapshot = Some(meta.clone());
                 stored.machine = is_durable.then(|| meta.clone());

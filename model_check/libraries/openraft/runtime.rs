@@ -39,6 +39,8 @@ struct Scheduler {
 thread_local! {
     /// The scheduler of the running server. The functions of `AsyncRuntime` have no `self`.
     static CURRENT: RefCell<Option<Rc<Scheduler>>> = const { RefCell::new(None) };
+    /// The seed of each random generator. It is 0 in all runs.
+    pub static SEED: Cell<u64> = const { Cell::new(0) };
 }
 
 fn current() -> Rc<Scheduler> {
@@ -199,7 +201,7 @@ macro_rules! shared_items {
         }
 
         fn thread_rng() -> Self::ThreadLocalRng {
-            rand::SeedableRng::seed_from_u64(0)
+            rand::SeedableRng::seed_from_u64(runtime::SEED.get())
         }
     };
 }

@@ -5,6 +5,7 @@
 use crate::machine::SNAPSHOT_BYTES;
 use crate::network::Transport;
 use crate::protocol::{About, Id, Init, PerServer, Setting};
+use crate::timers::sample_timeouts;
 use crate::types::{nodes, Membership, Terms};
 use crate::{api, events, promises};
 use openraft::Config;
@@ -47,6 +48,7 @@ pub struct Settings {
     reads: bool,
     pub slow_disk: bool,
     pub split_writes: bool,
+    pub split_installs: bool,
     pub apply_thread: bool,
     pub save_committed: bool,
     pub durable: Durable,
@@ -78,6 +80,10 @@ impl Settings {
         Ok(Self {
             slow_disk: switch(usual("slow_disk", "a server may crash between two writes"))?,
             split_writes: switch(split_writes)?,
+            split_installs: switch(
+                Setting::new("split_installs", false)
+                    .about("install_snapshot stores the state machine, and then the snapshot"),
+            )?,
             apply_thread: switch(usual("apply_thread", "the state machine's task lags"))?,
             slow_snapshots: switch(rare("slow_snapshots", "build_snapshot takes time"))?,
             transport: Transport {
@@ -108,6 +114,7 @@ impl Settings {
     pub fn about(&self) -> About {
         let mut about = About {
             name: "openraft",
+            election_timeouts: self.configs.iter().map(|it| sample_timeouts(it)).collect(),
             events: events::declared(self),
             promises: promises::ALL.into(),
             ..About::default()

@@ -4,9 +4,22 @@
 use crate::fingerprint::Activity;
 use crate::network::Failure;
 use crate::protocol::{Event, Id};
-use crate::runtime::LONG_TIME;
+use crate::runtime::{LONG_TIME, SEED};
 use crate::{api, Node};
+use openraft::{Config, RaftTypeConfig};
 use std::time::Duration;
+
+/// Returns the election timeouts that openraft draws from different seeds.
+pub fn sample_timeouts(config: &Config) -> Vec<u64> {
+    let draw = |seed| {
+        let usual = SEED.replace(seed);
+        let timeout =
+            config.new_rand_election_timeout::<<api::Types as RaftTypeConfig>::AsyncRuntime>();
+        SEED.set(usual);
+        timeout
+    };
+    (0..20).map(draw).collect()
+}
 
 impl Node {
     /// Lets time pass, in which all open RPCs time out. Returns how that may affect openraft's
