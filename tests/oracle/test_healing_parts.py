@@ -144,6 +144,15 @@ LOST, OLD = exemptions.LOST_SNAPSHOT, exemptions.OLD_SNAPSHOT
         ({"snapshot": {"term": 2}}, None),
         ({"snapshot": {"members": configuration(1, 3).members}}, OLD),
         ({"snapshot": {"members": configuration(1, 2).members}}, LOST),
+        (
+            {
+                "snapshot": {"members": configuration(1, 3).members},
+                "leader": server(role=LEADER, log=LED.log.entries * 2),
+                "follower": compacted(HOLDER, 1),
+                "servers": {"resends_snapshots": True},
+            },
+            None,
+        ),
         ({"is_known": False}, LOST),
         ({"is_known": False, "fate": delivery_of}, None),
         ({"is_known": False, "leader": LED}, None),

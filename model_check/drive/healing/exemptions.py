@@ -135,7 +135,9 @@ def _awaited_snapshot(
     is_answered = acknowledged(later, leader, term).get(node, 0) >= snapshot.last_included_index
     if snapshot.term != term or is_answered:
         return None
-    if snapshot.members is not None and node not in snapshot.members.servers:
+    # Some libraries refuse a snapshot that does not name its receiver. Others install it.
+    is_installed = cluster.state(node).log.snapshot_index == snapshot.last_included_index
+    if snapshot.members is not None and node not in snapshot.members.servers and not is_installed:
         # A leader that knows of the failure, and has a snapshot with the member, lacks nothing.
         stored = log.members_at(log.snapshot_index)
         is_replaced = log.snapshot_index > snapshot.last_included_index

@@ -18,7 +18,7 @@ Raft may be stuck too, such as a missing quorum; the phase is then *undecided* i
 
 from __future__ import annotations
 
-from collections import defaultdict, deque
+from collections import Counter, defaultdict, deque
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from functools import partial
@@ -42,6 +42,7 @@ from raft_ref import (
     NodeId,
     NodeState,
     QuorumCheck,
+    Receive,
     RequestTimeout,
     TransferTimeout,
 )
@@ -136,6 +137,9 @@ class PhaseHealer(Generic[MessageT]):
         not say so. A learner starts no election, so even a correct Raft may leave it behind."""
         self._compactions: set[tuple[NodeId, Compact]] = set()
         """The snapshots that leaders were asked to take for a new member."""
+        self._circling: set[Receive] = set()
+        """The arrivals that kept recurring until an exchange was cut off, since the last progress.
+        They mark a loop even if payloads and fingerprints have a counter, and never repeat."""
         self._retries_often = False
         """Whether each period begins with `PhaseTimers.retries`."""
         self._fires_uncertain = False
@@ -369,6 +373,8 @@ class PhaseHealer(Generic[MessageT]):
                 self._is_endless = True
                 raise GoalMissed(UnmetGoal("log-grows", LOGS_GROW))
             self._periods_left, self._is_endless = self._periods_left - 1, True
+            counts = Counter(exemptions.arrived(run.moves[start:]))
+            self._circling.update(Receive(it) for it in counts if counts[it] >= LONGEST_CIRCLE)
             self._lose([sent for sent in run.pending if self._linked.issuperset(sent.link)])
         elif run.network != "fifo":
             run.links.discard(
@@ -398,7 +404,7 @@ class PhaseHealer(Generic[MessageT]):
         if sent_message is not None and len(run.moves) - start > 8 * len(run.states):
             states = met[sent_message.message]
             states.append(run.states[move.node - 1])
-            if states.count(states[-1]) > 2:
+            if states.count(states[-1]) > 2 or sent_message.arrival in self._circling:
                 self._is_endless = True
                 self._lose([sent_message])
                 return
@@ -433,5 +439,6 @@ class PhaseHealer(Generic[MessageT]):
         """Start the time limit again, after progress or for another attempt to end a stall."""
         self._periods_left, self._last_progress = self._limits.periods, len(self._run.moves)
         self._period_ends.clear()
+        self._circling.clear()
         if self._last_progress - self._begins > self._most_steps:
             raise _End(exemptions.STILL_CATCHING_UP)
