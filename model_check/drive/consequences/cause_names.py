@@ -25,8 +25,9 @@ The examples below have these three causes. The number in a name is the position
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable
+from dataclasses import replace
 
-from model_check.findings.conditions import unusual
+from model_check.findings.conditions import AFTER, unusual
 from model_check.findings.signature import Signature, widest
 from model_check.findings.stall import PROGRESS
 from spec.rules import RULES_BY_ID
@@ -53,7 +54,20 @@ class CauseNames:
     that breaks a rule has the rule's id, and a further cause adds a number."""
 
     def __init__(self, signatures: Iterable[Signature]) -> None:
-        self._causes = widest([signature.of_cause for signature in signatures])
+        found = [*signatures]
+        self._ordinary_rules = {each.violates for each in found if not unusual(each.needs)}
+        """The rules that are broken even without an unusual condition."""
+        self._causes = widest([self._without_chance(each).of_cause for each in found])
+
+    def _without_chance(self, signature: Signature) -> Signature:
+        """Return ``signature`` without its unusual conditions, if it follows a breach of a related
+        rule that needs none. They would tie that rule's bug to a bug which does need them."""
+        follows_ordinary = any(
+            AFTER + rule in signature.needs and _group(rule) == _group(signature.violates)
+            for rule in self._ordinary_rules
+        )
+        needs = signature.needs - unusual(signature.needs)
+        return replace(signature, needs=needs) if follows_ordinary else signature
 
     def add(self, signature: Signature) -> None:
         """Record a later finding. It is a further cause of a known rule if no cause of that rule
@@ -62,6 +76,7 @@ class CauseNames:
         For example, READ-INDEX with only a transfer adds no cause: like cause 0, it has no unusual
         condition. READ-INDEX with a leader without a vote, which is unusual, becomes cause 3.
         """
+        signature = self._without_chance(signature)
         same_rule = self._alike(signature)
         rare = unusual(signature.needs)
         if (same_rule or signature.violates == PROGRESS) and not any(
@@ -76,7 +91,7 @@ class CauseNames:
         For example, READ-INDEX with a restart gets the name of cause 0. With a duplicated ReadIndex
         instead, it gets the names of causes 1 and 2. A name may be repeated.
         """
-        name, needs = signature.violates, signature.needs
+        name, needs = signature.violates, self._without_chance(signature).needs
         same_rule = self._alike(signature)
         # Take the first cause whose conditions the run all has; otherwise the cause of this rule of
         # whose conditions it lacks the fewest.
