@@ -59,6 +59,8 @@ from spec.rules import RULES_BY_ID
 
 STEPS: Mapping[Depth, int] = {"quick": 10_000, "standard": 30_000, "deep": 300_000}
 """The number of steps of one search for consequences, by the ``--depth`` of the check."""
+BRIEF_STEPS = 1_000
+"""The same at ``quick`` in a unit test that fails whatever the consequences are."""
 MOST_SEARCHES = 4
 """The number of causes that get a full search. More causes share the same total of steps: at
 ``quick``, eight causes get 5,000 steps each."""
@@ -91,7 +93,7 @@ def with_costs(
     """
     if not result.rung_findings:
         return result
-    analysis = _ConsequenceAnalysis(result, deadline, workers, withheld)
+    analysis = _ConsequenceAnalysis(result, deadline, workers, withheld, fail_on)
     try:
         with enforced(deadline), deadline.phase("looking for consequences"):
             # The rungs report each violated property once, so an old finding may have hidden a new
@@ -120,9 +122,12 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
         deadline: Deadline,
         workers: Workers | None,
         withheld: frozenset[str],
+        fail_on: FailOn,
     ) -> None:
         self._subject: Subject[CounterexampleT] = result.subject
-        self._most_steps = STEPS[result.depth]
+        has_failed = fail_on == "any" and not (self._subject.baseline or self._subject.base)
+        self._is_brief = self._subject.is_unit_test and result.depth == "quick" and has_failed
+        self._most_steps = BRIEF_STEPS if self._is_brief else STEPS[result.depth]
         self._deadline, self._withheld = deadline, withheld
         self._groups = FindingGroups(result)
         self._speculation = SpeculativeSearches(result.subject, workers, deadline)
@@ -401,13 +406,15 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
             raise
         finally:
             for name in sorted(waiting, key=rank):
-                if name == TWO_LEADERS or not has_consequence:
+                if (name == TWO_LEADERS and not self._is_brief) or not has_consequence:
                     has_consequence |= self._add_finding(waiting[name], searched_names)
 
     def _add_finding(self, run: Run[Any], searched_names: frozenset[str]) -> bool:
         """Shorten and confirm ``run``, and add its finding unless it is accepted. Return whether
         it was added and is blamed on no other cause than ``searched_names``."""
-        finding = self._subject.shortened_finding(run, self._deadline, self._subject.confirmed)
+        finding = self._subject.shortened_finding(
+            run, self._deadline, self._subject.confirmed, is_hasty=self._is_brief
+        )
         if self._subject.accepts(finding := self._subject.with_signatures(finding)):
             return False
         if self._subject.is_accepted_harm(finding, self._deadline):

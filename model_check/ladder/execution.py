@@ -112,7 +112,7 @@ def run_plan(
 
 def _may_stop_early(so_far: PlanResult[CounterexampleT]) -> bool:
     """Whether a finding may risk data, or enough rungs have followed a harmless finding."""
-    if so_far.subject.stops_at_harmless:
+    if so_far.subject.is_unit_test:
         return bool(so_far.rung_findings)
     since = itertools.dropwhile(lambda result: not result.findings, so_far.results)
     rungs = [result.rung for result in since if result.rung.steps]

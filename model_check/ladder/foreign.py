@@ -103,7 +103,7 @@ class ForeignSubject(Subject[Finding]):
         self.features = self.given.features.union([ASYNC_DISK] if self._has_disk else [])
         self.simulates = can_simulate(self.init, self.given.space)
         self.fixed_servers = self.init.fixed_servers
-        self.stops_at_harmless = CLASS_ADAPTER in self.given.adapter.command  # in a unit test
+        self.is_unit_test = CLASS_ADAPTER in self.given.adapter.command
         if NO_MESSAGE in self.tested.shortfalls:
             self.why_unsearchable = (
                 f"nothing was searched, since in the self-test {NO_MESSAGE}, and its reply must "

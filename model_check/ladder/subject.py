@@ -73,8 +73,9 @@ class Subject(ABC, Generic[CounterexampleT]):
     """Whether its adapter takes random runs by itself; see `model_check.oracle.simulation`."""
     fixed_servers: int | None = None
     """The only number of servers with which it may be started; None for any."""
-    stops_at_harmless: bool = False
-    """Whether ``stop_at_first`` also ends the check at once at a finding that risks no data."""
+    is_unit_test: bool = False
+    """Whether a failure should come soon: ``stop_at_first`` also ends the check at a finding that
+    risks no data, and ``quick`` searches only briefly for consequences."""
     why_unsearchable: str | None = None
     """The reason why no search could test it, if that is known beforehand."""
     network: NetworkName = "replayable"
@@ -332,7 +333,7 @@ class Subject(ABC, Generic[CounterexampleT]):
                     findings += new
                     known = known.union(*(finding.labels for finding in last.findings))
                     final = (finding for finding in new if not finding.may_precede_worse)
-                    ending = new if self.stops_at_harmless else final
+                    ending = new if self.is_unit_test else final
                     is_found = stop_at_first and not all(map(self.accepts, ending))
                     if is_found or last.has_gone_on or not new:
                         break

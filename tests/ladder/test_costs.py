@@ -295,6 +295,19 @@ def test_the_skipped_search_of_a_known_bug_does_not_say_that_there_is_no_consequ
     assert brief.steps == 0 < full.steps
 
 
+def test_a_unit_test_searches_briefly_only_if_it_fails_anyway(steps, monkeypatch):
+    steps(5)
+    monkeypatch.setattr(costs, "BRIEF_STEPS", 2)
+    found = first_finding("commit-by-half", 500)
+
+    def searched(depth="quick", **options):
+        return with_costs(replace(found, depth=depth), Deadline(), **options).costs[0].steps
+
+    usual = searched()
+    found.subject.is_unit_test = True
+    assert searched() < usual == searched("standard") == searched(fail_on="safety")
+
+
 def test_causes_with_one_confirmed_name_are_listed_once():
     def merged(*causes, is_confirmed=True):
         known = (KnownMatch("amnesia", "bug", is_confirmed),)
