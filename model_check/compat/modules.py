@@ -670,4 +670,10 @@ MOVED: dict[str, Homes] = {
     "model_check.wiretap.threaded.runs": (
         "model_check.wiretap.threaded.runs: judged_run=run_and_check"
     ),
+    # --- after ed56409 ---
+    "model_check.oracle.adapter.observed": (
+        "model_check.oracle.adapter.reported_state: observed_state",
+        "model_check.oracle.adapter.reported_outputs: reported_outputs lost_reads "
+        "require_begun_rounds",
+    ),
 }

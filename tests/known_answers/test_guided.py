@@ -14,7 +14,7 @@ from model_check.drive.run import Run
 from model_check.drive.shorten import shortened
 from model_check.drive.situation_observer import SituationObserver
 from model_check.kernel.interning import Numbering
-from model_check.oracle.adapter import observed
+from model_check.oracle.adapter import reported_state
 from model_check.oracle.describe import describe_action
 from model_check.oracle.guided.adapter import AdapterServers
 from model_check.oracle.guided.confirmation import confirmed
@@ -113,7 +113,7 @@ def test_a_search_on_an_adapter(words, shortcuts, known, conversations):
 
 def test_a_search_does_not_depend_on_what_is_cached(conversations, monkeypatch):
     for size in (1 << 22, 0):
-        monkeypatch.setattr(observed, "_STATES", BoundedCache(most=size))
+        monkeypatch.setattr(reported_state, "_STATES", BoundedCache(most=size))
         with closing(AdapterServers(setup_of("prevote"))) as servers:
             assert search.GuidedSearch(servers, "0").violating_run(200) is None
     assert conversations[0].requests == conversations[1].requests

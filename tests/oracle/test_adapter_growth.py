@@ -11,9 +11,10 @@ import pytest
 from msgspec import UNSET, UnsetType
 
 from model_check.cli.main import run
-from model_check.oracle.adapter.observed import ForeignEvent, ObservedState, observed_state
+from model_check.oracle.adapter.observed import ForeignEvent, ObservedState
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.replies import InitialState, InitOk
+from model_check.oracle.adapter.reported_state import observed_state
 from model_check.oracle.adapter.states import StatePart
 from model_check.oracle.foreign.servers import ForeignServers
 from model_check.oracle.learn.table import Table

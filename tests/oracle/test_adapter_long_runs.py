@@ -11,8 +11,10 @@ from hypothesis import strategies as st
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.core import COMMAND
 from model_check.oracle.adapter.declarations import BASIC_NAMES
-from model_check.oracle.adapter.observed import Arrival, ObservedState, lost_reads, observed_state
+from model_check.oracle.adapter.observed import Arrival, ObservedState
 from model_check.oracle.adapter.replies import RepeatOk
+from model_check.oracle.adapter.reported_outputs import lost_reads
+from model_check.oracle.adapter.reported_state import observed_state
 from model_check.oracle.adapter.step_failure import StepFailed
 from model_check.oracle.foreign.reader import StepReader
 from model_check.oracle.wire.decoding import AdapterProtocolError

@@ -15,9 +15,10 @@ from jsonschema import Draft202012Validator
 from msgspec import structs
 
 from model_check.oracle.adapter.declarations import BASIC_NAMES
-from model_check.oracle.adapter.observed import foreign_message, observed_state
+from model_check.oracle.adapter.observed import foreign_message
 from model_check.oracle.adapter.process import AdapterFailed, AdapterProcess
 from model_check.oracle.adapter.replies import DeliverOk, ErrorReply, ImpossibleReply
+from model_check.oracle.adapter.reported_state import observed_state
 from model_check.oracle.adapter.requests import (
     DeliverRequest,
     ResetRequest,

@@ -14,13 +14,7 @@ from pathlib import Path
 from msgspec import UNSET, structs
 
 from model_check.oracle.adapter.declarations import INITIAL_SNAPSHOT, REPEAT, WIDE_LIMITS
-from model_check.oracle.adapter.observed import (
-    Arrival,
-    ForeignEvent,
-    foreign_message,
-    observed_state,
-    reported_outputs,
-)
+from model_check.oracle.adapter.observed import Arrival, ForeignEvent, foreign_message
 from model_check.oracle.adapter.old_start import (
     AgeRefused,
     campaigns_at_once,
@@ -43,6 +37,8 @@ from model_check.oracle.adapter.replies import (
     SimulateOk,
     WideInitOk,
 )
+from model_check.oracle.adapter.reported_outputs import reported_outputs
+from model_check.oracle.adapter.reported_state import observed_state
 from model_check.oracle.adapter.requests import (
     PROTOCOL_VERSION,
     CrashRequest,

@@ -17,13 +17,15 @@ from model_check.oracle.adapter.observed import (
     ForeignOutcome,
     ObservedState,
     foreign_message,
+)
+from model_check.oracle.adapter.replies import EventReply, InitOk
+from model_check.oracle.adapter.reported_outputs import (
     late_messages,
-    observed_state,
     reported_continuation,
     reported_outputs,
     reported_timer,
 )
-from model_check.oracle.adapter.replies import EventReply, InitOk
+from model_check.oracle.adapter.reported_state import observed_state
 from model_check.oracle.adapter.settings import ChosenSettings, RunSettings
 from model_check.oracle.describe import describe_log
 from model_check.oracle.foreign.step import ForeignStep, monitored_step, outcome_of

@@ -19,11 +19,10 @@ from model_check.oracle.adapter.observed import (
     as_core_output,
     handled_event,
     leaving,
-    lost_reads,
     observed_event,
-    require_begun_rounds,
 )
 from model_check.oracle.adapter.process import AdapterFailed
+from model_check.oracle.adapter.reported_outputs import lost_reads, require_begun_rounds
 from model_check.oracle.adapter.timers import TIMER_OUTPUTS, TimerEffect, timer_effect
 from model_check.oracle.wire.decoding import AdapterProtocolError
 from model_check.oracle.wire.messages import ForeignMessage, understood
