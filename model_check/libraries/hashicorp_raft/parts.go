@@ -4,6 +4,7 @@
 //	parts_transports.go  NetworkTransport and InmemTransport; streams.go has the connections
 //	parts_stores.go      the snapshot stores, and the files of peers
 //	parts_starts.go      a server's start and end, also after a crash in an offline call
+//	parts_calls.go       the calls of a server that stays in one role
 //	parts_peers.go       a server whose peer is scripted, or has another protocol version
 
 package main
@@ -47,6 +48,8 @@ func (c *cluster) checkParts() {
 		{shutdownWaits, "Shutdown", checkSecondShutdown},
 		{shutdownWaits, "Shutdown", checkIdleShutdown},
 		{validChanges, "Raft", checkOddChanges},
+		{futuresEnd, "Raft", checkCallsEnd},
+		{failsGracefully, "Raft", checkFailedCalls},
 		{mixedVersions, "Raft", checkMixedVersions},
 		{pacesReplication, "Raft", checkPace},
 		{leaderLease, "Raft", checkContact},

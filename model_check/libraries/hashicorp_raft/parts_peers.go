@@ -53,6 +53,11 @@ func isHeartbeat(request *raft.AppendEntriesRequest) bool {
 // leaderOfScript returns a leader, and the script of its peer "b", which at first accepts everything.
 // Unless it votes, the leader does not depend on that peer.
 func (p partCheck) leaderOfScript(votes bool) (*loneServer, *script) {
+	return p.leaderOfPeer(votes, func(raft.RPC) {})
+}
+
+// leaderOfPeer is leaderOfScript with a handler for the peer's TimeoutNow.
+func (p partCheck) leaderOfPeer(votes bool, onTimeoutNow func(raft.RPC)) (*loneServer, *script) {
 	s, layers, answer := p.newServer("a"), streamLayers{}, script(accept)
 	s.config.CommitTimeout, s.config.MaxAppendEntries = time.Second/4, 4
 	s.link, _ = layers.listen("a", raft.NetworkTransportConfig{MaxPool: 2})
@@ -60,7 +65,10 @@ func (p partCheck) leaderOfScript(votes bool) (*loneServer, *script) {
 	go func() {
 		for rpc := range peer.Consumer() {
 			Loop("a script")
-			if request, isAppend := rpc.Command.(*raft.AppendEntriesRequest); isAppend {
+			switch request := rpc.Command.(type) {
+			case *raft.TimeoutNowRequest:
+				onTimeoutNow(rpc)
+			case *raft.AppendEntriesRequest:
 				if response, err := answer(request); response != nil {
 					rpc.Respond(response, err)
 				}

@@ -142,6 +142,8 @@ var (
 		"NewRaft restores all stored state, or returns an error."}
 	starts = promise{"starts", "progress", "api.go, NewRaft, BootstrapCluster and GetConfiguration",
 		"NewRaft returns a running server, and a bootstrapped sole voter comes to lead."}
+	failsGracefully = promise{"fails-gracefully", "progress", "api.go, Raft.LeadershipTransfer and Raft.Apply; section 3.10 of the dissertation",
+		"A leader takes writes and membership changes again after a call has failed."}
 	mixedVersions = promise{"mixed-versions", "progress", "config.go, ProtocolVersion and SnapshotVersion",
 		"Servers of neighbouring protocol versions work together, also with snapshots of version 0."}
 	pacesReplication = promise{"paces-replication", "minor", "commands.go, AppendEntriesResponse; replication.go, followerReplication",
