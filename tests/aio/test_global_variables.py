@@ -20,8 +20,8 @@ class Mine(Lines):
         settings.me, node = self.id, node or self.node
         await super().listen(host, port)
 
-    async def request(self, peer, method, request):
-        SENT["to"].append(peer)
+    async def request(self, peer, method, request, sent=SENT):
+        sent["to"].append(peer)
         seen = f"{next(CALLS)} {ALIAS['to']} {Mine.starts} {settings.me} {node.me}"
         async with LOCK:
             return await super().request(peer, method, request | {"seen": seen})

@@ -28,6 +28,9 @@ _BOUND_TO_A_LOOP = asyncio.Lock, asyncio.Event, asyncio.Queue, asyncio.Semaphore
 _DEEPEST = 8
 _owners: dict[int, Any] = {}
 _initial: dict[_Place, Any] = {}
+_originals: dict[_Place, Any] = {}
+"""The dicts and lists among the variables. Only their contents are exchanged, since a default
+argument or a closure may refer to them."""
 _imported = 0
 
 
@@ -40,9 +43,14 @@ class Variables:
     def __init__(self) -> None:
         copies: dict[int, Any] = {}
         self._values = {each: _copied(_initial.get(each, _UNSET), copies) for each in self.private}
+        self._contents = {each: self._values[each] for each in self.private if each in _originals}
+        self._values |= {each: _originals[each] for each in self._contents}
 
     def enter(self) -> None:
         """Put the values in place."""
+        for where, content in self._contents.items():
+            (original := _originals[where]).clear()
+            (original.extend if type(original) is list else original.update)(content)
         for (number, name), value in self._values.items():
             if (names := vars(owner := _owners[number])).get(name, _UNSET) is value:
                 continue
@@ -57,6 +65,8 @@ class Variables:
         """Keep the present values. While learning, also look for further variables that change."""
         for number, name in self._values:
             self._values[number, name] = vars(_owners[number]).get(name, _UNSET)
+        for where in self._contents:
+            self._contents[where] = _originals[where].copy()
         if not is_learning:
             return
         record_initial_values()  # an import happens only once, so its effects must last
@@ -88,6 +98,9 @@ def record_initial_values() -> None:
                 _initial[id(owner), name] = value
                 continue
             _initial[id(owner), name] = _copied(value, copies)
+            _originals.pop((id(owner), name), None)
+            if type(value) in (dict, list):
+                _originals[id(owner), name] = value
             kind = value if isinstance(value, type) else type(value)
             is_record = kind.__module__ in modules and not issubclass(kind, enum.Enum)
             if is_record and hasattr(value, "__dict__"):
