@@ -166,12 +166,16 @@ def enforced(deadline: Deadline | None) -> Iterator[None]:
     def on_alarm(_signal: int, _frame: FrameType | None) -> None:
         nonlocal is_winding_up
         signal.setitimer(signal.ITIMER_REAL, REPEAT)
-        if deadline.ended is not None and not is_winding_up:
+        try:
+            deadline.check()
+        except OutOfTime:
+            if deadline.ended is None or is_winding_up:
+                raise
             # The work has noticed, and collects its results. An exception now would lose them.
             is_winding_up = True
-            return
-        deadline.check()
-        signal.setitimer(signal.ITIMER_REAL, RECHECK)
+        else:
+            is_winding_up = False  # the results of `finishing` must be collected too
+            signal.setitimer(signal.ITIMER_REAL, RECHECK)
 
     def on_unraisable(lost: sys.UnraisableHookArgs) -> None:
         # A signal during a garbage collection is handled in a destructor. Python would print the

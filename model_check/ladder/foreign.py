@@ -209,6 +209,9 @@ class ForeignSubject(Subject[Finding]):
             if self.is_deterministic:
                 result = searches.search(rung, ignored, deadline, goes_on=goes_on)
                 return self._with_old_marked(result)
+        except KeyboardInterrupt as interrupt:  # as while a slow process is closed
+            why = f"stopped by {deadline.interrupted(interrupt)}"
+            return RungResult(rung=rung, findings=(*searches.confirmed.values(),), incomplete=why)
         except AdapterFailed as failed:
             self.failure = self.failure or failed
             self.stop_if_nondeterministic(failed, deadline)

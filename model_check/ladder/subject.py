@@ -325,12 +325,13 @@ class Subject(ABC, Generic[CounterexampleT]):
                 while True:
                     COLLECTOR.collect_if_grown()
                     last = self.run(rung, known, deadline, goes_on=not stop_at_first)
-                    new = [
-                        self.with_signatures(finding)
-                        for finding in last.findings
-                        if finding.is_new(known)
-                    ]
-                    findings += new
+                    with deadline.finishing():
+                        new = [
+                            self.with_signatures(finding)
+                            for finding in last.findings
+                            if finding.is_new(known)
+                        ]
+                        findings += new
                     known = known.union(*(finding.labels for finding in last.findings))
                     final = (finding for finding in new if not finding.may_precede_worse)
                     ending = new if self.is_unit_test else final

@@ -15,6 +15,7 @@ from model_check.drive.run import Run
 from model_check.drive.stabilize import stabilize
 from model_check.kernel.deadline import Deadline
 from model_check.ladder.foreign import ForeignSubject
+from model_check.ladder.guided import GuidedRung
 from model_check.ladder.results import RungResult
 from model_check.oracle.guided.adapter import AdapterServers
 from model_check.oracle.guided.against import AdapterBuild, BaseDifferences, comparison_with
@@ -154,3 +155,16 @@ def test_a_tested_release_has_only_its_own_known_bugs(base, known, monkeypatch, 
         with pytest.raises(click.UsageError, match="needs --library"):
             options.built(None)
     assert ("nothing can be new" in capsys.readouterr().err) == (base == "2")
+
+
+def test_an_interrupt_while_the_servers_are_closed_loses_no_finding(subject_of, monkeypatch):
+    def interrupted(*arguments, **options):
+        result_of(*arguments, **options)
+        raise KeyboardInterrupt
+
+    result_of, subject = GuidedRung.result_of, subject_of([], [CRASHES])
+    monkeypatch.setattr(GuidedRung, "result_of", interrupted)
+    rung = replace(rung_named("adapter", "random-1"), steps=200)
+    result = subject.complete(rung, frozenset(), Deadline(), stop_at_first=False)
+    assert [finding.names for finding in result.findings] == [("Totality",)]
+    assert result.incomplete.startswith("stopped by")
