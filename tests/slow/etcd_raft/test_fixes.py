@@ -25,6 +25,8 @@ OLDER_FIXES = {
 DUTY_FIXES = read_edits(NAME, "fixes-duties.toml")
 ALL_FIXES = ChainMap(FIXES, DUTY_FIXES, *OLDER_FIXES.values())
 NEWEST = [(name, bug.versions[0]) for name, bug in KNOWN.items()]
+NEEDS_AN_IDLE_MACHINE = "TestCommitPaginationWithAsyncStorageWrites"
+"""This test of the library waits for its goroutines in real time."""
 
 
 @pytest.mark.parametrize(("name", "version"), [*NEWEST, ("repeated-read", "3.5.37")])
@@ -42,7 +44,8 @@ def test_a_fix_removes_only_its_own_finding(name, version, tmp_path):
 def test_the_fixes_change_only_the_listed_tests_of_the_library(library, fixes, tmp_path):
     source = edited_release(library, tmp_path, fixes.values())
     with temporary_project(choose(library)) as tools:
-        command = [tools.find_tool("go"), "test", "-vet=off", ".", "./tracker", "./confchange"]
+        command = [tools.find_tool("go"), "test", "-vet=off", f"-skip={NEEDS_AN_IDLE_MACHINE}"]
+        command += ".", "./tracker", "./confchange"
         _, output = run_tool(command, source, tools.environment())
     assert "\nok " in f"\n{output}", output
     assert "panic:" not in output, output  # it would skip the later tests

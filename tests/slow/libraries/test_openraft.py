@@ -7,7 +7,14 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.libraries import LIBRARIES, answers_of, report_on, require_tools, run_on
+from tests.support.libraries import (
+    LIBRARIES,
+    answers_of,
+    played_on,
+    report_on,
+    require_tools,
+    run_on,
+)
 
 RUNS = LIBRARIES / "openraft"
 NEWER = "openraft@0.10.2"
@@ -110,6 +117,13 @@ def test_a_saved_run_still_finds_the_reply_of_term_0() -> None:
 )
 def test_a_correct_run_of_the_newer_api_is_not_reported(name: str) -> None:
     assert report_on(NEWER, "conform", "replay", RUNS / f"{name}.txt")["verdict"] == "played"
+
+
+def test_an_endless_exchange_of_snapshots_is_a_stall() -> None:
+    (finding,) = played_on("openraft", RUNS / "endless-snapshots.txt").replay.findings
+    stall = finding.violation
+    assert (stall.key, stall.symptom) == ("not-caught-up", "snapshot-repeated")
+    assert len(finding.run.moments) < 1000  # only the first exchange runs to the limit
 
 
 def test_a_wait_for_a_silent_follower_is_no_crash() -> None:
