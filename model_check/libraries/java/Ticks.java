@@ -50,7 +50,27 @@ class Ticks extends Random {
   }
 
   @Override
+  public long nextLong(long origin, long bound) {
+    return origin + (bound - origin) * argument / RANGE;
+  }
+
+  @Override
+  public long nextLong(long bound) {
+    return nextLong(0, bound);
+  }
+
+  @Override
+  public int nextInt(int origin, int bound) {
+    return (int) nextLong(origin, bound);
+  }
+
+  @Override
   public int nextInt(int bound) {
-    return (int) (bound * argument / RANGE);
+    return nextInt(0, bound);
+  }
+
+  @Override
+  public double nextDouble() {
+    return (double) nextLong(RANGE) / RANGE;
   }
 }

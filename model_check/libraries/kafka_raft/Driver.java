@@ -39,11 +39,12 @@ final class Driver {
   private CompletableFuture<Void> shutdown, earlierShutdown;
   private boolean hasPolled;
 
-  /** Chooses the bootstrap servers in turn. */
+  /** Chooses the bootstrap servers in turn, and notes when a timeout is drawn. */
   private static final class Choices extends Ticks {
     private static final long serialVersionUID = 1;
     private final int servers;
     private int turn;
+    private boolean hasDrawnTimeout;
 
     Choices(int servers, int first) {
       this.servers = servers;
@@ -53,6 +54,12 @@ final class Driver {
     @Override
     public int nextInt(int bound) {
       return bound == servers ? turn = (turn + 1) % servers : super.nextInt(bound);
+    }
+
+    @Override
+    public long nextLong(long origin, long bound) {
+      hasDrawnTimeout |= bound > servers && !haveBegun();
+      return super.nextLong(origin, bound);
     }
   }
 
@@ -185,5 +192,14 @@ final class Driver {
   /** Returns the time until the server gives up its leader or its election; 0 at a leader. */
   long electionTimerMs() {
     return Internals.electionTimerMs(role());
+  }
+
+  /** Returns whether a timeout was drawn since {@link #forgetDraws}, in a run without ticks. */
+  boolean hasDrawnTimeout() {
+    return ticks instanceof Choices choices && choices.hasDrawnTimeout;
+  }
+
+  void forgetDraws() {
+    if (ticks instanceof Choices choices) choices.hasDrawnTimeout = false;
   }
 }

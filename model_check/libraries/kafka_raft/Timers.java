@@ -149,13 +149,16 @@ final class Timers {
 
   private boolean isElectionTimerFull() {
     long ms = driver.electionTimerMs();
-    return ms == driver.config.fetchTimeoutMs() || ms == driver.config.electionTimeoutMs();
+    // The library decides which timeout a random number stands for.
+    return driver.hasDrawnTimeout() && !driver.quorum.isLeader()
+        || ms == driver.config.fetchTimeoutMs() || ms == driver.config.electionTimeoutMs();
   }
 
   /** Lets a millisecond pass for a new election timer, so that its next reset can be seen. */
   void afterStep() {
     noteVoters();
     if (isElectionTimerFull()) Internals.age(driver.role(), Internals.Timeout.ELECTION, 1);
+    driver.forgetDraws();
   }
 
   private void noteVoters() {

@@ -8,7 +8,7 @@ import pytest
 
 from model_check.libraries.checkout import mirror
 from model_check.libraries.release import release_files
-from tests.support.libraries import report_on, require_tools, run_on
+from tests.support.libraries import played_on, report_on, require_tools, run_on
 
 NAME = "kafka-raft"
 
@@ -34,6 +34,14 @@ def test_nine_servers_are_deterministic(version):
 
 def test_a_checkout_gets_the_generated_classes_of_its_release(checkout):
     assert report_on(NAME, "adapter", "test", "--source", checkout)["verdict"] == "passed"
+
+
+def test_a_checkout_may_draw_its_timeouts_in_another_way(checkout):
+    (path,) = checkout.rglob("QuorumState.java")
+    before, after = path.read_text("utf-8").split("random.nextInt(electionTimeoutMs)")
+    path.write_text(f"{before}random.nextInt(9, electionTimeoutMs){after}", "utf-8")
+    (schedule := checkout / "run.txt").write_text("network once\n" + "timeout 1\n" * 6 + "settle\n")
+    assert not played_on(NAME, schedule, checkout).replay.findings
 
 
 @pytest.mark.parametrize(
