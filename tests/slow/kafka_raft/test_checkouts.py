@@ -29,7 +29,7 @@ def checkout(tmp_path: Path) -> Path:
 @pytest.mark.parametrize("version", [0, 1])
 def test_nine_servers_are_deterministic(version):
     report = report_on(NAME, "adapter", "test", "--servers=9", f"--option=kraft_version={version}")
-    assert report["verdict"] == "passed"
+    assert report["verdict"] == "passed", report
 
 
 def test_a_checkout_gets_the_generated_classes_of_its_release(checkout):
