@@ -333,7 +333,8 @@ def _limit_caveats(result: PlanResult[CounterexampleT]) -> Iterator[Caveat]:
         search.incomplete if search.is_skipped else search.remark for search in result.results
     )
     for reason, number in Counter(filter(None, reasons)).items():
-        yield "limits", f"{count(number, 'search', 'searches')}: {plain(reason)}"
+        searches, is_skipped = count(number, "search", "searches"), reason.startswith("skipped")
+        yield "limits", f"{searches}: {plain(reason)}", *[f"{searches} skipped"] * is_skipped
     if not result.rung_findings and (missed := len(result.missed_situations)):
         kinds = f"{count(missed, 'kind')} of step"
         never = f"{kinds} that the reference takes never occurred"

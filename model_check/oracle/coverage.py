@@ -202,7 +202,8 @@ def _why_no_message_matched(cover: Coverage) -> str:
         return f"there were messages of the kinds {', '.join(cover.unknown)}; {NAMES}"
     return (
         "a message matches if it has the same kind and term, and the same sender and receiver: "
-        "check that the adapter reports these correctly, or use raft-ref conform explore instead"
+        "check that the adapter reports these correctly; a Raft that asks its peers one after "
+        "another cannot follow these runs, and needs plain raft-ref conform or conform explore"
     )
 
 
