@@ -142,9 +142,10 @@ final class Timers {
     EpochState before = driver.role();
     event.run();
     if (wasFull || driver.isStopping()) return "unknown";
-    // A new state may inherit the rest of the old timer.
+    // A new state may inherit the rest of the old timer, or draw just that duration.
     long now = driver.electionTimerMs();
-    return now > ms || now != ms && driver.role() != before ? "reset" : "kept";
+    boolean isAnother = now != ms || driver.hasDrawnTimeout();
+    return now > ms || isAnother && driver.role() != before ? "reset" : "kept";
   }
 
   private boolean isElectionTimerFull() {

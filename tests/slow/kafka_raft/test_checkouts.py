@@ -39,8 +39,10 @@ def test_a_checkout_gets_the_generated_classes_of_its_release(checkout):
 def test_a_checkout_may_draw_its_timeouts_in_another_way(checkout):
     (path,) = checkout.rglob("QuorumState.java")
     before, after = path.read_text("utf-8").split("random.nextInt(electionTimeoutMs)")
-    path.write_text(f"{before}random.nextInt(9, electionTimeoutMs){after}", "utf-8")
-    (schedule := checkout / "run.txt").write_text("network once\n" + "timeout 1\n" * 6 + "settle\n")
+    # The drawn timeout then equals the rest of a follower's fetch timer.
+    drawn = "electionTimeoutMs - random.nextInt(1, electionTimeoutMs)"
+    path.write_text(f"{before}{drawn}{after}", "utf-8")
+    (schedule := checkout / "run.txt").write_text("network once\ntimeout 1\nsettle\ntimeout 2\n")
     assert not played_on(NAME, schedule, checkout).replay.findings
 
 
