@@ -298,8 +298,9 @@ class ForeignSubject(Subject[Finding]):
     ) -> RungFinding[Finding]:
         """Return the shortened finding of ``run``. For a known bug, return the finding of its
         stored run, or else shorten with fewer attempts."""
-        if (known := self.known_bugs) and not deadline.ended:
+        if known := self.known_bugs:
             try:
+                deadline.check()
                 if stored := known.stored_finding(run, self, deadline):
                     return stored
                 found = super().shortened_finding(run, deadline, confirmed, is_hasty=True)

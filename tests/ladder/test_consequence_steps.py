@@ -45,12 +45,12 @@ def test_only_a_new_finding_of_the_searched_cause_alone_counts(case):
     added, causes = [], [Fake(names="a"), Fake(names="b" if case == "shared" else "a")]
     subject = Fake(
         confirmed=None,
-        shortened_finding=lambda *_: "finding",
+        shortened_finding=lambda *_, is_hasty: "finding",
         with_signatures=lambda finding: finding,
         accepts=lambda _: case == "known",
         is_accepted_harm=lambda *_: case == "known harm",
     )
     groups = Fake(add=lambda finding: added.append(finding) or causes)
-    analysis = Fake(_subject=subject, _groups=groups, _deadline=None)
+    analysis = Fake(_subject=subject, _groups=groups, _deadline=None, _is_brief=False)
     assert _ConsequenceAnalysis._add_finding(analysis, None, frozenset("a")) == (case == "own")
     assert bool(added) == (case in ("own", "shared"))

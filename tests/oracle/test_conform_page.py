@@ -108,7 +108,8 @@ def test_the_page_of_an_implementation_that_conforms(
     page = judgement.page
     assert (judgement.code, judgement.report["verdict"]) == (0, "conforms")
     assert "toy: conforms" in page.words
-    rules, unsent = len(reported_rules(frozenset())), len(judgement.report["without_messages"])
+    rules = len(reported_rules(frozenset())) + 2  # the toy also gets TIMER-RESET and TIMER-KEEP
+    unsent = len(judgement.report["without_messages"])
     assert bool(unsent) == (arguments == EXPLORED)  # whose script has no heartbeat
     assert all(
         text in page.words

@@ -71,8 +71,7 @@ def _compiled(text, path):
 class _AdapterThread(AdapterProcess):
     _on_other_line = None
 
-    def __init__(self, command, step_timeout):
-        self._timeout = step_timeout
+    def __init__(self, command, _step_timeout):
         self._input, self._output, self._lines = SimpleQueue(), SimpleQueue(), deque()
         self._stderr_tail = ()
         self._thread = threading.Thread(target=self._run, args=_program(command), daemon=True)

@@ -202,13 +202,13 @@ class Cluster(AdapterProcess):
         self.settings = settings
 
     def _start_servers(self, init: InitRequest) -> InitOk:
-        command = self._adapter.command
-        is_script = self._timeout == STEP_TIMEOUT and any(".py" in word for word in command)
+        command, timeout = self._adapter.command, self._adapter.step_timeout
+        is_script = timeout == STEP_TIMEOUT and any(".py" in word for word in command)
         if is_script or CLASS_ADAPTER in command:
-            self._timeout = max(self._timeout, _IMPORT_TIMEOUT)
+            self._timeout = max(timeout, _IMPORT_TIMEOUT)
         try:
             (reply,) = self.exchange([init])
-            self._timeout = self._adapter.step_timeout
+            self._timeout = timeout
         except Unanswered as unanswered:
             raise AdapterFailed(
                 f"{unanswered.how}, at init", unanswered.request, stderr=unanswered.stderr
