@@ -87,7 +87,7 @@ def _with_files(answer: ShortAnswer, verbose: str) -> list[str]:
 
 def _replay_lines(answer: ShortAnswer, directory: Path) -> list[str]:
     words = [*map(shlex.quote, answer.replay)]
-    if name := next(iter(answer.runs), None):
+    if (name := next(iter(answer.runs), None)) and name in words:
         words[words.index(name)] = _shell_path(directory / name)
     if _fits(lines := command_lines(words)):
         return lines

@@ -37,7 +37,7 @@ from model_check.cli.options.groups import (
 )
 from model_check.cli.options.project import chosen
 from model_check.cli.output import live_status, require_writable
-from model_check.cli.saving import save_findings, save_limits
+from model_check.cli.saving import run_files, save_findings, save_limits
 from model_check.cli.verbose import verbose_option
 from model_check.ladder.baseline import entries_of_ladder
 from model_check.ladder.foreign import ForeignSubject, foreign_subject
@@ -50,9 +50,9 @@ from model_check.oracle.foreign.finding import Finding
 from model_check.oracle.setup import ForeignSetup
 from model_check.present.json.against import against_part
 from model_check.present.text.against import with_base
+from model_check.present.text.annotations import annotate
 from model_check.present.text.baseline import with_baseline
 from model_check.present.text.verdict_text import (
-    annotate,
     describe_failure,
     describe_finding,
     text_of_failure,
@@ -151,6 +151,7 @@ def conform_command(options: _ConformOptions, /) -> int:
     left = deadline_of(options.max_seconds).left if options.max_seconds else None
     locate = partial(located, text, seconds_left=left)
     text = locate(base.command, base.tree) if base else locate()
+    text = replace(text, saved_runs=run_files(text.findings, options.schedule_path, text.costs))
     sinks.show(partial(foreign_ladder_report, result, text), text)
     show_late_failure(failure, setup)
     if options.github:

@@ -24,7 +24,7 @@ from model_check.cli.options.settings import (
     completed_setup,
     settings_field,
 )
-from model_check.cli.saving import prepare_saving, save_findings
+from model_check.cli.saving import prepare_saving, run_files, save_findings
 from model_check.cli.sinks import Sinks
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.foreign.determinism import (
@@ -39,9 +39,9 @@ from model_check.present.json.conform import (
     failure_report,
 )
 from model_check.present.json.report import Report
+from model_check.present.text.annotations import annotate
 from model_check.present.text.verdict_text import (
     VerdictText,
-    annotate,
     show_failure,
     text_of_failure,
 )
@@ -128,6 +128,7 @@ def check_and_report(
     except AdapterFailed as failed:
         return adapter_failed(failed, setup, sinks, github=options.github)
     text = text_of(result)
+    text = replace(text, saved_runs=run_files(text.findings, options.schedule_path))
     sinks.show(partial(report_of, result), text)
     show_nondeterminism(result.nondeterminism)
     if options.github:

@@ -37,21 +37,32 @@ def save_findings(
     target: str | None,
     costs: Sequence[Cost | None] = (),
 ) -> None:
-    """Write all runs into a directory, with their commands on stderr; or the first to a file.
-
-    A name begins with the number of its cause in the answer: ``02``, then ``02.2`` and so on.
-    """
+    """Write all runs into a directory, with their commands on stderr; or the first to a file."""
     if target is None or not findings:
         return
     if not Path(target).is_dir():
         _write(setup, findings[0], Path(target))
         return
+    for index, path in run_files(findings, target, costs).items():
+        _write(setup, findings[index], Path(path))
+        click.echo(f"saved: {shlex.join(replay_command(setup, path))}", err=True)
+
+
+def run_files(
+    findings: Sequence[Finding], target: str | None, costs: Sequence[Cost | None] = ()
+) -> dict[int, str]:
+    """Return the file for each finding, by its index, if ``target`` is a directory.
+
+    A name begins with the number of its cause in the answer: ``02``, then ``02.2`` and so on.
+    """
+    if target is None or not Path(target).is_dir():
+        return {}
+    files = {}
     for cause, indexes in enumerate(findings_by_cause(findings, costs), start=1):
         for place, index in enumerate(indexes, start=1):
             number = f"{cause:02}" if place == 1 else f"{cause:02}.{place}"
-            path = Path(target, f"{number}-{findings[index].violation.property}.txt")
-            _write(setup, findings[index], path)
-            click.echo(f"saved: {shlex.join(replay_command(setup, str(path)))}", err=True)
+            files[index] = str(Path(target, f"{number}-{findings[index].violation.property}.txt"))
+    return files
 
 
 def save_limits(

@@ -7,6 +7,7 @@ cached under the digest of the earlier contents.
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from pathlib import Path
@@ -24,6 +25,8 @@ LARGEST_CHECKOUT = 512 << 20
 """The total size in bytes above which a checkout is refused."""
 _OUTPUT_MARKERS = ("CACHEDIR.TAG", ".rustc_info.json", "pyvenv.cfg")
 """Files that mark their directory as a tool's output, such as Cargo's ``target``."""
+_SAVED_RUN = re.compile(r"\d\d+(?:\.\d+)?-([\w-]+)\.txt|limit-[\w-]+\.txt")
+"""The names that ``--save-schedule DIR/`` gives its files. The group is the run's violation."""
 
 
 @dataclass(frozen=True)
@@ -74,6 +77,19 @@ def read_files(root: Path) -> dict[str, bytes]:
                 f"{root} has over {LARGEST_CHECKOUT >> 20} MiB of files: use a clean checkout"
             )
     return files
+
+
+def without_saved_runs(files: Files) -> Files:
+    """Return ``files`` without the runs that a check has saved, so that a replay needs no build."""
+
+    def is_saved_run(path: Path, content: bytes) -> bool:
+        if not (name := _SAVED_RUN.fullmatch(path.name)):
+            return False
+        if name[1]:
+            return content.startswith(f"# {name[1]}".encode())
+        return path.parent.name == "limits" and b"\nheal " in content
+
+    return {name: text for name, text in files.items() if not is_saved_run(Path(name), text)}
 
 
 def mirror(files: Files, target: Path) -> None:

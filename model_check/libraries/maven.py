@@ -18,7 +18,7 @@ from tempfile import TemporaryDirectory
 from zipfile import ZipFile
 
 from model_check.libraries.catalogue import Library, LibraryError
-from model_check.libraries.checkout import Checkout, Files, mirror, read_files
+from model_check.libraries.checkout import Checkout, Files, mirror, read_files, without_saved_runs
 from model_check.libraries.probes.table import RUNTIMES, ProbeTable
 from model_check.libraries.toolchain import CompileError, MissingSources, OutputPatterns, Toolchain
 
@@ -78,7 +78,7 @@ class Maven(Toolchain):
         """Return the module's files, in Maven's standard layout."""
         if not _is_unpacked(library, source):
             return super().read_checkout(library, source)
-        files = read_files(source)
+        files = without_saved_runs(read_files(source))
         return Checkout({f"{SOURCES}/{name}": text for name, text in files.items()}, Path())
 
     @classmethod

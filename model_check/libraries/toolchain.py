@@ -18,7 +18,13 @@ from pathlib import Path
 from typing import ClassVar, Literal, TypeAlias
 
 from model_check.libraries.catalogue import Library, LibraryChoice, LibraryError
-from model_check.libraries.checkout import Checkout, Files, directories, read_files
+from model_check.libraries.checkout import (
+    Checkout,
+    Files,
+    directories,
+    read_files,
+    without_saved_runs,
+)
 from model_check.libraries.processes import run_tool
 from raft_ref.files.text import abridged, listed
 
@@ -146,7 +152,7 @@ class Toolchain(ABC):
         """Find ``library`` in or below the directory ``source``, and return its files."""
         package = cls.find_package(library, source)
         root = cls.root_of(package, source)
-        return Checkout(read_files(root), package.relative_to(root))
+        return Checkout(without_saved_runs(read_files(root)), package.relative_to(root))
 
     @classmethod
     def find_package(cls, library: Library, source: Path) -> Path:

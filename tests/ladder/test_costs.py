@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import shlex
 import sys
 from concurrent.futures import Executor, Future
 from contextlib import closing
@@ -31,6 +32,7 @@ from model_check.ladder.execution import Workers, run_plan
 from model_check.ladder.results import RungFinding, RungResult
 from model_check.ladder.rungs import DEPTHS
 from model_check.ladder.verdict import PlanResult
+from model_check.libraries.checkout import read_files, without_saved_runs
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.foreign.result import ReplayResult
 from model_check.oracle.guided.adapter import AdapterServers
@@ -248,9 +250,22 @@ def test_the_consequence_is_in_every_report_and_can_be_replayed(only, steps, mon
     assert shown.startswith("violates: LeaderCompleteness after 9 actions")
     annotations = [each for each in shown.splitlines() if each.startswith("::error")]
     texts = [*annotations, suite.findtext("*/failure"), Path("page.html").read_text()]
-    assert [lost in each for each in texts] == [True] * 4
+    assert [lost in each for each in texts] == [True] * 3
     assert run(["conform", "replay", "run.txt", "--json", "again.json", *adapter]) == 1
     assert json.loads(Path("again.json").read_text())["finding"]["property"] == "LeaderCompleteness"
+
+
+def test_a_cause_has_one_annotation_that_replays_the_artifact(only, steps, monkeypatch, capsys):
+    steps(2000)
+    monkeypatch.setattr(Adapter, "start", in_process.start)
+    only("known-runs")
+    options = "--option bug=ignores-logs --stop-at-first --github --save-schedule out/ --workers 1"
+    assert run(["conform", *options.split(), "--", sys.executable, str(TOY)]) == 1
+    (error,) = (line for line in capsys.readouterr().out.splitlines() if line.startswith("::error"))
+    replay = shlex.split(error.rpartition(" raft-ref ")[2])
+    assert (replay[2], run(replay)) == ("out/01-LeaderCompleteness.txt", 1)
+    saved, own = read_files(Path("out")), {"01-Intro.txt": b"no run", "limits/limit-a.txt": b"7"}
+    assert (len(saved), without_saved_runs(saved | own)) == (2, own)
 
 
 @pytest.mark.parametrize(

@@ -78,7 +78,7 @@ def conform_answer(text: VerdictText) -> ShortAnswer:
         caveats=[known_caveat(known), *_caveats(text), *map(_commit_by_vote_hint, explained)],
         effort=text.effort,
         advice=_advice_on_findings(text) if worst else advice,
-        replay=[*replay_command(setup, "1.txt")] if worst else (),
+        replay=[*replay_command(setup, text.saved_runs.get(worst[0], "1.txt"))] if worst else (),
         limit_runs={limit.file_name: limit.schedule for limit in text.availability_limits},
         runs={
             f"{number}.txt": schedule_text(setup, text.findings[index].run)

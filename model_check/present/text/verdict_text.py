@@ -1,7 +1,7 @@
 """The text of a verdict on a Raft implementation, shared by all ``raft-ref conform`` commands.
 
-Each command turns its result into a `VerdictText`. This module prints that in full (``--verbose``)
-and as GitHub annotations; the one-screen default output and the HTML page are made from it, too.
+Each command turns its result into a `VerdictText`. This module prints that in full (``--verbose``).
+The one-screen default output, the HTML page and GitHub annotations are made from it, too.
 
 The *adapter* is the program through which the checker drives the implementation. A *finding* is a
 run that violates a property, breaks a rule, or crashes a server; its `Cost` is the worst
@@ -52,7 +52,7 @@ from model_check.present.text.answer import Caveat, word_without_findings
 from model_check.present.text.availability import availability_lines
 from model_check.present.text.crashes import PYTHON_TRACEBACK, crash_line, harm_of_failure
 from model_check.present.text.departures import describe_departures, notes_on_departures
-from model_check.present.text.locations import location_annotations, location_rows
+from model_check.present.text.locations import location_rows
 from model_check.present.text.notes import Note
 from model_check.present.text.rows import as_line
 from model_check.present.text.runs import Rendering, as_mermaid, as_table
@@ -65,7 +65,6 @@ from model_check.present.text.summary import (
     why_unreproduced,
 )
 from model_check.present.text.tables import show_table
-from raft_ref.entry.github import annotation
 from spec.describe import describe_undecidable
 
 MOST_ACTIONS = 100
@@ -120,6 +119,8 @@ class VerdictText:
     """The next step if the check has neither passed nor found anything."""
     tolerance: str = ""
     """The first line if there are findings, but ``--fail-on`` tolerates them all."""
+    saved_runs: Mapping[int, str] = field(default_factory=dict)
+    """The files in the directory of ``--save-schedule``, by the index of their finding."""
 
     @property
     def all_rows(self) -> list[tuple[str, str]]:
@@ -236,7 +237,7 @@ def describe_cost(cost: Cost | None) -> Iterator[str]:
 
 def describe_finding(finding: Finding, cost: Cost | None = None) -> str:
     """Return the lines that describe a finding, beginning with its verdict."""
-    return f"{verdict_on_finding(finding)}: {_finding_details(finding, cost)}"
+    return f"{verdict_on_finding(finding)}: {finding_details(finding, cost)}"
 
 
 def verdict_on_finding(finding: Finding) -> str:
@@ -244,7 +245,7 @@ def verdict_on_finding(finding: Finding) -> str:
     return "failed-step" if finding.is_failure else "violates"
 
 
-def _finding_details(finding: Finding, cost: Cost | None) -> str:
+def finding_details(finding: Finding, cost: Cost | None) -> str:
     """Return what a finding violates, its consequence, and the first rule that its run breaks."""
     violation, actions, breach = finding.violation, len(finding.run.moments), finding.breach
     if finding.is_failure:
@@ -268,28 +269,6 @@ def _finding_details(finding: Finding, cost: Cost | None) -> str:
             f"  {'':<12} {breach.rule.statement} ({breach.rule.citation})",
         ]
     return "\n".join(lines)
-
-
-def annotate(text: VerdictText, *, err: bool) -> None:
-    """Print a GitHub annotation for each finding, or else for any verdict but ``conforms``."""
-    for finding, cost in text.costed:
-        title, details = verdict_on_finding(finding), _finding_details(finding, cost)
-        click.echo(annotation(title, details, is_error=cost is None or cost.fails), err=err)
-    # A release has no files in the user's repository that GitHub could annotate.
-    if (choice := choice_of(text.setup.adapter)) is None or choice.source:
-        for index, location in text.located.items():
-            for line in location_annotations(location, _finding_details(*text.costed[index])):
-                click.echo(line, err=err)
-    if text.findings or text.verdict == "conforms":
-        return
-    if text.verdict == "violates":  # with known findings only
-        click.echo(
-            annotation("against" if text.against else "baseline", text.otherwise, is_error=False),
-            err=err,
-        )
-        return
-    rows = as_rows(text.rows if text.verdict == "adapter-failed" else ())
-    click.echo(annotation(text.verdict, "\n".join([text.reason, *rows]), is_error=True), err=err)
 
 
 def describe_adapter(name: str, setup: ForeignSetup) -> Iterator[tuple[str, str]]:
