@@ -20,6 +20,7 @@ extensions = [
 include_patterns = [
     "README.md",
     "CHANGELOG.md",
+    "CONTRIBUTING.md",
     "docs/**.md",
     "model_check/README.md",
     "model_check/libraries/*/README.md",

@@ -17,6 +17,7 @@ _OLD_FINDINGS = {
 def redirects(site: Path) -> dict[str, str]:
     """Return the target of each redirect by its address, both relative to the built ``site``."""
     targets = {"index.html": "docs/index.html"}
+    targets["docs/how-to/change-the-code.html"] = "CONTRIBUTING.html"
     for page in site.glob("docs/findings/*.html"):
         old = _OLD_FINDINGS.get(page.stem, f"tests/peers/findings/{page.stem}")
         targets[f"{old}.html"] = page.relative_to(site).as_posix()

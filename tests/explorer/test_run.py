@@ -75,7 +75,7 @@ UNRECORDED = {
 
 @pytest.mark.parametrize("name", sorted({page.stem for page in FINDINGS.glob("*.md")} - UNRECORDED))
 def test_each_finding_opens_at_what_its_page_names(name: str) -> None:
-    assert name in finding_files(), "record it: see docs/how-to/change-the-code.md"
+    assert name in finding_files(), "record it: see CONTRIBUTING.md"
     last, text = PAGES.page(PAGES.opened(name)).here.alarms, page_of(name)
     if " (Progress)\n" in text:  # no single step is at fault
         assert all(f"(MinorPromise `{each.explanation.split(':')[0]}`)" in text for each in last)
