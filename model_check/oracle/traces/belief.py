@@ -1,4 +1,9 @@
-"""Beliefs: the states in which a server may be at some moment of a trace."""
+"""Beliefs: the states in which a server may be at some moment of a trace.
+
+A line may omit fields, so the checker keeps a set of possible states for each server. For example,
+if a line shows that a RequestVote arrives, but neither the vote nor a reply, the server may have
+voted in one belief and not in another. Later lines eliminate beliefs.
+"""
 
 from __future__ import annotations
 
@@ -35,7 +40,8 @@ _UNKNOWN_PAST = frozenset({UnknownMessage(None, BEFORE_THE_TRACE)})
 
 @dataclass(frozen=True, slots=True)
 class Belief:
-    """A state in which a server may be, and what a monitor would know of it then."""
+    """One possible state of a server, with its `evidence`: the history that the rules need, such as
+    the votes and acknowledgements that the server has received."""
 
     log: Chain
     current_term: Term = 0
@@ -101,7 +107,7 @@ def first_belief(step: TraceStep, chains: Chains) -> Belief:
 
 
 def belief_amid(step: TraceStep, chains: Chains) -> Belief:
-    """The state of a server after the first of its steps that a trace shows, without its start."""
+    """The first belief about a server whose start is not in the trace: its state after ``step``."""
     seen = as_observed(Belief(chains.beginning()), step.observed, chains)
     past = Evidence(unknown_messages=_UNKNOWN_PAST, applied_unseen=seen.log.last_index)
     return replace(seen, evidence=past)
@@ -110,8 +116,11 @@ def belief_amid(step: TraceStep, chains: Chains) -> Belief:
 def recording(
     first: Belief, names: frozenset[str], servers: frozenset[NodeId], sees_answers: bool
 ) -> Belief:
-    """A first belief whose evidence also has the variables ``names``. Before the trace, any of the
-    ``servers`` may have granted a pre-vote, or have led a term."""
+    """The belief ``first``, set up to record the optional evidence variables ``names``.
+
+    Their initial values allow for the unknown past: before the trace began, any of ``servers`` may
+    have granted a pre-vote, or have led a term.
+    """
     evidence = first.evidence.recording(names | UNREAD_EVIDENCE, sees_answers=sees_answers)
     if "pre_votes" in names and (evidence.unknown_messages or first.role == "pre_candidate"):
         evidence = replace(evidence, pre_votes=servers)
@@ -126,7 +135,7 @@ def recording(
 
 
 def as_observed(belief: Belief, seen: ObservedFields, chains: Chains) -> Belief:
-    """The belief with the observed fields in place of its own, however the server came there."""
+    """``belief`` overwritten with the observed fields. No rule is checked."""
     term = _given(seen.current_term, belief.current_term)
     keeps_term = term == belief.current_term
     log = _log_as_observed(belief.log, seen, term, chains)

@@ -64,7 +64,8 @@ MAX_PREFIXES = 64
 longer one, only those numbers are tried that the trace suggests."""
 
 GUESSED_ROLES: tuple[RoleName, ...] = ("follower", "candidate", "leader")
-"""A follower may do all that a pre-candidate may."""
+"""The roles to try if a line shows none. Pre-candidate is omitted, because a follower may do
+everything that a pre-candidate may."""
 
 MAX_GROWTH = 1 << 16
 """The most entries that a leader is assumed to append in one step without showing them."""
@@ -77,7 +78,8 @@ class StepContext:
     step: TraceStep
     event: ObservedEvent
     look_ahead: Callable[[TraceStep], Upcoming]
-    """It reads all steps of the server, which is not needed as long as they show everything."""
+    """Computes `upcoming`. It is called only on demand, because it reads all steps of the
+    server."""
     entry: Callable[[Index, Term], Entry | None]
     """By index and term: the entry that was observed anywhere in the trace."""
     chains: Chains
@@ -231,7 +233,7 @@ def _shorter_than_unshown(context: StepContext, before: Belief, base: LogBase) -
 
 
 def _bases(context: StepContext, before: Belief, log: Chain) -> Iterator[Index]:
-    """The possible bases of ``log``, none above the one that is observed next."""
+    """The possible snapshot indexes of ``log``, none above the one that is observed next."""
     shown, request = context.step.observed.base, context.received
     if isinstance(shown, LogBase):
         yield shown.index
@@ -281,7 +283,8 @@ def _possible_logs(
 
 
 def _merged(context: StepContext, log: Chain, request: AppendEntries) -> Iterator[Chain]:
-    """``log`` with the first entries of ``request``, in any number, and nothing after them."""
+    """The logs that result from cutting ``log`` at the request's previous index and appending a
+    prefix of the request's entries. `MAX_PREFIXES` limits which prefixes are tried."""
     kept = log.until(request.prev_log_index)
     covered = kept.last_index - request.prev_log_index  # by a snapshot; mostly 0
     if covered < 0:

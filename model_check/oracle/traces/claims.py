@@ -1,4 +1,5 @@
-"""The claims of a trace about itself, on which it depends what the trace can prove.
+"""Claims: the guarantees that a trace gives about its own logging. They determine which violations
+the trace can prove.
 
 By default, any line of a trace may be missing, and a step of Raft may show as several: a thread
 may write to disk, send or apply later than the step that caused it. So a step that seems to break a
@@ -125,7 +126,8 @@ class Claims:
 
     @property
     def has_all_restores(self) -> bool:
-        """Whether, besides, every snapshot that it loads while it runs has a line."""
+        """Whether `has_all_applied` holds, and every snapshot that the running server loads has a
+        line."""
         return self.has_all_applied and "restore" in self.complete
 
     @property
@@ -139,7 +141,7 @@ class Claims:
         return self.complete >= STEP_NAMES
 
     def lacking_for_members(self, features: frozenset[str]) -> list[str]:
-        """The claims that it lacks for the members in force to be known at each step."""
+        """The missing claims that are needed to know the server's configuration at each step."""
         needed = {'"configurations" in "complete"': "configurations" in self.complete}
         if "members_on_apply" in features:
             needed |= {'"synchronous"': self.is_synchronous, EVERY_COMMIT_INDEX: self.shows_commits}

@@ -117,7 +117,8 @@ class LastCertain:
 
 @dataclass(slots=True)
 class ClusterProperties:
-    """The part of the history that the properties need."""
+    """Checks the cluster-wide properties incrementally, from a record of leaders, votes, entries
+    and commits."""
 
     changes_members: bool = False
     """Whether the members can change. Then a candidate may have no vote to give itself."""
@@ -198,7 +199,8 @@ class ClusterProperties:
             yield from self.tell(sent.message)
 
     def tell(self, message: ObservedMessage) -> Iterator[PropertyViolation]:
-        """Add what a message says about its sender, and find what that violates."""
+        """Record what a message reveals about its sender, and yield the violations. For example, an
+        AppendEntries reveals the leader of its term."""
         match message:
             case _ if is_to_itself(message):
                 pass  # a crash may still undo what it says
@@ -256,7 +258,7 @@ class ClusterProperties:
     # --- routine steps; a violation is found again by `update` ---
 
     def matches(self, log: Chain) -> bool:
-        """Add the last entry of a log, unless that may violate Log Matching."""
+        """Record the last entry of ``log``. Return False if it may violate Log Matching."""
         assert log.entry is not None
         assert log.parent is not None
         if log.follows_snapshot:
@@ -265,7 +267,8 @@ class ClusterProperties:
         return self._positions.setdefault((log.last_index, log.last_term), position) == position
 
     def commits(self, server: NodeId, before: Index, log: Chain, term: Term) -> bool:
-        """Add that a server commits all of ``log``, unless that may violate a property."""
+        """Record that ``server`` commits the entries of ``log`` after index ``before``. Return
+        False if that may violate a property."""
         if self._elected and self._elected[-1].term > term:
             return False
         entries = [(each.last_index, entry) for each, entry in log.back_to(before)]
@@ -274,7 +277,8 @@ class ClusterProperties:
         return next(self._commit(server, before, log, term), None) is None
 
     def has_reached(self, server: NodeId, log: Chain, commit_index: Index) -> None:
-        """Note where a server is, all of whose entries and commits have been added."""
+        """Set a server's log and commit index after fast-path steps, whose entries and commits
+        `matches` and `commits` have already recorded."""
         last = self._last[server]
         last.log, last.commit_index = log, commit_index
 
@@ -373,7 +377,8 @@ class ClusterProperties:
             )
 
     def _leader_completeness(self, elected: LeaderOfTerm) -> Iterator[PropertyViolation]:
-        """Whether a new leader lacks an entry that was committed in an earlier term."""
+        """Yield a violation if a new leader lacks an entry that was committed in an earlier
+        term."""
         index, first = self._last_committed, None
         while (each := self._committed.get(index)) and _lacks(elected.log, index, each.entry):
             first = _incomplete(index, each, elected) if each.term < elected.term else first

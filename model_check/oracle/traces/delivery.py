@@ -1,4 +1,4 @@
-"""Whether each message that arrives was sent."""
+"""Matches each received message with a sent one, to detect messages that were never sent."""
 
 from __future__ import annotations
 
@@ -64,11 +64,12 @@ class Delivery:
     _links: set[tuple[NodeId, NodeId]] = field(default_factory=set)
     """The source and destination of each of them."""
     routine: Blocks[bytes, bool] = field(default_factory=Blocks)
-    """The messages of routine steps, which are not among those: by their block and key."""
+    """The messages sent in fast-path steps (`routine`), by block and key. They are not added to
+    `_sent`."""
 
     @classmethod
     def of(cls, trace: Trace) -> Delivery:
-        """The messages sent before the first step of a trace: none that it knows."""
+        """The `Delivery` at the start of ``trace``, with no sent message recorded yet."""
         # A server that was killed may have sent messages whose lines were still in memory. In a
         # trace of one file, nothing comes after them.
         logs = trace.reading.logs

@@ -17,7 +17,8 @@ MAX_LOST_WRITES = 256
 
 @dataclass(slots=True)
 class EarlierStates:
-    """For each recent term and log of a server: its last step from there, and the beliefs then."""
+    """A server's recent beliefs. Of consecutive steps that start from the same term and log, only
+    the last is kept, with the beliefs before it."""
 
     _steps: deque[tuple[Place, tuple[Belief, ...]]] = field(
         default_factory=lambda: deque(maxlen=MAX_LOST_WRITES)

@@ -188,7 +188,8 @@ class EstimatedServer:
         return replace(self, beliefs=tuple(dict.fromkeys(map(left, possible or self.beliefs))))
 
     def with_only(self, durable: PersistentState, known: Evidence) -> EstimatedServer:
-        """Likewise, the server after a crash that has left nothing but ``durable``."""
+        """The server after a crash that has lost everything but ``durable``. ``known`` is its last
+        evidence in the durable term."""
         log = durable.log
         assert isinstance(log, SharedLog)
 
@@ -208,7 +209,7 @@ class EstimatedServer:
         return replace(self, beliefs=tuple(dict.fromkeys(map(left, self.beliefs))))
 
     def as_observed(self, step: TraceStep, event: ObservedEvent, chains: Chains) -> EstimatedServer:
-        """The server in the state that a step shows, however it came there."""
+        """The server in the state that ``step`` shows. No rule is checked."""
         before = self.beliefs[0]
         seen = as_observed(before, step.observed, chains)
         evidence = self._evidence_after(before, event, seen, tuple(outputs_of(step, before, seen)))
@@ -223,8 +224,8 @@ class EstimatedServer:
     def sent_before_durable(
         self, message: Message, durable: Iterable[PersistentState], rule: Rule
     ) -> Mismatch | None:
-        """How a message breaks a rule on the disk, whichever of these states is ``durable`` when it
-        leaves; None if some state of the server and its disk allows it."""
+        """The mismatch if sending ``message`` breaks the durability rule ``rule`` for every belief
+        and every possible disk state in ``durable``; otherwise None."""
         found, sent = None, (Send(message),)
         for disk in map(AsyncDisk, durable):
             for now in self.beliefs:
@@ -243,9 +244,10 @@ class EstimatedServer:
     def after(self, steps: Iterable[CheckedStep], needed: Index = 0) -> EstimatedServer:
         """The server after one of ``steps``, none of which breaks a rule.
 
-        Of beliefs that differ only in the commit index, the one with the highest is kept that the
-        rules could check. One that they could not check is kept beside it if it is higher, but not
-        above the index that is ``needed`` next.
+        Among beliefs that differ only in the commit index, the highest index that the rules could
+        check is kept. A higher, unchecked index is kept as well if it is at most ``needed``, the
+        commit index that the trace requires next. For example, with the checked indexes 3 and 4,
+        the unchecked indexes 6 and 9, and ``needed=6``, the beliefs with 4 and 6 remain.
         """
         best: dict[Belief, Belief] = {}
         for belief in _with_shared_logs([step.after for step in steps]):
@@ -266,7 +268,8 @@ class EstimatedServer:
 
 
 def _without_progress(belief: Belief) -> Belief:
-    """The belief without the fields of which only the best value is kept."""
+    """The key by which `EstimatedServer.after` groups beliefs: ``belief`` without the fields that
+    `_rank` compares."""
     evidence = belief.evidence
     if evidence.effective_index:
         configured = belief.log.until(evidence.effective_index).configuration_index
@@ -286,13 +289,15 @@ def _commits_unshown(step: ObservedStep, after: Belief) -> bool:
 
 
 def _with_read(evidence: Evidence, event: ObservedEvent) -> Evidence:
-    """The evidence with the read that begins, before a guessed commit index can get into it."""
+    """``evidence`` with the read that ``event`` begins, if any. The read is added before the step,
+    so that it does not record a commit index that was only estimated."""
     reads = evidence.reads and evidence.reads.with_begun(event)
     return evidence if reads is evidence.reads else replace(evidence, reads=reads)
 
 
 def _with_shown_commit(evidence: Evidence, before: Belief, shown: Iterable[Index]) -> Evidence:
-    """The evidence in which later reads must reflect only what was shown to be committed."""
+    """``evidence`` with the commit index that later reads must reflect lowered to the highest one
+    that lines have shown. An estimated index could cause a false positive."""
     reads, earlier = evidence.reads, before.evidence.reads
     if reads is None or earlier is None:
         return evidence

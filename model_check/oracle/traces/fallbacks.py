@@ -1,4 +1,8 @@
-"""Checking a trace with the fallbacks that it needs (`spec.monitor.fallbacks`)."""
+"""Checks a trace, and enables the fallbacks that it needs.
+
+A *departure* is an allowed deviation from a rule. A *fallback* is a departure that is enabled
+automatically if it removes a violation; see `spec.monitor.fallbacks`.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +25,8 @@ def judge_with_fallbacks(
     deadline: Deadline | None = None,
     on_progress: Callable[[int], None] = lambda _: None,
 ) -> TraceVerdict:
-    """As `judge_trace`, which is repeated as long as another fallback clears a step."""
+    """The verdict of `judge_trace`, which is rerun as long as enabling another fallback removes a
+    violation or a potential violation."""
     deadline = deadline or Deadline()
     judged = cache(lambda each: judge_trace(trace, each, deadline, on_progress, fallbacks))
 
@@ -51,7 +56,8 @@ def judge_with_fallbacks(
 
 
 def _is_hopeless(fault: TraceViolation, added: Collection[Departure]) -> bool:
-    """Whether it stays with these further departures, so that no other check is needed."""
+    """Whether the departures ``added`` cannot remove ``fault``, so that rechecking the trace with
+    them is pointless."""
     is_named = fault.name in Profile("", tuple(added)).weakened
     return fault.suspected.isdisjoint(added) and (fault.has_all_suspects or not is_named)
 

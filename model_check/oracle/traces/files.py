@@ -1,4 +1,4 @@
-"""Reads traces from files, and keeps the account of what was read."""
+"""Reads a trace from files, and records which files and lines were used or skipped."""
 
 from __future__ import annotations
 
@@ -28,7 +28,8 @@ OnBytesRead: TypeAlias = Callable[[int, int | None], None]
 
 _RECORDS_PER_UPDATE = 1024
 _LONGEST_PATH = 300
-"""In a message. The end of a path says the most, so it should rarely be cut off."""
+"""The maximum length of a path in an error message. It is generous, because truncation would remove
+the file name."""
 _SET_ASIDE = ".incomplete"
 """The suffix of a trace that a live server has given up, and that does not go with others."""
 _NO_LOGS = frozenset(
@@ -80,7 +81,7 @@ class _OpenFile:
 
     @property
     def account(self) -> FileRead:
-        """The account of reading it."""
+        """A summary of the lines that were used and skipped."""
         first, unread = self.skipped.first, self.unread
         if not self.records:  # its lines are not shown, since it may be any file, such as a key
             has_lines = self.skipped.count or self.skipped.cut
@@ -90,7 +91,7 @@ class _OpenFile:
 
     @property
     def may_be_log(self) -> bool:
-        """Whether it has given nothing, but may have the lines of a server in some other form."""
+        """Whether the file gave no records, but may be a server's log in an unsupported format."""
         path = self.file.path
         is_other = path.suffix in _NO_LOGS or path.name.upper().startswith("README")
         return not (self.records or is_other) and bool(self.unread or self.skipped.count)

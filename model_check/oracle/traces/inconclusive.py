@@ -1,4 +1,8 @@
-"""Steps about which a trace shows too little: whether Raft allows them, or where they lead."""
+"""Detects steps that cannot be checked because the trace shows too little.
+
+Each public function tests for one cause. It returns the reason for the user, or None if the cause
+does not apply.
+"""
 
 from __future__ import annotations
 
@@ -135,7 +139,8 @@ def excessive_growth(
 
 
 def undecided_rule(step: TraceStep, allowed: Sequence[CheckedStep]) -> InconclusiveStep | None:
-    """The step is inconclusive if some rule could not be checked, in whatever way it was taken."""
+    """An `InconclusiveStep` if every allowed completion of ``step`` depends on a rule that could
+    not be checked; otherwise None."""
     reasons = [each.after.undecided for each in allowed]
     reason = reasons[0]
     if reason is None or None in reasons:

@@ -1,4 +1,5 @@
-"""Steps that come apart: effects and messages that show later than the event that caused them.
+"""Accepts the non-atomic steps of a threaded server. A step *comes apart* if its effects or
+messages appear in the trace later than the event that caused them.
 
 In Figure 2, a step changes the state and sends its messages at once. In a server with threads, the
 term may show before the vote, a log when its disk has written it, and a message may leave when the
@@ -65,10 +66,10 @@ from spec.rules.vote import vote_self
 MAX_MESSAGES = 32
 """The number of messages whose effects may still show."""
 MAX_SNAPSHOTS = 4
-"""Likewise of snapshots: any number of heartbeats may arrive while one is being stored."""
+"""The number of snapshots whose effects may still show. They are counted separately, because any
+number of heartbeats may arrive while a snapshot is being stored."""
 MAX_ROLES = 64
-"""The number of past roles, each in its term, in which a message may have been made that leaves
-only now."""
+"""The number of past (term, role) pairs that are kept to explain messages that are sent late."""
 
 
 VOTES_LATER = Departure(
@@ -82,10 +83,11 @@ VOTES_LATER = Departure(
 
 @dataclass(slots=True)
 class Past:
-    """The past of a server, as far as it may still show."""
+    """A server's recent messages and states, which may explain a delayed effect or message."""
 
     doubtful_term: Term = 0
-    """A term that a crash may have lost, or whose vote, without a line showing it yet; else 0."""
+    """The term at a crash, while no line has shown whether that term and its vote survived;
+    otherwise 0."""
     _received: deque[Receive] = field(default_factory=lambda: deque(maxlen=MAX_MESSAGES))
     """The last messages, the latest first."""
     _snapshots: deque[Receive] = field(default_factory=lambda: deque(maxlen=MAX_SNAPSHOTS))
@@ -129,7 +131,7 @@ class Past:
                 self.doubtful_term = latest
 
     def _promise(self, log: Chain, promised: Index) -> None:
-        """The log is now as given, and its entries up to ``promised`` must be durable."""
+        """Record that the entries of ``log`` up to index ``promised`` must survive a crash."""
         covered = log.beginning.last_index
         if promised < covered and (self._stored and self._stored.beginning) is not log.beginning:
             # A crash may leave the new snapshot, or the log that it replaces.
@@ -149,7 +151,8 @@ class Past:
     def explanations(
         self, server: EstimatedServer, context: StepContext, checker: RuleChecker
     ) -> list[CheckedStep]:
-        """The ways to take a step that obey the rules if it may have come apart."""
+        """The completions of a step that obey the rules once delayed effects and messages are
+        allowed."""
         for who, event in self._attempts(server, context):
             apart = replace(context, event=event, has_late_outputs=True)
             allowed = [
@@ -249,7 +252,8 @@ def is_late(message: ObservedMessage, term: Term) -> bool:
 
 
 def in_time(request: LeaderRequest) -> LeaderRequest:
-    """A request with a term in which the leader may have had its entries, if it may be late."""
+    """``request`` with its term raised to the highest entry term in it. A request that is sent late
+    may combine an old term with newer entries, and must not count as malformed for that."""
     said = as_append_entries(request)
     terms = (said.term, said.prev_log_term, *(entry.term for entry in said.entries))
     return replace(request, term=max(terms))

@@ -73,7 +73,7 @@ class Upcoming:
     commit_index: Index | None = None
     """The commit index that is observed next, in this step or later but before a crash."""
     base: Index | None = None
-    """Likewise, the index of its snapshot."""
+    """The snapshot index that is observed next, in this step or later but before a crash."""
     committed: Index = 0
     """The least commit index that its state or outputs show next, in this step or later. If it
     crashes first: the highest index that it applies afterwards, which it may have known to be
@@ -83,7 +83,8 @@ class Upcoming:
     log_ends: tuple[Index, ...] = ()
     """After this step: the indexes that its log must have reached, until its end is observed."""
     log_hints: tuple[Index, ...] = ()
-    """Likewise, if it accepted the requests that arrive."""
+    """Indexes that the log must have reached after this step if the server accepted the requests
+    that arrive, until the log's end is observed."""
     current_term: Term | None = None
     """The next term that it shows, in this step or later."""
     next: TraceStep | None = None
@@ -224,8 +225,9 @@ def _before_step(step: TraceStep, upcoming: Upcoming) -> Upcoming:
 
 
 def _rising(soon: Iterable[Index], later: Iterable[Index]) -> tuple[Index, ...]:
-    """The ends of a log in one step and in later ones, without those that an earlier one exceeds;
-    at most `MAX_ENDS`."""
+    """The strictly increasing subsequence of ``sorted(soon)`` followed by ``later``, cut to the
+    first values and the highest, `MAX_ENDS` in all. For example, (5, 3) and (4, 7) give (3, 5,
+    7)."""
     rising: list[Index] = []
     for end in (*sorted(soon), *later):
         if end > max(rising, default=0):

@@ -141,7 +141,8 @@ class TraceMonitor:
     def check_plain(
         self, step: PlainStep, previous: TraceStep
     ) -> TraceViolation | InconclusiveStep | None:
-        """As `check`, but quickly if the step is routine. See `PlainStep.after`."""
+        """As `check`, but try the fast path (`routine`) first. ``previous`` supplies the fields
+        that ``step`` omits; see `PlainStep.after`."""
         if not self._takes_routine(step, previous):
             return self.check(step.after(previous))
         return self.reads.check_routine(step, previous) if self.trace.steps.has_reads else None
@@ -242,8 +243,8 @@ class TraceMonitor:
         return UnknownMessage(source_of(cause.message), kind)
 
     def _as_taken(self, step: TraceStep, message: ObservedMessage) -> Message | None:
-        """A request with the entries that the receiver's log shows that it had; None if it does not
-        show them."""
+        """``message`` with its unlogged entries filled in from the receiver's log; None if that log
+        does not determine them."""
         shown = step.observed.log
         if not isinstance(message, ElidedEntries) or isinstance(shown, UnsetType):
             return None

@@ -22,8 +22,9 @@ from model_check.oracle.traces.whole import Trace, unpacked
 from raft_ref import NodeId
 
 NextStep: TypeAlias = tuple[int, int, str, NodeId, TraceStep, PlainStep | None]
-"""The parts of its place, its server, and the step. Or a plain step after a step before it, as in
-`PlainStep.after`. It is a tuple since millions are made and compared."""
+"""A heap item: (rank, line number, file, server, step, plain step). If the plain step is not None,
+it is the one to check, and the step is its ``previous`` (`PlainStep.after`). A tuple is used
+because millions are made and compared."""
 
 _Message: TypeAlias = PlainMessage | MessageKey
 
@@ -39,7 +40,8 @@ def in_order(trace: Trace) -> Iterator[TraceStep]:
 
 
 def in_order_with_plain(trace: Trace) -> Iterator[NextStep]:
-    """Likewise, but steps that may be routine stay plain, if the trace allows that."""
+    """As `in_order`, but steps for the fast path stay in their compact form if the trace allows
+    it."""
     return iter(_StepMerger(trace, has_plain=trace.steps.stay_packed))
 
 
@@ -63,7 +65,11 @@ class _SentMessages:
 
 
 class _StepMerger:
-    """Merges the steps of the servers."""
+    """Merges the servers' steps by line number, and delays each arrival until its message is sent.
+
+    For example, if S2 logs an arrival in line 5 and S1 logs the sending in line 8, the steps of S2
+    from line 5 on wait for line 8. If all servers are waiting, the earliest step goes first.
+    """
 
     def __init__(self, trace: Trace, *, has_plain: bool) -> None:
         self._trace, self._has_plain = trace, has_plain

@@ -80,7 +80,8 @@ def _restored(loaded: SnapshotLoaded, server: Belief) -> Iterator[Restore]:
 
 
 def _above_base(message: Message, sender: Belief) -> Message:
-    """A request without the entries that its sender has compacted, if it has them right."""
+    """``message`` without the entries that its sender has compacted. A request that contradicts the
+    sender's log is returned unchanged, so that the rules report it."""
     if not isinstance(message, AppendEntries | InstallSnapshot):
         return message
     request = as_append_entries(message)
@@ -147,7 +148,8 @@ def reaches_into_snapshot(message: Message | ElidedEntries, log: Chain) -> bool:
 
 
 def with_entries(message: Message | ElidedEntries, log: Chain) -> Message:
-    """A message sent by a server with this log, with its entries, or what its snapshot says."""
+    """``message``, with unlogged entries or snapshot metadata filled in from the sender's
+    ``log``."""
     if isinstance(message, InstallSnapshot) and is_elided(message):
         covered = log.until(message.last_included_index)
         return replace(message, last_included_term=covered.last_term, members=covered.members)

@@ -1,4 +1,5 @@
-"""The promises of a server, which it must keep whatever lines of the trace are missing.
+"""Checks that a server keeps the term, vote and entries that it has acknowledged to others (its
+*promises*). This check is valid even if lines are missing.
 
 A vote, an acknowledgement, a candidacy and the leadership of a term are promises to other servers.
 They must be durable before the message leaves that makes them (Figure 2, "updated on stable storage

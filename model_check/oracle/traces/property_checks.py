@@ -81,7 +81,8 @@ class PropertyChecks:
     # --- what lines say by themselves ---
 
     def check_line(self, step: TraceStep) -> TraceViolation | None:
-        """Check what a line says whatever lines are missing before it."""
+        """Check the server's promises and the cluster properties from this step's lines alone, so
+        that missing lines cannot affect the result."""
         server = self.servers[step.server]
         if server.is_exact:
             return None  # the rules say more
@@ -222,7 +223,7 @@ class PropertyChecks:
         return _violation(step, next(self.cluster.snapshot(step.server, base), None))
 
     def check_restored(self, step: TraceStep) -> TraceViolation | None:
-        """Check the snapshots that a step loads likewise."""
+        """Check the snapshots that a step loads against the commits of all servers."""
         first = self.servers[step.server].first_base
         bases = (LogBase(it.index, it.term) for it in step.restored if isinstance(it.term, int))
         found = (self.cluster.snapshot(step.server, each) for each in bases if each != first)

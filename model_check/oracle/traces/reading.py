@@ -1,4 +1,4 @@
-"""An account of the files of a trace: the lines read, and those not understood."""
+"""A summary of reading a trace: which files and lines were used, skipped or not understood."""
 
 from __future__ import annotations
 
@@ -17,14 +17,14 @@ class FileRead:
     """The number of lines of the trace in it."""
     other_lines: int = 0
     first_other: tuple[int, str] | None = None
-    """The first of these, shortened, after its number."""
+    """The line number and an excerpt of the first line that is not part of the trace."""
     unread: str | None = None
     """If it has no line of the trace: why, as the rest of a sentence that begins with its name."""
 
 
 @dataclass(frozen=True, slots=True)
 class Reading:
-    """The account of reading a trace."""
+    """The files that were read, and the parts of them that were ignored or not understood."""
 
     files: tuple[FileRead, ...] = ()
     other_kinds: Mapping[str, int] = field(default_factory=dict)

@@ -1,4 +1,4 @@
-"""The built-in departures that may change the verdict on a server of a trace.
+"""Finds the built-in departures (allowed deviations from a rule) that may explain a violation.
 
 If a line does not show a field, the rules choose its value. So a departure may come to light later,
 and under another rule: a leader commits by a smaller quorum without showing its commit index, and
@@ -34,7 +34,7 @@ from spec.observation.observed_step import BARE_ROLES, observe
 from spec.rules.vote import vote_once, vote_requested, vote_self
 
 MAX_REFUSALS = 1024
-"""The number of refused ways to take a step that are remembered of a server."""
+"""The maximum number of rejected candidate steps that are kept for one server."""
 
 _WEAKENED = frozenset(each.rule.id for each in FALLBACKS)
 _OF_VOTES = frozenset(each for each in FALLBACKS if each.rule in (vote_once, vote_requested))
@@ -42,7 +42,7 @@ _OF_VOTES = frozenset(each for each in FALLBACKS if each.rule in (vote_once, vot
 
 @dataclass(slots=True)
 class Refusals:
-    """The ways to take its steps that the rules have refused a server."""
+    """The candidate steps of one server that the rules have rejected."""
 
     may_hide_votes: bool = False
     """Whether a step may have changed the vote without showing it. The votes that only a departure
@@ -51,11 +51,12 @@ class Refusals:
     _tolerating: frozenset[Departure] = frozenset()
 
     def add(self, ways: Iterable[CheckedStep]) -> None:
-        """Add those of ``ways`` that first break a rule from which there is a departure."""
+        """Record each of ``ways`` whose first broken rule has a built-in departure."""
         self._unexamined.extend(it for it in ways if it.broken and it.broken[0][0].id in _WEAKENED)
 
     def tolerating(self, step: TraceStep) -> frozenset[Departure]:
-        """The departures that may tolerate one of them, or explain the vote that ``step`` shows."""
+        """The departures that may allow a rejected step, or explain the vote that ``step``
+        shows."""
         while self._unexamined:
             way = self._unexamined.pop()
             others = (each for each in FALLBACKS if each not in self._tolerating)

@@ -1,4 +1,8 @@
-"""One server of a trace: the states in which it may be, and what can be proved against it."""
+"""Tracks one server's possible states and its disk, and decides whether a broken rule is a proven
+violation or only a potential one.
+
+A *way* to take a step is a `CheckedStep`: one choice of values for the fields that the trace omits.
+"""
 
 from __future__ import annotations
 
@@ -58,7 +62,7 @@ from spec.rules.commit import commit_quorum
 from spec.rules.restart import restart_log, restart_term, restart_vote
 
 MAX_GUESSES = 16
-"""The number of states that are followed of a server whose state is not certain."""
+"""The maximum number of beliefs that are kept for a server whose state is not certain."""
 
 DISK_RULES: Mapping[type, Rule] = {
     RequestVote: vote_request_durable,
@@ -178,7 +182,8 @@ class TracedServer:
         return allowed + [way for way in ways if not way.broken]
 
     def broken_rule(self, context: StepContext) -> BrokenRule | None:
-        """The rule that a step breaks which has no allowed way; None if no event leads to its log.
+        """The rule to report for a step that cannot be completed legally; None if no event leads to
+        the observed log.
 
         Of all the ways to complete the step, the one is chosen that breaks the fewest rules; of
         these, the one whose first broken rule comes last in the order of Figure 2.
@@ -214,7 +219,8 @@ class TracedServer:
         return late and not self.claims.is_synchronous
 
     def _proves(self, rule: Rule, step: ObservedStep) -> bool:
-        """Whether the server has broken ``rule`` if ``step`` seems to break it."""
+        """Whether a breach of ``rule`` in ``step`` is proven: neither a missing line nor a delayed
+        effect can explain it."""
         # It may have installed a snapshot in a step that has no line, or long after it arrived.
         installed = 0 if self.is_exact else self.offered
         if rule is apply_order:
@@ -254,10 +260,11 @@ class TracedServer:
                 pass
 
     def behind_its_log(self, seen: ObservedFields) -> BrokenRule | None:
-        """How a restart in this state has lost the term in which the server got its last entry.
+        """The broken rule if the server restarts in a term below that of its last entry; otherwise
+        None.
 
-        If that is in a snapshot, it is committed, and the server has forgotten the term of a
-        commit. Other entries were only written before the term, which promises nothing.
+        The violation is proven only if the term is below that of the snapshot, which is committed.
+        Other entries may just have been written before the term, which promises nothing.
         """
         term, base = seen.current_term, seen.base
         if isinstance(term, UnsetType):
@@ -275,7 +282,7 @@ class TracedServer:
     # --- the disk ---
 
     def store(self, context: StepContext) -> None:
-        """Its disk has completed a write."""
+        """Record a completed write, and update the possible states of the disk."""
         stored, beliefs = context.step.stored, self.estimated.beliefs
         self.promises.add_stored(stored)
         self.vote.store(stored, beliefs, self.first_term or 0)
@@ -352,7 +359,7 @@ class TracedServer:
     # --- after a step ---
 
     def take(self, context: StepContext, allowed: Sequence[CheckedStep]) -> None:
-        """The server has taken one of the ``allowed`` steps."""
+        """Advance the beliefs to the results of the ``allowed`` steps."""
         self._follow_disk(context, allowed)
         if len(allowed) == 1:
             self.estimated = replace(self.estimated, beliefs=(allowed[0].after,))
@@ -372,8 +379,9 @@ class TracedServer:
             self.is_certain = False  # or a term in which it has led
 
     def promise(self, message: ObservedMessage) -> None:
-        """The server sends a message. If it has lost its vote, it may still be elected without it
-        (dissertation §4.2.2)."""
+        """Record the promise that a sent message makes. A request does not always promise the
+        server's own vote: a server that is no longer a voter may still be elected (dissertation
+        §4.2.2)."""
         if is_to_itself(message):
             return
         counts_itself = MEMBERSHIP.isdisjoint(self.checker.features) or (
@@ -382,7 +390,8 @@ class TracedServer:
         self.promises.add(message, counts_itself=counts_itself)
 
     def go_on_from(self, context: StepContext) -> None:
-        """Take the server to be in the state that a step shows, however it came there."""
+        """Continue from the state that a step shows, without checking it. The server's state is
+        uncertain from now on."""
         self.is_certain = False
         self._follow_disk(context, ())
         self.estimated = self.estimated.as_observed(context.step, context.event, context.chains)
@@ -401,7 +410,8 @@ class TracedServer:
             self._log.add(context, self.estimated.beliefs, allowed)
 
     def _restore(self, event: ObservedEvent, seen: ObservedFields) -> None:
-        """After a crash, the server has what is on its disk."""
+        """After a restart, reset the possible disk states to the state that the server has
+        recovered."""
         if self.durable and isinstance(event, Restart):
             left, old = self.estimated.beliefs[0].state.persistent, self.durable[0]
             # A vote that the line does not show is a guess, which must not replace a stored vote.

@@ -36,7 +36,8 @@ _STEP_PROPERTIES = tuple(
 
 
 def possible_messages(sent: MessageSent, allowed: Sequence[CheckedStep]) -> Iterator[Message]:
-    """All that a message may be that was sent; nothing if its entries are not known."""
+    """The full messages that ``sent`` may stand for, one for each allowed step; none if its entries
+    are not known."""
     message = sent.message
     if isinstance(message, OpaqueMessage):
         return

@@ -93,8 +93,8 @@ class SpillingDict(Generic[K, V]):
 
 
 class Blocks(dict[Hashable, dict[K, V]]):
-    """Small dictionaries by name, each empty at first. One that is changed must be asked for anew
-    each time, since it may have left the memory."""
+    """A dictionary of small dictionaries (*blocks*), which are created on demand and spill whole.
+    Look a block up again before each change: an older reference may point to an evicted copy."""
 
     def __init__(self) -> None:
         self._file = _TemporaryFile()
@@ -164,8 +164,8 @@ def _pickled(value: object) -> bytes:
 
 
 class _DataclassPickler(pickle.Pickler):
-    """By default, the fields of a frozen dataclass are looked up anew for each instance. That took
-    a third of the time to check a long trace."""
+    """A pickler that caches the field names of dataclasses. The default looks them up for each
+    frozen instance, which costs a third of the time to check a long trace."""
 
     def reducer_override(self, value: object) -> Any:
         kind: type = type(value)

@@ -41,15 +41,15 @@ class TracedStateMachine:
         return next(iter(found), None)
 
     def goes_on_with(self, step: PlainStep) -> bool:
-        """Whether what a step applies, if it is routine, follows directly on the last line, and
-        its answers reflect nothing later."""
+        """Whether the fast path may take ``step``: it applies entries directly after `reached`, and
+        answers no read beyond them."""
         if step.applied and step.applied[0].index != self.reached + 1:
             return False
         reached = self.reached + len(step.applied)
         return not step.answered or all(each.index <= reached for each in step.answered)
 
     def take_routine(self, step: PlainStep, previous: TraceStep) -> None:
-        """Add a routine step with which it `goes_on_with`."""
+        """Record a fast-path step that `goes_on_with` has accepted."""
         self.known = max(self.known, step.commit_index)
         if step.applied:
             last, place = step.applied[-1], previous.place

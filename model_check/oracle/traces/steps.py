@@ -56,7 +56,8 @@ class Place:
     than to parse the line."""
 
     rank: int = field(default=0, kw_only=True)
-    """It rises where the number does not: in the next file of a log, and within a line."""
+    """Orders records where line numbers cannot. It increases with each file of a rotated log, and
+    with each further record on the same line."""
     number: int
     """The number of the line, from 1."""
     file: str = ""

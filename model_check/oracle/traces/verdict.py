@@ -41,7 +41,7 @@ class TraceViolation:
     suspected: frozenset[Departure] = frozenset()
     """The built-in departures that may explain it, from whatever rule; see `refusals`."""
     has_all_suspects: bool = False
-    """Whether no other can."""
+    """Whether no built-in departure outside `suspected` can explain the violation."""
     mismatch: Mismatch | None = None
     """The parts of the `explanation`, if a check of the step against the rules has given it."""
 

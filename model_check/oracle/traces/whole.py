@@ -108,8 +108,8 @@ class TraceSteps:
 
     @property
     def stay_packed(self) -> bool:
-        """Whether some steps are checked in their compact form. None is if a request that shows no
-        entries may need theirs."""
+        """Whether packed steps are checked without unpacking. This is off if any request was logged
+        without its entries, which may have to be looked up in those steps."""
         return self.has_packed and not self.has_elided
 
     def __iter__(self) -> Iterator[TraceStep]:
@@ -190,7 +190,7 @@ class Trace:
         return lacking
 
     def without_claims(self) -> Trace:
-        """The trace if any of its lines may be missing."""
+        """A copy of the trace without claims, so that any line may be missing."""
         return replace(self, claims=dict.fromkeys(self.names, NO_CLAIMS))
 
     @property

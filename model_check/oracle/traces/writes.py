@@ -56,7 +56,8 @@ class StoredVote:
     """By term: the leader that it has heard, and whether it may have been a candidate then."""
 
     def store(self, stored: ObservedFields, beliefs: Iterable[Belief], first: Term) -> None:
-        """Add a write. A vote without its term counts if only one, from ``first`` on, fits."""
+        """Record a completed write. A vote that is logged without its term is recorded only if just
+        one term is possible. ``first`` is the server's term at its start."""
         term = stored.current_term
         if isinstance(term, UnsetType):
             term = max(each.current_term for each in beliefs)
@@ -89,7 +90,8 @@ class StoredVote:
             self._heard[request.term] = request.source, stands
 
     def take_over(self, promises: Promises, step: TraceStep) -> None:
-        """Relieve ``promises`` of a vote that a departure may have changed to the one in ``step``.
+        """Let ``promises`` accept the vote that ``step`` shows, since a departure may have changed
+        it.
 
         A restart changes no vote itself, so `lost_vote` must find an earlier step that did.
         """
@@ -101,13 +103,14 @@ class StoredVote:
             self._changes.add((promises.term, promises.voted_for, new))
 
     def lost_term(self, term: Term) -> Mismatch | None:
-        """How a restart in ``term`` has lost the stored one, if it has."""
+        """The mismatch if a restart in ``term`` has lost the stored term; otherwise None."""
         if term >= self.term:
             return None
         return _lost("the term", f"at least {self.term}", term, key="restart-term")
 
     def lost_vote(self, term: Term, vote: NodeId | None) -> Mismatch | None:
-        """How a restart with this term and vote has lost the stored vote, if it has."""
+        """The mismatch if a restart with ``term`` and ``vote`` has lost the stored vote; otherwise
+        None."""
         stored = self._votes.get(term)
         if stored is None or stored == vote or self.may_have_changed(term, stored, vote):
             return None
@@ -248,7 +251,8 @@ class StoredLog:
             yield log.until(min(ends))
 
     def lost_snapshot(self, seen: ObservedFields) -> Mismatch | None:
-        """How a restart in this state has lost the last entry of the stored snapshot, if it has."""
+        """The mismatch if the restart state ``seen`` lacks the stored snapshot's last entry;
+        otherwise None."""
         index, term = self._base.index, self._base.term
         if isinstance(seen.base, LogBase) and seen.base.index >= index:
             return None
@@ -259,13 +263,15 @@ class StoredLog:
         return _ends_before(index, term, seen) if index else None
 
     def lost_entries(self, seen: ObservedFields) -> Mismatch | None:
-        """How a restart in this state has lost entries, whichever of `logs` was stored."""
+        """The mismatch if the restart state ``seen`` lacks entries, whichever of `logs` was stored;
+        otherwise None."""
         found = [_lacking(log, seen) or self._gap(log, seen) for log in self.required()]
         found = found or [_shorter(self._end, seen)]
         return found[0] if all(found) else None
 
     def _gap(self, log: Chain, seen: ObservedFields) -> Mismatch | None:
-        """How a state without a log lacks the entries that ``log`` only ever had as a snapshot."""
+        """The mismatch if ``seen`` shows no log, and a snapshot older than the one installed in
+        ``log``. The server had the entries in between only in that snapshot."""
         installed = min(log.beginning.last_index, self._base.index)
         if not isinstance(seen.base, LogBase) or seen.log is not UNSET:
             return None
@@ -310,7 +316,7 @@ def _agreed(log: Chain, other: Chain) -> Index:
 
 
 def _lacking(log: Chain, seen: ObservedFields) -> Mismatch | None:
-    """How a state shows that its log does not begin with ``log``, if it does."""
+    """The mismatch if the log in ``seen`` cannot begin with ``log``; otherwise None."""
     if isinstance(seen.log, LogChange):
         for index, entry in enumerate(seen.log.entries, seen.log.start):
             if (stored := log.entry_at(index)) and stored != entry:
@@ -319,7 +325,8 @@ def _lacking(log: Chain, seen: ObservedFields) -> Mismatch | None:
 
 
 def _ends_before(index: Index, least: Term, seen: ObservedFields) -> Mismatch | None:
-    """How the end of a log shows that it lacks the entry with this index and term, if it does."""
+    """The mismatch if the end of the log in ``seen`` rules out an entry of term ``least`` at
+    ``index``; otherwise None."""
     if shorter := _shorter(index, seen):
         return shorter
     term, is_as_long = last_term(seen), last_index(seen) == index

@@ -25,7 +25,8 @@ class AppliedConfigurations:
     """The configuration entries up to this index have been applied, or came in a snapshot."""
 
     def completed(self, step: TraceStep, lines: Sequence[PlacedEvent]) -> TraceStep:
-        """The server's next step, which has these lines."""
+        """``step``, with the configuration that its ``lines`` apply or report. Call this for the
+        server's steps in order."""
         place, event = lines[-1]
         members, committed = members_in(place, event), self.configurations.committed(event)
         if members is None or event.name == "InitState":

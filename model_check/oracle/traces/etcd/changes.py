@@ -30,7 +30,7 @@ def with_explicit_changes(events: Iterable[PlacedEvent]) -> Iterator[PlacedEvent
 
 @dataclass(slots=True)
 class _ServerLines:
-    """The lines of one server that wait for its next one."""
+    """Buffers a server's membership lines until its next line shows how to complete them."""
 
     applied: PlacedEvent | None = None
     proposed: PlacedEvent | None = None
@@ -40,7 +40,7 @@ class _ServerLines:
     """The number of ``Replicate`` lines with which its lines end."""
 
     def add(self, place: Place, event: EtcdEvent) -> Iterator[PlacedEvent]:
-        """The events that are complete with this one."""
+        """Add the server's next event, and yield the events that are now complete."""
         yield from self.release_applied(event)
         if _acknowledges_itself(event) and event.log > self.log + self.commands:
             # A change without servers, which leaves a joint configuration, has no line.
@@ -65,6 +65,7 @@ class _ServerLines:
 
 
 def _acknowledges_itself(event: EtcdEvent) -> bool:
-    """A leader does so whenever it has appended entries."""
+    """Whether the server acknowledges entries to itself, as an etcd leader does after each
+    append."""
     is_own = event.msg is not None and event.msg.to == event.nid
     return is_own and event.name == "SendAppendEntriesResponse"

@@ -44,17 +44,21 @@ class ConfigurationEntry:
     votes: dict[NodeId, bool] = field(default_factory=dict)
     """By server that the change names: whether it is to have a vote."""
     shown: dict[Members, bool] = field(default_factory=dict)
-    """The configurations of servers whose last committed one this is, each with whether a leader or
-    candidate showed it."""
+    """The configurations that servers reported while this was their last committed configuration
+    entry. The value is True if a leader or candidate reported it."""
 
     @property
     def entry(self) -> Entry:
-        """As the rules look at it."""
+        """The log entry that is passed to the rules."""
         return Entry(self.term, NOOP, self.members)
 
     def resolve(self, earlier: Sequence[Members]) -> None:
-        """Choose the outcome of the change after the configurations ``earlier``. A follower that
-        shows one of these proves nothing: it may be behind."""
+        """Set `members` to the outcome that servers reported: joint, changed directly, or
+        unchanged.
+
+        ``earlier`` lists the preceding configurations. A follower that reports one of them is
+        ignored, because it may be lagging.
+        """
         old = earlier[-1]
         voters = frozenset(
             each for each in {*old.voters, *self.votes} if self.votes.get(each, True)
@@ -72,7 +76,8 @@ class _Leadership:
     """The configuration entries of the leader of one term."""
 
     source: Term = 0
-    """When it was elected, its log was a prefix of that of this term's leader."""
+    """The term of an earlier leader. At its election, this leader held a prefix of that one's
+    log."""
     last_inherited: Index = 0
     own: list[ConfigurationEntry] = field(default_factory=list)
 

@@ -40,7 +40,7 @@ class _Stored(NamedTuple):
 
 
 class _Batch(NamedTuple):
-    """A ``Ready``."""
+    """One ``Ready``: a batch of writes and messages that etcd hands to the application."""
 
     place: Place
     before: _Stored
@@ -52,8 +52,8 @@ class _Batch(NamedTuple):
     """Whether it may replace entries of the log."""
 
     def may_leave(self, found: _Stored) -> bool:
-        """Whether a crash during its write may leave this: the hard state is written whole, before
-        the entries or after them."""
+        """Whether a crash while this batch is written may leave ``found`` on disk. The hard state
+        is written atomically, before the entries or after them."""
         if found.term_and_vote not in (self.before.term_and_vote, self.after.term_and_vote):
             return False
         ends = self.before.last_index, self.after.last_index
@@ -65,21 +65,21 @@ class _Crash(NamedTuple):
 
     place: Place
     batches: list[_Batch]
-    """The last ones before it, of which the first may leave `found`."""
+    """The last batches before the crash, from the earliest whose write may have left `found`."""
     found: _Stored
 
 
 @dataclass(slots=True)
 class _Batches:
-    """The lines of one server."""
+    """Groups one server's lines into batches, and detects restarts that may have lost some."""
 
     stored: tuple[Place, _Stored] | None = None
     """Its last ``Ready`` or start, and the state there."""
     latest: deque[_Batch] = field(default_factory=lambda: deque(maxlen=MAX_LOST_WRITES))
     sent: dict[Place, EtcdMessage] = field(default_factory=dict)
-    """Since the last ``Ready``."""
+    """The messages sent since the last ``Ready``."""
     may_replace: bool = False
-    """Likewise."""
+    """Whether a message received since the last ``Ready`` may replace log entries."""
     start: Place | None = None
     """Its ``InitState``, until a line shows the hard state."""
 
@@ -113,8 +113,8 @@ class LostWrites:
         self.void: set[Place] = set()
         """The ``Ready`` lines that had no effect: nothing was written or sent."""
         self.torn: dict[Place, Place] = {}
-        """By ``InitState`` line, after batches that may have had some effect without being written
-        whole: the line up to which all was written."""
+        """The restarts after a batch that may be partly written. Maps each ``InitState`` line to
+        the line up to which everything was written."""
         self.unsent: set[Place] = set()
         """The messages of those batches that had to wait for a write that did not end."""
         servers = defaultdict[str, _Batches](_Batches)
@@ -146,8 +146,12 @@ class LostWrites:
             self.void.update(each.place for each in lost)
 
     def _unconfirmed(self, batches: list[_Batch]) -> list[_Batch]:
-        """The last ``batches``, of which no promise has certainly arrived. If an earlier or later
-        batch has the same message, that copy may be the one that has arrived."""
+        """The suffix of ``batches`` that is not known to have been written.
+
+        A batch was written if a message that must wait for its write, or for a later one, has
+        arrived. An arrival proves nothing if the same message was also sent earlier or after the
+        crash.
+        """
         own = Counter[EtcdMessage]()
         for index in reversed(range(len(batches))):
             promises = [*filter(_must_wait, batches[index].sent.values())]

@@ -64,7 +64,7 @@ _UNRELIABLE = ("InitState", "Ready", "Replicate")
 
 @dataclass(slots=True)
 class StepAssembler:
-    """The steps of one server."""
+    """Groups the lines of one server into steps."""
 
     server: NodeId
     applied: AppliedConfigurations
@@ -107,7 +107,9 @@ class StepAssembler:
             raise TraceError(f"the role is {event.role}, after {become}", place)
 
     def _ends_start(self, event: EtcdEvent) -> bool:
-        """Once the hard state is read, the refusal of a pre-vote from before a crash may arrive."""
+        """Whether ``event`` is no longer part of the server's start-up. Once the hard state is
+        read, a ``BecomeFollower`` may come from the refusal of a pre-vote that was sent before the
+        crash."""
         if event.name not in STARTING or event.role == _PRE_CANDIDATE:
             return True
         is_read = any(each.name == "BecomeFollower" for _, each in self.steps[-1].lines)
@@ -167,7 +169,7 @@ class StepAssembler:
         return event.name == "BecomeFollower" and not self._continues("Receive")
 
     def _continues(self, beginning: str) -> bool:
-        """Whether the last step is open, and the name of its last line begins so."""
+        """Whether the last step is open, and the last event's name starts with ``beginning``."""
         return self.is_open and self.last is not None and self.last.name.startswith(beginning)
 
     def _begin(self, place: Place, cause: Cause) -> None:

@@ -20,7 +20,7 @@ _FIELDS_OF_RAFT = frozenset(
 
 @dataclass(slots=True)
 class OtherKinds:
-    """The kinds that a trace has shown so far."""
+    """Counts the messages of unknown kinds, and notes those that may be Raft messages."""
 
     counts: Counter[str] = field(default_factory=Counter)
     """The lines of each kind that is not understood."""

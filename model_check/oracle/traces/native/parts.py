@@ -90,7 +90,7 @@ _NOBODY = frozenset(
     {"", "none", "None", "NONE", "null", "nil", "<nil>", "undefined"}
     | {form(number) for number in (0, -1, 2**32 - 1, 2**64 - 1) for form in (int, str)}
 )
-"""With -1 as an unsigned number."""
+"""The values that implementations log for "no server", including -1 as an unsigned number."""
 _NUMERAL = re.compile(r"0|-?[1-9][0-9]{0,19}")
 
 UNMODELLED_KINDS = {
@@ -117,7 +117,7 @@ class Parts:
     initial: NamedMembers | None = None
     """The members according to the first line; None if they cannot change."""
     ignored: dict[str, None] = field(default_factory=dict)
-    """It adds the fields that it leaves out."""
+    """Collects the names of the fields that were ignored."""
     kinds: OtherKinds = field(default_factory=OtherKinds)
     notes: dict[str, None] = field(default_factory=dict)
     """Remarks on names that are written in two ways."""
@@ -149,7 +149,8 @@ class Parts:
         return number
 
     def _alike(self, name: Name) -> NodeId:
-        """The number of 1 for "1", and of "1" for 1; 0 if there is none."""
+        """The number of the server whose name differs only in type, such as 1 for "1"; 0 if none
+        does."""
         other: Name = str(name)
         if isinstance(name, str) and _NUMERAL.fullmatch(name):
             other = int(name)
@@ -255,7 +256,8 @@ class Parts:
     def _mended(
         self, place: Place, source: NodeId, destination: NodeId, kind: str, text: bytes
     ) -> ObservedMessage | None:
-        """A message whose fields are spelt otherwise; None if that is not what is wrong."""
+        """The message, decoded after the spelling of its fields is normalised; None if it is still
+        invalid."""
         try:
             found = decode_strictly(text, _VALUES)
             senders = [name for name in found if plain(name) in _SENDERS]
@@ -339,14 +341,15 @@ class Parts:
 
 
 def _kind(text: str) -> str:
-    """The kind that a text spells. Only with the prefix are an extension's fields the core's."""
+    """The standard spelling of the message kind ``text``. The kind of an extension is decoded as
+    one of the core's messages only if it has the prefix ``raft.``."""
     kind = kind_spelt(text) or text
     is_ours = text[:5].lower() == "raft." and f"raft.{kind}" in MESSAGE_TYPES
     return f"raft.{kind}" if is_ours else kind
 
 
 def _require_complete(place: Place, part: ObservedFieldsPart) -> None:
-    """The state at a start is complete, or empty."""
+    """Raise `TraceError` unless the state at a start is either complete or empty."""
     fields = ("current_term", "voted_for", "role", "commit_index")
     missing = [name for name in fields if isinstance(getattr(part, name), UnsetType)]
     beginning = 0 if isinstance(part.snapshot_index, UnsetType) else part.snapshot_index
@@ -364,7 +367,7 @@ def _require_complete(place: Place, part: ObservedFieldsPart) -> None:
 
 
 def _require_base(place: Place, part: ObservedFieldsPart) -> None:
-    """A log does not end before its snapshot."""
+    """Raise `TraceError` if the log ends before its snapshot."""
     base = _base(part)
     end = part.last_log_index
     if not isinstance(part.log, UnsetType):

@@ -1,4 +1,8 @@
-"""Reads the lines of steps that may be routine, and leaves all others to `reader`."""
+"""Fast parser for replication and reads under a stable leader. Other lines go to `reader`.
+
+A line is *plain* if it fits into a `PlainStep`, the compact form that the fast path (`routine`)
+checks.
+"""
 
 from __future__ import annotations
 
@@ -61,7 +65,8 @@ def shows_everything(state: ObservedFieldsPart) -> bool:
 
 
 class PlainLines:
-    """The lines of a server after a step that `shows_everything`, as long as they are plain."""
+    """Collects a server's consecutive plain lines into steps, after a step that
+    `shows_everything`."""
 
     def __init__(
         self,
@@ -82,7 +87,7 @@ class PlainLines:
         self._steps: list[PlainStep] = []
 
     def add(self, place: Place, line: AnyTraceLine) -> bool:
-        """Add the next line of the server if it is plain, and nothing is wrong with it."""
+        """Add the server's next line. Return False if it is not plain, or is invalid."""
         if place.rank != self._rank or place.file != self._file:
             return False
         if type(line) is SendLine:
@@ -105,8 +110,8 @@ class PlainLines:
         return self._add_step(place.number, line)
 
     def reopened(self) -> TraceStep | None:
-        """Take back the last step, to which a line belongs that is not plain; None if there is no
-        such step."""
+        """Store all steps but the last, and return the last as a `TraceStep`, so that the caller
+        can add an output that is not plain. Return None if there are no steps."""
         last = self._steps.pop().after(self._previous) if self._steps else None
         self.finish()
         return last

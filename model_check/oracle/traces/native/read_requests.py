@@ -1,4 +1,4 @@
-"""Reads requests for a read index, and their replies, whose ids are the implementation's own.
+"""Parses ReadIndex requests and replies, and replaces their ids by increasing numbers.
 
 The rules need ids that rise (`raft_ref.messages.ReadIndex`). Real ones are random, or are used
 again once their read has ended. The evidence about a server is its own, so each server's ids are
@@ -138,8 +138,9 @@ class ReadRequests:
         return MessageArrival(_message(peer, server, fields, number), digest)
 
     def copies(self) -> dict[Place, ReadRequestId]:
-        """The arrivals of replies that were sent too rarely to be new, each with the request that
-        it answers. Ask once all lines are read."""
+        """The arrivals that must be duplicates of an earlier reply, each with the request that it
+        really answers. Such a reply arrived for more uses of its id than it was sent. Call this
+        after the last line."""
         return {
             each.place: each.earlier
             for each in self._copies
@@ -168,7 +169,9 @@ class ReadRequests:
         return use
 
     def _asked(self, server: NodeId, name: int | str) -> ReadRequestId:
-        """A request is a retry unless all reads from before its last use have ended."""
+        """The number of a request that ``server`` sends with the id ``name``. A repeated id counts
+        as a retry, unless reads are pending and all of them began after the id got its current
+        number."""
         use, oldest = (
             self._uses.get((server, server, name)),
             next(iter(self._pending[server].values()), 0),
@@ -178,7 +181,8 @@ class ReadRequests:
         return use.number
 
     def _heard(self, server: NodeId, asker: NodeId, name: int | str) -> ReadRequestId:
-        """A request is a copy unless the lines so far show that its id was used again."""
+        """The number of a request that ``server`` receives. A repeated id counts as a duplicate,
+        unless the lines so far show that ``asker`` has reused it."""
         use, own = self._uses.get((server, asker, name)), self._uses.get((asker, asker, name))
         if use is None or (own and 0 < use.since < own.number):
             use = self._new(server, asker, name, own.number if own else 0)

@@ -285,7 +285,8 @@ class _Reader:
         self._begin(step)
 
     def _require_no_start(self, place: Place, server: NodeId, line: AnyTraceLine) -> None:
-        """The start of a server may lack a line, unless the first line says that it has one."""
+        """Raise `TraceError` for a missing start line if the header claims that all starts are
+        logged."""
         if "start" in self._claims[server].complete:
             raise TraceError(
                 f"the first event of server {line.server!r} is {_event(line)}, though the "
@@ -309,7 +310,8 @@ class _Reader:
         self._steps.append_packed(steps)
 
     def _leave_plain(self, server: NodeId, *, has_output: bool) -> None:
-        """A line follows that is not plain. After an output, the next step may be plain again."""
+        """Flush the server's plain steps before a line that is not plain. If that line is an
+        output, the last step is reopened for it, and the next step may be plain again."""
         plain = self._plain.get(server)
         if plain is None:
             return
@@ -320,7 +322,8 @@ class _Reader:
             self._begin(last)
 
     def _require_log(self, place: Place, server: NodeId, name: Name, state: ObservedFields) -> None:
-        """A change of a log begins no later than just after its last index, if that is known."""
+        """Record where the server's log ends. Raise `TraceError` if that contradicts
+        ``last_log_index``, or if the change leaves a gap although all steps are logged."""
         beginning = 0 if isinstance(state.base, UnsetType) else state.base.index
         end = self._log_ends.get(server, beginning)
         if isinstance(state.log, UnsetType):

@@ -93,7 +93,8 @@ def _is_like(name: str, names: frozenset[str], least: float = 0.78) -> bool:
 
 
 class Variants:
-    """Rewrites the records of one trace."""
+    """Normalises the records of one trace: corrects spellings, and drops the fields that a logger
+    added."""
 
     def __init__(self) -> None:
         self.ignored: dict[str, None] = {}

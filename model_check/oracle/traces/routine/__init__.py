@@ -1,4 +1,5 @@
-"""Routine steps: replication and reads under a stable leader, checked with plain numbers.
+"""The fast path of the trace checker, for *routine* steps: replication and reads under a stable
+leader.
 
 Nearly all steps of a long trace are of a few kinds. A leader appends commands, counts an
 acknowledgement, commits, sends and answers reads; a follower takes a request and answers it. If a

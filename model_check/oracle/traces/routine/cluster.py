@@ -1,4 +1,4 @@
-"""Which servers take routine steps now, and how they pass to the rules and back."""
+"""Moves servers between the fast path and the full check by the rules."""
 
 from __future__ import annotations
 
@@ -22,10 +22,10 @@ from spec.observation.shared_log import Chain, Chains
 
 @dataclass(slots=True)
 class RoutineCluster:
-    """Follows servers while their steps are routine."""
+    """The servers that are currently on the fast path."""
 
     servers: Mapping[NodeId, TracedServer]
-    """All servers as the rules know them. One that is followed here is out of date there."""
+    """The full checker's state of each server. It is stale while the server is on the fast path."""
     chains: Chains
     properties: ClusterProperties
     _followed: dict[NodeId, RoutineServer] = field(default_factory=dict)
@@ -34,12 +34,13 @@ class RoutineCluster:
     _is_covered: dict[NodeId, bool] = field(default_factory=dict)
 
     def take(self, server: NodeId, step: PlainStep) -> bool:
-        """Let a server take ``step`` if it is routine. A message in it is known to be genuine."""
+        """Try ``step`` on the fast path, and return whether it was accepted. The caller has checked
+        that a received message was sent."""
         followed = self._followed.get(server) or self._follow(server)
         return followed is not None and followed.take(step)
 
     def hand_back(self, server: NodeId) -> None:
-        """Bring a server up to date for the rules."""
+        """Take a server off the fast path, and copy its state back to `servers`."""
         followed = self._followed.pop(server, None)
         if followed is None or not followed.has_stepped:
             return
@@ -76,7 +77,8 @@ class RoutineCluster:
 
 
 def _is_covered(server: TracedServer) -> bool:
-    """Whether the conditions of a routine step imply all that is checked of this server."""
+    """Whether the fast path's conditions imply every rule and side condition that applies to this
+    server's routine steps."""
     checker = server.checker
     concerned = {rule.id for rule in checker.rules if rule.concerns & ROUTINE_ASPECTS}
     promises = (it for each in checker.profile.departures for it in each.promises.parts)

@@ -151,7 +151,7 @@ class RoutineReads:
 
     @property
     def lease(self) -> LeaseEvidence | None:
-        """Likewise."""
+        """The lease evidence after the steps taken so far."""
         lease = self._lease
         return lease and replace(lease, expired=self._rounds[4])
 

@@ -1,4 +1,4 @@
-"""A server that takes routine steps: the conditions under which no rule can object to one.
+"""Checks one server's steps on the fast path, with simple comparisons in place of the rules.
 
 Each condition is sufficient for the rules that its comment names, and none is necessary.
 """
@@ -44,7 +44,7 @@ ROUTINE_ASPECTS = frozenset(
         *("sends_AppendEntries", "sends_AppendEntriesReply"),
     }
 )
-"""All that a routine step can have; see `spec.observation.aspects`."""
+"""The events, changes and outputs that a routine step can have; see `spec.observation.aspects`."""
 ABSENT_QUANTITIES = frozenset(
     {
         *("sent.candidate", "sent.grant_is_due", "change.is_settled_in_term"),
@@ -53,7 +53,8 @@ ABSENT_QUANTITIES = frozenset(
         "sent.read_index_is_committed",
     }
 )
-"""Those of messages and changes that a routine step lacks. It keeps every promise about them."""
+"""The quantities that never occur in a routine step, so that a departure's side conditions on them
+hold trivially."""
 
 
 def is_settled(server: NodeId, belief: Belief, members: Members) -> bool:
@@ -115,7 +116,8 @@ class RoutineServer:
         """Its highest acknowledgement; for a leader, one of its requests."""
 
     def take(self, step: PlainStep) -> bool:
-        """Take ``step`` if it is routine. If not, the server remains as it is."""
+        """Apply ``step`` and return True if it is routine. Otherwise, leave the server
+        unchanged."""
         added = step.entries if step.start == self._last + 1 else self._added_in(step)
         if added is None:
             return False

@@ -1,4 +1,4 @@
-"""Steps that may be routine, in a form that is quick to make, to store and to check.
+"""Plain steps: the compact form of the steps that the fast path tries to accept.
 
 Such a step leaves all fields of the state as they are, but the log and the commit index. Its only
 messages are AppendEntries and their replies, with no other fields than those declared here.
@@ -46,7 +46,7 @@ from raft_ref import (
 from raft_ref.types import ReadId, Round
 
 _LONGEST_KEY = 96
-"""The bytes of a message beyond which a digest stands for it."""
+"""The maximum length of a message's key, in bytes. A longer key is replaced by its hash."""
 
 
 class PlainEntry(Struct, frozen=True, forbid_unknown_fields=True, gc=False):
@@ -85,7 +85,8 @@ class PlainReply(Struct, frozen=True, forbid_unknown_fields=True, gc=False):
 
 
 Block: TypeAlias = tuple[Term, int, int]
-"""Messages that are sent at about the same time: a term, and blocks of indexes and of rounds."""
+"""(term, index // BLOCK, round // BLOCK). It groups messages that are sent at about the same time,
+so that they spill to disk together."""
 
 
 class MessageId(Struct, array_like=True, gc=False):

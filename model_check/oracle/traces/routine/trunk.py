@@ -1,4 +1,8 @@
-"""The end of a log of which several servers hold a prefix."""
+"""A *trunk* is a log that several servers share on the fast path; each holds a prefix of it.
+
+For example, a leader with 10 entries and followers with 9 and 7 use one trunk of 10 entries. Each
+server stores only its own last index.
+"""
 
 from __future__ import annotations
 
@@ -47,7 +51,8 @@ class Trunk:
             self._first += half
 
     def takes(self, log: Chain) -> bool:
-        """Whether ``log`` is a prefix of the trunk, which grows to it if it is not much longer."""
+        """Whether ``log`` is a prefix of the trunk. If ``log`` extends the trunk by at most
+        `spilling.ITEMS_IN_MEMORY` entries, the trunk first grows to match it."""
         if log.last_index <= self.last:
             return self.prefix(log.last_index) is log
         is_near = log.last_index - self.last <= spilling.ITEMS_IN_MEMORY
