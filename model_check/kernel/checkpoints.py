@@ -1,13 +1,13 @@
-"""Checkpoints: a directory from which a search can go on, whenever its process was killed.
+"""Checkpoints: a directory from which a search can resume, even if its process was killed.
 
-All that a search knows only grows. So the directory has *logs*, files that are only appended to,
-and a *manifest* that says how much of each is valid, and where the search stood at that point. A
-checkpoint appends what is new, waits for the disk, and then replaces the manifest atomically. Bytes
-beyond the valid part are ignored, and overwritten later.
+A search only ever adds states and table entries. So the directory has *logs*, which are append-only
+files, and a *manifest*, which records the valid length of each log and the position of the search.
+A checkpoint appends the new data, syncs it to disk, and then replaces the manifest atomically.
+Bytes beyond the valid length are ignored, and overwritten later.
 
 Each log has one writer, and only its `Extent` has to reach the writer of the manifest. So the
-partitions of a search could be saved by different processes.
-`model_check.kernel.engine.resuming` says what is in the logs.
+partitions of a search could be saved by different processes. `model_check.kernel.engine.resuming`
+describes the contents of the logs.
 """
 
 from __future__ import annotations
@@ -26,7 +26,8 @@ MANIFEST = "checkpoint.json"
 DEFAULT_INTERVAL = 600.0
 OF_CODE = ("the version of ", "the digest of ")
 _BEGINNING = b'{\n "format":'
-"""Every manifest begins so. By this, a damaged one is told from another file of its name."""
+"""The first bytes of every manifest. They distinguish a damaged manifest from an unrelated file
+with the same name."""
 
 
 class CheckpointError(Exception):
@@ -34,7 +35,8 @@ class CheckpointError(Exception):
 
 
 class UntrustedCheckpoint(CheckpointError):
-    """A checkpoint is damaged, or of other code. Its search can only start again."""
+    """A checkpoint is damaged, or was written by a different version of the code. The search must
+    start again."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -206,8 +208,9 @@ def reporting(verb: str, path: Path) -> Iterator[None]:
 
 
 def _require_same(path: Path, saved: Mapping[str, object], now: Mapping[str, object]) -> None:
-    """A checkpoint for other settings is kept: it is the command that is mistaken."""
-    # Which code matters is for this version to say: an earlier one may have named more.
+    """Raise `CheckpointError` if the settings differ, or `UntrustedCheckpoint` if only the code
+    does. Different settings suggest a mistaken command, so that checkpoint must not be replaced."""
+    # Ignore code identifiers that an earlier version saved, but this version does not use.
     names = {name: None for name in saved if not name.startswith(OF_CODE)} | {**now}
     changed = [name for name in names if saved.get(name) != now.get(name)]
     of_code = [name for name in changed if name.startswith(OF_CODE)]

@@ -82,8 +82,8 @@ class _Unsorted(Once[M]):
 
 
 class _SetInFlight(Generic[S, E, O, M, H]):
-    """Takes the actions of one run, with the messages in flight in a set beside the state. A state
-    keeps them sorted, which only an exploration needs, and which takes minutes after a burst."""
+    """Replays actions with the messages in flight in a separate set. `State` keeps them sorted,
+    which a replay does not need, and which takes minutes after a burst of messages."""
 
     def __init__(self, system: System[S, E, O, M, Any, H]) -> None:
         self._system, self._keeps_delivered = copy(system), system.network.keeps_delivered

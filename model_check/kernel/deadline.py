@@ -25,7 +25,7 @@ INTERRUPT = StopReason("interrupt", "an interrupt")
 COMPILING = "compiling the engine (only once, about half a minute)"
 """The name of a phase that takes long and reports no progress."""
 RESUMING = "reading the checkpoint"
-"""Likewise."""
+"""The name of the phase that restores a checkpoint. It, too, reports no progress."""
 
 GRACE = 0.5
 """Seconds that loops have to notice a deadline before a signal interrupts them."""
@@ -38,7 +38,7 @@ REPLAY_GRACE = 1.0
 """Seconds after a deadline in which a finding may still be replayed, since only then it counts."""
 
 _INTERRUPTS = [each for each in signal.Signals if each.name in ("SIGINT", "SIGTERM", "SIGALRM")]
-"""Those of these signals that the system has."""
+"""The signals that `interrupts_deferred` delays, as far as this platform has them."""
 
 
 class OutOfTime(KeyboardInterrupt):
@@ -126,7 +126,8 @@ class Deadline:
 
     @contextmanager
     def sparing(self, seconds: float) -> Iterator[None]:
-        """Work that ends this many seconds before the deadline, which later work needs."""
+        """A context in which the deadline is ``seconds`` earlier, to reserve time for later
+        work."""
         before, self._spare = self._spare, seconds
         try:
             yield

@@ -315,7 +315,7 @@ class InternedSystem(System[int, int, int, int, int, int], Generic[S, E, O, M]):
         self._local_steps: dict[tuple[NodeNumber, int, int], tuple[LocalStep[int, int], ...]] = {}
 
     def _sent(self, messages: Iterable[M]) -> int:
-        """``messages`` of one node in flight."""
+        """The interned network contents after one node has sent ``messages``."""
         numbers = tuple(map(self._interned_node.message_numbers.number, messages))
         addressed = tuple((self.node.arrival(number)[0], number) for number in numbers)
         return self.network.send(self.network.empty(), addressed)
@@ -337,7 +337,8 @@ class InternedSystem(System[int, int, int, int, int, int], Generic[S, E, O, M]):
         *,
         are_all: bool,
     ) -> None:
-        """Repeat some calls of the original node instead, since the tables return the same."""
+        """Check purity by repeating calls of the original node. Repeating interned steps would only
+        read the cache."""
         self._interned_node.check_pure(check_deadline)
 
     @property

@@ -1,4 +1,4 @@
-"""The choice of an engine and of its reductions, and a search by that choice."""
+"""Engine options (`Means`), and `explore_system`, which runs the engine that they select."""
 
 from __future__ import annotations
 

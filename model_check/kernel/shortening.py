@@ -24,7 +24,8 @@ R = TypeVar("R")
 
 
 class Shortening(Generic[R]):
-    """A run that is being shortened, as an order of removal sees it; see `shorten`."""
+    """The shortest violating run found so far, and the operations that try to shorten it; see
+    `shorten`."""
 
     def __init__(
         self,
@@ -34,7 +35,7 @@ class Shortening(Generic[R]):
         deadline: Deadline,
     ) -> None:
         self.shortest = run
-        """It has the violation at all times, so shortening may be interrupted."""
+        """The best run so far. It always has the violation, so shortening may be interrupted."""
         self._without, self._length, self._deadline = without, length, deadline
 
     @property
@@ -48,7 +49,8 @@ class Shortening(Generic[R]):
         return self.accept(self._without(self.shortest, places))
 
     def accept(self, run: R | None) -> bool:
-        """Go on with ``run``, which has the violation, unless it is None. Returns which."""
+        """Make the violating ``run`` the new `shortest` and return True; return False if it is
+        None."""
         if run is not None:
             self.shortest = run
         return run is not None
@@ -84,7 +86,7 @@ def omitting(actions: Iterable[T], places: Collection[int]) -> tuple[T, ...]:
 
 
 def one_by_one(shortening: Shortening[R]) -> None:
-    """Single actions, the last first, until each is needed: for runs that are short already.
+    """Remove single actions, the last first, until each is needed. This suits short runs.
 
     The result is *1-minimal*, but not necessarily a shortest run.
     """
@@ -102,7 +104,8 @@ def in_sweeps(shortening: Shortening[R]) -> None:
 
 
 def by_halves(shortening: Shortening[R]) -> None:
-    """Halves, then quarters, and so on, the first first: for long runs that are costly to take.
+    """Try to remove each half of the run, then each quarter, and so on, from the front. This suits
+    long runs that are costly to replay.
 
     Single actions are left out until each is needed. A run of one action stays as it is.
     """

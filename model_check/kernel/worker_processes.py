@@ -29,8 +29,8 @@ class RayMissing(ClusterUnavailable):
 
 
 def collect_garbage_rarely() -> None:
-    """For a process that keeps many runs: at the default rate, traversing them again and again
-    takes a tenth of its time."""
+    """Make garbage collections rare. In a process that keeps many runs, the default rate costs a
+    tenth of the time."""
     gc.set_threshold(100_000)
 
 

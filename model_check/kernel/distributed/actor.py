@@ -44,10 +44,10 @@ class StoredBatch(NamedTuple):
     memory: int
     why_full: str | None
     exhausted: str | None
-    """Both as `StorageBudget` says."""
+    """``why_full`` and ``exhausted`` are the results of these methods of `StorageBudget`."""
     expanding: float
     storing: float
-    """Both in processor seconds of this superstep."""
+    """``expanding`` and ``storing`` are processor seconds in this superstep."""
     received: int
     """The bytes of its parcels."""
 

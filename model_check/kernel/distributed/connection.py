@@ -87,7 +87,8 @@ def connected(address: str | None, deadline: Deadline | None = None) -> Iterator
 
 
 def _is_connected() -> bool:
-    """This does not import Ray, which reads its settings on import."""
+    """Whether this process is connected to Ray. Ray is not imported here, because it reads its
+    settings on import."""
     return "ray" in sys.modules and bool(sys.modules["ray"].is_initialized())
 
 

@@ -1,4 +1,9 @@
-"""The driver's side of a superstep."""
+"""Coordinates a search on Ray.
+
+In each round (a *superstep*), every worker expands a batch of its states, and sends each successor
+to the worker that stores it. Workers are Ray actors. This module runs in the *driver*, the process
+of the command, which also sends them the new table entries.
+"""
 
 from __future__ import annotations
 
@@ -30,7 +35,8 @@ from model_check.kernel.worker_processes import LOSS, ClusterUnavailable, Worker
 
 
 class RemotePartition(StoredStates):
-    """The partition of an actor. The counters are kept here, so that they survive its loss."""
+    """A proxy for the states that one actor stores. The counters are kept in the driver, so that
+    they survive the loss of the actor."""
 
     def __init__(self, actor: Any, width: int) -> None:
         self._actor = actor
@@ -77,9 +83,9 @@ class ActorWorkers:
         self._room = StorageBudget(replace(budget, spill=None))  # for the tables
         self._tables, self._publisher = tables, TablePublisher()
         self._misses: Int64s | None = np.empty((0, 3), np.int64)
-        """Those of the last superstep; None if the actors' tables are up to date."""
+        """The table misses of the last superstep; None if the actors' tables are up to date."""
         self._storing: dict[int, Any] = {}
-        """By owner: the reference to its report, while it stores."""
+        """For each actor that is storing successors: the Ray reference to its `StoredBatch`."""
         self._processors = processors()
         self._actors = start_actors(PartitionActor, setup.owners, setup)
         self.partitions = [RemotePartition(each, setup.group.nodes + 1) for each in self._actors]
@@ -126,7 +132,7 @@ class ActorWorkers:
                 limit = self._spare() + self.partitions[owner].stored
                 self._storing[owner] = actor.store.remote(list(parcels[owner]), widths, limit)
 
-        # Near the budget, one after the other, so that exactly as many are stored as it allows.
+        # Near the state limit, actors store in turn, so that the limit is met exactly.
         may_be_near = self._most < HIGHEST_NUMBER and self._spare() < owners**2 * self._setup.room
         if not may_be_near:
             begin_storing(in_turn=False)
@@ -147,7 +153,7 @@ class ActorWorkers:
         return answers(calls, self._deadline.check)
 
     def _publish(self) -> object:
-        """The increment of the tables, or a reference to it."""
+        """A Ray reference to the table changes since the last call; empty if nothing was missed."""
         if self._misses is None:
             return {}
         tables, misses, self._misses = self._tables, distinct_misses(self._misses), None

@@ -40,7 +40,7 @@ class ArrayChange(NamedTuple):
 
 
 TableIncrement: TypeAlias = dict[str, ArrayChange]
-"""By the name of a table."""
+"""The changes to the tables, by table name."""
 
 
 class TableReplica:

@@ -28,7 +28,7 @@ _packers: list[Callable[[], Callable[[], None]]] = []
 
 @contextmanager
 def sent_to_actors(pack: Callable[[], Callable[[], None]]) -> Iterator[None]:
-    """Give the pools that start in this context something that their machines may lack.
+    """Register set-up code for the actors of every pool that starts in this context.
 
     ``pack`` is called here, once for each pool. Each actor calls its result whenever it starts.
     """
@@ -105,7 +105,7 @@ def actor_pool(
 
         # A node fetches each once. The references outlive the pool, for actors that restart.
         installers = [ray.put(pack()) for pack in _packers]
-        # They reserve nothing, so that the actors of a lost node find a place on the others.
+        # The actors reserve no processor, so that those of a lost node can restart on the others.
         options = {"num_cpus": 0, "max_restarts": -1, "max_task_retries": RETRIES}
         pool = ActorExecutor(
             start_actors(_CallingActor, count or processors(), initializer, *installers, **options)

@@ -33,7 +33,8 @@ class TargetRows(NamedTuple):
     codes: UInt32s
     """By local state: a random number, which is the same for all of an orbit."""
     sums: UInt8s
-    """The filter. By sum of codes: whether all nodes but one of some target have this sum."""
+    """The Bloom filter, indexed by a sum of `codes`. It is set for each sum over all nodes but one
+    of a target. For example, a target with the codes 3, 5 and 9 sets 8, 12 and 14."""
 
     def may_follow(self, rows: Int32s, local: Int32s) -> npt.NDArray[np.intp]:
         """The positions of the rows that pass the filter. ``local`` is that of `KernelTables`."""

@@ -1,4 +1,4 @@
-"""The base tables: what the system says of its local states, messages and outboxes.
+"""Builds the base tables, which cache the results of calling the node and the network.
 
 `BaseColumns` asks the system when a derivation (`model_check.kernel.engine.derived`) misses an
 entry, and stores the answer in numbers.
@@ -27,7 +27,8 @@ from spec.property_forms import E, H, NodeNumber, O, S
 
 
 class BaseColumns(Generic[S, E, O, M, Q, H]):
-    """The growing columns of `BaseTables`, which have the same names there, but for `_`."""
+    """The growing arrays behind `BaseTables`. `tables` matches attributes to its fields by name,
+    without the leading underscore."""
 
     def __init__(self, values: Values[S, E, O, M, Q, H], steps: Steps[S, E, O, M, Q, H]) -> None:
         self._values = values
@@ -75,7 +76,7 @@ class BaseColumns(Generic[S, E, O, M, Q, H]):
         return (self._values.messages[message] for message in self._inbox_numbers[inbox])
 
     def tables(self) -> BaseTables:
-        """All that is known so far."""
+        """The current contents of the base tables, for compiled functions to read."""
         locals_, outboxes = len(self._values.locals), len(self._values.outboxes)
         self._environment.pad(locals_)
         self._local_images.pad(locals_)
@@ -156,8 +157,9 @@ class BaseColumns(Generic[S, E, O, M, Q, H]):
                 raise AssertionError(f"there is no base miss of kind {kind}")
 
     def _enter_images(self, local: Number) -> None:
-        """Enter the images of a local state. With a large group, enter the images and colours of
-        its whole orbit, through which words lead."""
+        """Store the renamed versions (*images*) of a local state. With a large group, store the
+        images and colours of its whole orbit, because a renaming is applied one generator at a
+        time."""
         if self._local_images.array[local, 0] != UNKNOWN:
             return
         values = self._values

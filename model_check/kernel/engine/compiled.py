@@ -62,7 +62,7 @@ def inlined(function: Function) -> Function:
 
 
 def compiled_and_inlined(function: Function) -> Function:
-    """Both, for a function that Python calls, too."""
+    """Combine `compiled` and `inlined`, for a function that both Python and compiled code call."""
     return _cached(function, **_OPTIONS, forceinline=True)
 
 

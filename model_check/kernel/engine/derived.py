@@ -1,4 +1,4 @@
-"""Derives what components do from what the system said of their parts.
+"""Computes the transitions of components from the base tables.
 
 A *component* is the local state of a node together with its *outbox*, which is what it has in
 flight. There are few distinct local states, messages and outboxes. The system itself is asked what

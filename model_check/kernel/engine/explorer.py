@@ -58,7 +58,7 @@ def explore(
         ContractError: if ``system`` breaks a contract, has more than `MOST_NODES` nodes, or has
         more
             than `search.ROOM` actions in one state.
-        MistakenClaim: if a claim of the node that a reduction relied on is wrong.
+        UnsoundReductionError: if a claim of the node that a reduction relied on is wrong.
         ValueError: if ``options`` request a reduction that needs `Network.is_monotonic`.
     """
     if (options.eager or options.forget) and not system.network.is_monotonic:

@@ -15,10 +15,11 @@ from spec.property_forms import E, H, NodeNumber, O, S
 
 
 class FirstUse(NamedTuple, Generic[S, M]):
-    """A node in a local state, and a message that may arrive there."""
+    """The first stored state in which a node has a given local state and can receive
+    ``message``."""
 
     place: int
-    """The number of the first stored state in which this is so."""
+    """The number of that stored state."""
     node: NodeNumber
     state: S
     message: M | None

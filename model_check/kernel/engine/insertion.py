@@ -58,7 +58,8 @@ def _next(index: HashIndex, bucket: Bits) -> Bits:
 
 @inlined
 def _tag_of(hashed: Bits) -> Bits:
-    """Not the lowest bits, which may be the same for all rows of an owner."""
+    """The one-byte tag of a hash. It avoids the lowest bits, which may be equal for all rows of a
+    partition."""
     return (hashed >> np.uint64(24)) & np.uint64(0xFF)
 
 

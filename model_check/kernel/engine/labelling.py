@@ -1,18 +1,20 @@
-"""Canonical labelling: the representative of an orbit, without trying all renamings.
+"""Canonical labelling: picks one representative among the states that differ only by renaming (an
+*orbit*), without trying all renamings.
 
-The nodes of a row are put in an order that does not depend on their names, by *colours*: numbers
-for the part that a node has in each component. Only the renamings that yield this order are
-*candidates*, and the representative is the least image under a candidate. Renaming a row renames
-its colours, so all rows of an orbit have the same images under their candidates. Colours that are
-equal by accident make more candidates, and never a wrong result.
+Each node of a row gets *colours*: numbers that describe how it occurs in each component, regardless
+of its name. The renamings that order the nodes by colour are the *candidates*, and the
+representative is the least row that a candidate yields. Colours move with their nodes under a
+renaming, so all rows of an orbit get the same representative. Colours that are equal by accident
+add candidates, but never cause a wrong result.
 
-Most nodes of equal colour are *twins*: swapping them leaves the row as it is. Of all orders of
-twins, one is tried. These are the vertex invariants and the pruning by automorphisms of B. D. McKay
-("Practical Graph Isomorphism", 1981).
+Most nodes of equal colour are *twins*: swapping them leaves the row unchanged, so only one of their
+orders is tried. For example, six nodes have 720 orders. If one has a colour of its own and five
+share another, 120 orders remain; if those five are twins, one remains. These are the vertex
+invariants and the pruning by automorphisms of B. D. McKay ("Practical Graph Isomorphism", 1981).
 
-Images of components are derived only when they are needed, since most never are. That makes many
-misses. So the functions here record a miss and go on, to find more of them in one pass; the result
-counts only if `LabellingBuffers.missed` has not changed.
+Renamed components are computed on demand, since most are never needed. That causes many table
+misses. So these functions record a miss and continue, to find more in one pass; the result is valid
+only if `LabellingBuffers.missed` has not changed.
 """
 
 from __future__ import annotations

@@ -88,7 +88,7 @@ class LabellingTables(NamedTuple):
     colours: Int64s
     """By component and node: a number that stays the same if both are renamed."""
     memory_colours: Int64s
-    """By memory and node: likewise."""
+    """By memory and node: a number that stays the same if both are renamed."""
 
 
 class LabellingBuffers(NamedTuple):
@@ -96,7 +96,7 @@ class LabellingBuffers(NamedTuple):
 
     misses: Int64s
     missed: Int64s
-    """One number: that of the misses, including those for which there was no room."""
+    """A one-element array: the number of misses, including those that did not fit."""
     colours: Int64s
     """Scratch, by node: its colour in the whole row."""
     twins: Int64s
@@ -257,7 +257,7 @@ class BaseTables(NamedTuple):
     local_colours: Int64s
     """By local state and node: see `LabellingTables.colours`. Entered with `local_images`."""
     outbox_colours: Int64s
-    """By outbox and node: likewise. The more messages, the greater."""
+    """By outbox and node: the node's colour. It grows with the number of messages."""
     group: GroupTables
 
 

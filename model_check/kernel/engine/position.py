@@ -1,4 +1,4 @@
-"""Where a search stands: all that it knows besides its tables and its rows."""
+"""The progress of a search: its state apart from the tables and the stored rows."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ class SearchPosition:
     levels: list[int] = field(default_factory=list)
     """The `first` of all earlier levels, one after the other."""
     done: int = 0
-    """The number of chosen states of the level that each partition has expanded, if it has them."""
+    """The offset of the next batch among each partition's chosen states of the current level."""
     expanded: int = 0
     transitions: int = 0
     skipped: int = 0

@@ -1,4 +1,5 @@
-"""The monitor's verdicts on memories, facts and views, in numbers. Each question is asked once."""
+"""Evaluates the monitor's properties on numbered memories, facts and views, to fill the tables.
+`model_check.kernel.monitor` defines these terms."""
 
 from __future__ import annotations
 
@@ -32,7 +33,7 @@ class PropertyTables(Generic[S, E, O, M, Q, H]):
         return self._remember(memory, fact)
 
     def _require_symmetric(self, memory: Number, alternatives: Alternatives) -> None:
-        """Refuse facts for which it matters whether one renames before or after remembering."""
+        """Raise `AsymmetryError` unless renaming commutes with adding these facts to ``memory``."""
         values = self._values
         after = [values.memory_images[self._remember(memory, fact)] for fact in alternatives]
         images = values.memory_images[memory]

@@ -54,7 +54,7 @@ class SearchMark:
     position: SearchPosition
     stored: list[int]
     states: list[int]
-    """Both by partition: see `StatePartition`."""
+    """``stored`` and ``states`` are by partition: see `StatePartition`."""
     journal_bytes: int
     renamings: int
     depth: int

@@ -23,12 +23,13 @@ from spec.property_forms import E, H, O, S
 
 
 def deliveries_first(steps: Iterable[Successor[E, M, S, Q, H]]) -> list[Successor[E, M, S, Q, H]]:
-    """A run is easier to read if one exchange of messages ends before the next one begins."""
+    """``steps`` with the deliveries first. A run is easier to read if one exchange of messages ends
+    before the next one begins."""
     return sorted(steps, key=lambda step: not isinstance(step[0], Deliver))
 
 
 class Runs(Generic[S, E, O, M, Q, H]):
-    """Runs to the states in ``partitions``."""
+    """Reconstructs the runs that lead to the states in ``partitions``."""
 
     def __init__(
         self,

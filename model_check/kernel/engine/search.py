@@ -213,7 +213,7 @@ class CompiledSearch(Generic[S, E, O, M, Q, H]):
 
         Raises:
             ContractError: if a step has another result when it is repeated.
-            MistakenClaim: if a claim that a reduction relied on is wrong.
+            UnsoundReductionError: if a claim that a reduction relied on is wrong.
             OutOfTime: at the deadline.
         """
         steps = self.tables.steps
@@ -305,7 +305,7 @@ class CompiledSearch(Generic[S, E, O, M, Q, H]):
                 for milestone in tables.milestones(result.reached):
                     found.reached.setdefault(milestone, found.depth + 1)
             batches = [result.left for result in results]
-            # First, since workers in other processes are storing meanwhile.
+            # Fill the tables first, since workers in other processes can store meanwhile.
             self._fill(np.concatenate([result.misses for result in results]))
             self._store()
             if self._system.monitor.has_global_properties:

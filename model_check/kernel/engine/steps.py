@@ -133,7 +133,7 @@ class Steps(Generic[S, E, O, M, Q, H]):
         effects = self._effects_of(node, state, event)
         if self._values.network.keeps_delivered:
             return effects
-        # It uses up its message, which may have another effect later.
+        # The delivery consumes a message that might have another effect later, so it is not eager.
         return tuple(effect._replace(is_eager=False) for effect in effects)
 
     def _environment_effects(self, local: Number) -> dict[E, Effects]:
@@ -260,7 +260,7 @@ class Steps(Generic[S, E, O, M, Q, H]):
         a cycle if `Node.simulates` is not transitive.
 
         Raises:
-            MistakenClaim: if there is one.
+            UnsoundReductionError: if there is one.
         """
         above: dict[Number, set[Number]] = {}
         for local, effects in self._all_effects():
@@ -308,7 +308,7 @@ class Steps(Generic[S, E, O, M, Q, H]):
         """Check that dead messages stay dead in every state that their receiver can reach.
 
         Raises:
-            MistakenClaim: if one does not.
+            UnsoundReductionError: if one does not.
         """
         next_states: dict[Number, set[Number]] = {}
         for local, effects in self._all_effects():

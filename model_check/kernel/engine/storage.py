@@ -118,7 +118,8 @@ class StatePartition(StoredStates):
         return self.parents[first:end]
 
     def widen(self, widths: Sequence[int]) -> bool:
-        """Give the numbers of each row so many bits, no fewer than before, if there is room."""
+        """Repack the rows with ``widths`` bits for each column. Widths may only grow. Return False
+        if the rows would not fit."""
         if sum(widths) == self._rows.row_bits:
             return True
         wider = PackedRows(self._rows.words, np.array(widths, np.uint64), np.uint64(sum(widths)))

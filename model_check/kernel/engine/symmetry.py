@@ -63,7 +63,8 @@ class RenamingGroup:
         self.generators = tuple(self[each] for each in generators)
         """The first is the identity."""
         self.levels = [[generators.index(each) for each in level] for level in levels]
-        """Each renaming is, in exactly one way, a generator of each level, applied in turn."""
+        """The generators, grouped so that each renaming is a unique product of one from each level,
+        applied in order."""
         numbers_of = _numbering(points, check_deadline)
         self.appended = np.array([numbers_of(points[each][points]) for each in generators])
         """By generator and renaming: the renaming, followed by the generator."""
@@ -96,7 +97,8 @@ class RenamingGroup:
         return Images(self, rename)
 
     def representatives(self, *images: Int32s) -> list[int]:
-        """Given the images of some values: the first renaming for each image of all together."""
+        """The first renaming for each distinct combination of ``images``, which are indexed by
+        renaming. For example, [7, 7, 8, 8] and [1, 1, 1, 2] give [0, 2, 3]."""
         return self.classes(*images)[0]
 
     def classes(self, *images: Int32s) -> tuple[list[int], Int64s]:
@@ -129,8 +131,8 @@ class _Member(NamedTuple):
     """A renaming that turns that value into this one."""
     by_generator: list[int]
     node_classes: Int64s
-    """By node: the least node into which a renaming can turn it, if it leaves that value as it is.
-    """
+    """By node: the least node that it can be renamed to without changing the orbit's first
+    value."""
 
 
 class Images:

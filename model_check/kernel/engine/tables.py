@@ -1,7 +1,7 @@
-"""All tables of a system: `Tables` answers the misses of the search.
+"""Owns all tables of a system, and computes the entries that the search finds missing.
 
-What single steps do comes from `model_check.kernel.engine.base_columns`, what components do from
-`model_check.kernel.engine.derived`, and what the monitor says from
+Local steps come from `model_check.kernel.engine.base_columns`, the transitions of components from
+`model_check.kernel.engine.derived`, and the results of properties from
 `model_check.kernel.engine.property_tables`.
 """
 
@@ -151,7 +151,7 @@ class Tables(Generic[S, E, O, M, Q, H]):
     # --- tables and misses -------------------------------------------------------------------
 
     def kernel_tables(self) -> KernelTables:
-        """All that is known so far, for the search to read."""
+        """The current contents of the tables that the search reads."""
         self._memory_images.pad(len(self._values.memories))
         self._memory_colours.pad(len(self._values.memories))
         memory_keys, memory_values = self._memories_after.arrays()

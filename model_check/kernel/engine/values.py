@@ -179,7 +179,8 @@ class Values(Generic[S, E, O, M, Q, H]):
         return sum((self._message_colours[message] for message in messages), none)
 
     def _colour_message(self, message: Number) -> Int64s:
-        """Hashed, so that different sums are rarely equal; and all about equally great."""
+        """The colour of each node in a message. Colours are hashed so that their sums rarely
+        collide, and are all near 2**28 so that a sum grows with the number of messages."""
         colours = self.message_images.colours(message).astype(np.uint64)
         return np.array([(1 << 28) + (int(mix(each)) >> 44) for each in colours], np.int64)
 

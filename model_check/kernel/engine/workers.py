@@ -1,4 +1,4 @@
-"""The workers of a search: what the search asks of them, and the threads that do it by default."""
+"""The interface of a search's workers, and its default implementation with threads."""
 
 from __future__ import annotations
 
@@ -55,7 +55,7 @@ class ExpandedBatch(NamedTuple):
     successors: int
     reached: int
     violation: list[int]
-    """Both as in `Buffers`."""
+    """See `Buffers.reached` and `Buffers.violation`."""
     violators: list[int]
     """The numbers of the states of this batch that have a step of that rank."""
 
@@ -69,7 +69,7 @@ class SearchWorkers(Protocol):
 
     @property
     def partitions(self) -> Sequence[StoredStates]:
-        """By owner."""
+        """The stored states of each worker."""
 
     def expand(self, batches: Sequence[Int64s]) -> list[ExpandedBatch]:
         """Expand a batch of each partition."""
@@ -203,8 +203,8 @@ class ThreadWorkers:
                 )
             return is_complete
 
-        # Near the budget, one after the other, so that exactly as many are stored as it allows.
-        # Never on this thread, where an interrupt could leave rows half widened.
+        # Near the state limit, partitions store in turn, so that the limit is met exactly. They
+        # never do so on this thread, where an interrupt could leave rows half widened.
         tasks = [list(owners)] if offered > self._spare() else [[owner] for owner in owners]
         complete, seconds = in_parallel(self._pool, store, tasks)
         self._counters.storing += seconds

@@ -27,9 +27,10 @@ from model_check.kernel.graphs.graph import IntVector, MarkedGraph
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Streett:
-    """A run with infinitely many requests must have infinitely many responses.
+    """A fairness condition: a run with infinitely many requests has infinitely many responses.
 
-    Both are sets of marks, of which an edge needs one. Without ``request``, every edge is one.
+    Both fields are bit masks of marks. An edge is a request or a response if it has any mark of
+    that mask. If ``request`` is None, every edge is a request.
     """
 
     request: int | None = None

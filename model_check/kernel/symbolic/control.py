@@ -1,4 +1,5 @@
-"""Control states, and their steps with the effect of each on the links."""
+"""Control states (the local states and the monitor's memory, without the messages in flight), their
+steps, and the effect of each step on the links."""
 
 from __future__ import annotations
 
@@ -16,7 +17,8 @@ from model_check.kernel.system import LocalStep, State, System
 from spec.property_forms import NodeNumber
 
 MOST_SYMBOLIC_NODES = 10
-"""Operations on diagrams recurse over all links, within Python's limit."""
+"""The maximum number of nodes. Diagram operations recurse over all links, and must stay within
+Python's recursion limit."""
 
 ControlState: TypeAlias = State[int, int, int]
 """A state of an interned system with ``()`` in the place of the messages in flight."""

@@ -26,7 +26,7 @@ NO_VECTORS: Vectors = 0
 ALL_IDLE: Vectors = 1
 
 Relation: TypeAlias = int
-"""The number of a change of every link."""
+"""The id of a step's effect on the network: one `LinkChange` for each link."""
 IDENTITY: Relation = 0
 
 Arcs: TypeAlias = tuple[tuple[Vectors, ContentSet], ...]
@@ -136,14 +136,19 @@ class DecisionDiagrams:
         return number
 
     def _seen_from(self, level: int, vectors: Vectors) -> tuple[int, Arcs]:
-        """The first vertex of a diagram; one of ``level`` if that was left out before it."""
+        """The level and arcs of a diagram's root. If the root is at a later level than ``level``,
+        the omitted idle vertex of ``level`` is returned instead."""
         vertex = self._vertices[vectors]
         return vertex if vertex[0] <= level else (level, ((vectors, IDLE),))
 
     def _with_arc(
         self, labels: dict[Vectors, ContentSet], target: Vectors, label: ContentSet
     ) -> dict[Vectors, ContentSet]:
-        """``labels`` with one more arc. Where two labels overlap, they lead to a union."""
+        """``labels`` with one more arc, split so that labels stay disjoint.
+
+        For example, adding {b, c} -> Y to {a, b} -> X gives {a} -> X, {b} -> union(X, Y) and {c} ->
+        Y.
+        """
         merged: dict[Vectors, ContentSet] = {}
         for other, its_label in labels.items():
             if shared := its_label & label:

@@ -1,4 +1,7 @@
-"""Single links: their contents as numbers, and what a step does to a set of them."""
+"""Numbers the possible contents of one link, and computes a step's effect on a set of contents.
+
+A *link* holds the messages in flight from one node to another.
+"""
 
 from __future__ import annotations
 
@@ -54,7 +57,9 @@ class LinkContents:
         """By set: how often its contents enable the delivery of each message, and a `LOSS`."""
 
     def losses_between(self, changes: Iterable[LinkChange]) -> tuple[Losses, ...]:
-        """The fewest losses before each of ``changes`` with which an idle link allows them all."""
+        """The messages to lose before each of ``changes``, so that all are enabled, starting from
+        an empty link. The total is minimal. For example, if a FIFO link carries a, then b, and only
+        b is delivered, a is lost just before that delivery."""
         best: dict[int, tuple[Losses, ...]] = {0: ()}
         for change in changes:
             ways = [
@@ -80,7 +85,8 @@ class LinkContents:
         return map(self._contents.number, rests)
 
     def _compute_after_losses(self, content: int) -> dict[int, Losses]:
-        """``content`` and all that losses leave of it, each with the fewest losses to it."""
+        """The contents reachable from ``content`` by zero or more losses, each with a shortest
+        sequence of them."""
         found: dict[int, Losses] = {content: ()}
         queue = [content]
         for each in queue:

@@ -59,7 +59,8 @@ class _StoredControl:
     """The control states whose steps have added vectors; first the one where it was found."""
     is_pending: bool = False
     states: int = 0
-    """With `transitions`: its share of the figures when it was last expanded."""
+    """The states that it contributed to the totals at its last expansion; `transitions` is
+    analogous."""
     transitions: int = 0
 
 
@@ -226,8 +227,11 @@ class _SymbolicSearch(Generic[S, E, O, M, Q, H]):
         found.notes.pop()
 
     def _regions(self, end: ControlState) -> Iterator[dict[ControlState, Vectors]]:
-        """Where to look for a run to ``end``: on the way by which it was found, which is short and
-        often enough; then in all control states that its vectors came from, which always is."""
+        """The sets of control states in which to search for a run to ``end``.
+
+        The first is the path by which ``end`` was discovered, which is small and often suffices.
+        The second has all control states that contributed to its vectors, and always suffices.
+        """
         for most_sources in (1, None):
             region, queue = {}, [end]
             for control in queue:
