@@ -1,4 +1,4 @@
-"""Terms that bind a variable, and substitution.
+"""*Binders*, the terms that bind a variable as a quantifier or a sum does; and substitution.
 
 =========================================  =====================================================
 ``exists(k, holds)``                       whether ``holds`` for some integer ``k``
@@ -43,7 +43,8 @@ from model_check.symbolic.terms import (
 )
 
 _LEVELS: dict[Sym, int] = {}
-"""By standard variable: its number, which exceeds those of the binders in which it occurs."""
+"""The number of each canonical bound variable (``b0``, ``b1``, ...). It exceeds the numbers of the
+inner binders in which the variable occurs."""
 
 
 def substitute(term: Sym, values: Mapping[Sym, Sym]) -> Sym:
@@ -74,7 +75,8 @@ def rebuilt(term: Sym, args: list[Sym]) -> Sym:
 
 
 def subterms(terms: Iterable[Sym], is_wanted: Callable[[Sym], object]) -> Iterator[Sym]:
-    """These terms and those within them, each once; but nothing within an unwanted one."""
+    """Yield ``terms`` and their subterms, each once. A term that fails ``is_wanted`` is skipped,
+    and not descended into."""
     seen, waiting = set(), list(terms)
     while waiting:
         if (term := waiting.pop()) not in seen and is_wanted(term):
@@ -84,14 +86,18 @@ def subterms(terms: Iterable[Sym], is_wanted: Callable[[Sym], object]) -> Iterat
 
 
 class Limits(NamedTuple):
-    """The conjuncts of a formula, by what they say of a variable."""
+    """The conjuncts of a formula, split into the bounds on one variable and the rest.
+
+    For the variable k, ``0 <= k and k < n and p(k) and q`` has the lows [0], the highs [n - 1], the
+    others [p(k)] and the unrelated [q].
+    """
 
     lows: list[Sym]
-    """It is at least each of these."""
+    """The variable's inclusive lower bounds."""
     highs: list[Sym]
-    """It is at most each of these."""
+    """The variable's inclusive upper bounds."""
     others: list[Sym]
-    """The other conjuncts that mention it."""
+    """The other conjuncts that mention the variable."""
     unrelated: list[Sym]
 
     @property
@@ -186,7 +192,8 @@ def for_all(domain: str, holds: Callable[[Sym], Sym]) -> Sym:
 
 
 def earliest(key: Sym, holds: Sym, rank: Sym | None = None) -> Sym:
-    """As ``first``, by ``key`` if there is no ``rank``; any number if ``holds`` for none."""
+    """A term for the ``key`` of least ``rank`` that satisfies ``holds``; by default, the least key.
+    Its value is unspecified if no key does."""
     if (value := only_value(key, holds)) is not None:
         return value
     found = limits(key, holds)

@@ -1,15 +1,20 @@
-"""The values that a loop carries from one iteration to the next.
+"""Infers the values of *loop-carried* variables: those that one iteration passes to the next.
 
-The body of a loop is run for an arbitrary key, with a guess at what each cell holds by then. The
-first guess is that nothing has changed. Each run gives a better one:
+The loop body is run for one arbitrary iteration, identified by a symbolic *key*, with a guess at
+what each *cell* (a variable or a mutable collection) holds by then. The first guess is that nothing
+has changed. Each run gives a better one:
 
 - a list or tuple that gains an element holds the elements of all earlier iterations;
-- a number that gains an amount is the sum of the earlier amounts;
+- a number that gains an amount has grown by the sum of the earlier amounts;
 - any other number or truth value is a function of the key, defined by a `SymRecurrence`;
 - a value that keeps changing its shape may not be read.
 
 A guess is accepted when a run with it gives the same guess again. That is the step of an induction
 over the iterations, so the summary is exact.
+
+For example, let ``n`` be 0 before ``for x in xs: n += x``. The run for key k turns 0 into
+``xs[k]``, so the next guess is the sum of ``xs[j]`` for j < k. A second run adds ``xs[k]`` again,
+which confirms it.
 """
 
 from __future__ import annotations
@@ -60,7 +65,8 @@ LeafChange: TypeAlias = Callable[[Sym, LeafPath, tuple[Sym, ...]], Sym]
 
 
 class CarriedNumber(NamedTuple):
-    """A term within a cell, at the start of an iteration, after it, and after all of them."""
+    """A loop-carried term: its value before an iteration, after that iteration, and after the
+    loop."""
 
     current: Sym
     following: Sym
@@ -129,7 +135,8 @@ class CarriedValues:
         if isinstance(first, SymSequence) and (added := _added(current, after)) is not None:
             grown = [self._grown(first, added, is_final) for is_final in (False, True)]
             return _Guess(grown[0], grown[1], fingerprint(added))
-        # The terms that differ are those of this value that mention the marker or the key.
+        # Merge the values before and after under a marker variable. The terms that have changed are
+        # then those that mention the marker or the key.
         both, moving = merge(self._marker.equals(0), first, after), {self._marker, self._loop.key}
         steps: list[Sym | None] = []
 
@@ -207,7 +214,7 @@ def _renamed(value: SymValue | SequencePart, depth: int) -> SymValue | SequenceP
 
 
 def fingerprint(value: SymValue | SequencePart, depth: int = 0) -> Hashable:
-    """A key that is equal only for values that are written alike."""
+    """A structural key of ``value``, which ignores the names of the keys of its collections."""
     if isinstance(value, Sym):
         return value
     inner = depth + isinstance(value, Stretch | SymSet | SymDict)

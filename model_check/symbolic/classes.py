@@ -1,4 +1,5 @@
-"""The classes whose behaviour the interpreter knows without reading it.
+"""Recognizes the classes whose behaviour is built into the interpreter: frozen dataclasses, named
+tuples and plain enumerations.
 
 Python lets a class redefine nearly anything. So each test here asks for exactly the code that the
 standard library writes, and everything else is either interpreted or refused.
@@ -19,13 +20,13 @@ _OF_ANNOTATIONS = {"__annotations__", "__annotate_func__", "__classdictcell__"}
 
 
 class _PlainTuple(NamedTuple):
-    """It has the special members of every named tuple."""
+    """A reference for the special members that every named tuple has."""
 
     first: int
 
 
 def overrides(kind: type, name: str) -> bool:
-    """Whether a class has another special method than ``object``."""
+    """Whether ``kind``, or a base class other than ``object``, defines ``name``."""
     return any(name in vars(each) for each in kind.__mro__[:-1])
 
 

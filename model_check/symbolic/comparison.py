@@ -53,7 +53,7 @@ def _compared_fields(value: SymObject) -> SymSequence:
 
 
 def _family(value: SymValue) -> object:
-    """Values of different families are never equal."""
+    """The category of ``value`` for ``==``. Values of different categories are never equal."""
     if isinstance(value, SymObject):
         if not is_generated(value.kind, "__eq__") or overrides(value.kind, "__ne__"):
             raise OutsideSubset(f"the equality of {described(value)}, which is not a dataclass's")

@@ -1,4 +1,4 @@
-"""From a value of the interpreter to Python's own, for concrete inputs."""
+"""Converts symbolic values to ordinary Python values, given concrete inputs."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from model_check.symbolic.values import (
 
 
 class ConcreteValues:
-    """The values of Python that those of the interpreter are, under one `Valuation`."""
+    """Evaluates symbolic values under one `Valuation`."""
 
     def __init__(self, valuation: Valuation, text: Callable[[int], str | None] = text_of) -> None:
         """``text`` gives the text that a number identifies."""

@@ -42,7 +42,8 @@ class Valuation:
         return found
 
     def _value(self, term: Sym, known: dict[Sym, int]) -> int:
-        """``known`` has the variables, and gains the terms that depend on them."""
+        """The value of ``term``. ``known`` holds the values of variables, and caches the terms that
+        depend on them."""
         values = known if term.free else self._closed
         result = values.get(term)
         if result is None:

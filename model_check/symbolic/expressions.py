@@ -1,4 +1,4 @@
-"""Expressions, and the targets of assignments."""
+"""Evaluates Python expressions symbolically, and binds the targets of assignments."""
 
 from __future__ import annotations
 
@@ -103,7 +103,8 @@ def assign(scope: NameScope, target: ast.expr, value: SymValue) -> None:
 def unpacked(
     scope: NameScope, items: SymSequence, stars: Sequence[bool]
 ) -> tuple[Sym, list[Callable[[], SymValue]]]:
-    """Whether a sequence fits some targets, of which one may have a star; and the value of each."""
+    """Unpack ``items`` as in ``a, *b = items``; ``stars`` marks the starred target. Return the
+    condition that the length fits, and for each target a function that computes its value."""
     size, count = sequences.length(items), len(stars)
     star = stars.index(True) if any(stars) else count
 

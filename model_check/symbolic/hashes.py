@@ -1,4 +1,7 @@
-"""Hashes are never computed. It is enough that they exist, and are the same for equal values."""
+"""Recognizes the ``__hash__`` methods that need not be interpreted.
+
+Hashes are never computed. It is enough that they exist, and are the same for equal values.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,5 @@
-"""The way in: a machine that can call the functions and classes of a program.
+"""The entry point: `new_machine` creates an interpreter that calls Python functions and classes
+with symbolic arguments.
 
 >>> from model_check.symbolic.terms import SymFunction
 >>> from model_check.symbolic.values import lifted
@@ -36,7 +37,8 @@ from model_check.symbolic.values import (
 )
 
 DEEPEST_CALLS = 20_000
-"""A call of the program takes some dozens of the interpreter's, and terms are nested deeply."""
+"""The recursion limit that the interpreter needs. One interpreted call takes dozens of Python
+frames, and terms are nested deeply."""
 
 
 def new_machine(expected: tuple[type, ...] = (), horizon: Sym = ZERO) -> SymbolicMachine:

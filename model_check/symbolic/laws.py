@@ -1,11 +1,15 @@
-"""From a formula with binders to facts without quantifiers.
+"""Replaces the binders in a formula (see `binders`) by quantifier-free facts for an SMT solver.
 
-A solver sees each binder as a constant, and each value that a loop carries as a function. It is
-told *laws* about them, which are true whatever the inputs are. So if it finds a contradiction, the
-formula has no model. If it finds none, a law may be missing: its model is only a candidate.
+The solver sees each binder as a constant, and each loop-carried value as an uninterpreted function.
+It also gets *laws*: facts about them that are true for all inputs. So if it finds a contradiction,
+the formula has no model. If it finds none, a law may be missing: its model is only a candidate.
 
-The laws are written in `Laws._of_exists` and the methods after it. The rest of this module chooses
-the instances of those that hold for all integers; a poor choice loses proofs, and no soundness.
+For example, ``exists(k, p(k))`` becomes a Boolean constant E. Where E is asserted, the law is "E
+implies p(w)", for a new constant w. Where E is denied, the law is "p(k) implies E" for every k. The
+solver gets only *instances* of that, such as for k = 3 if ``p(3)`` occurs in the formula.
+
+The laws are in `Laws._of_exists` and the methods after it. The rest of this module chooses the
+instances. A poor choice can make a proof fail, but cannot make it unsound.
 """
 
 from __future__ import annotations
@@ -49,11 +53,12 @@ from model_check.symbolic.terms import (
 )
 
 MOST_FACTS = 3_000
-"""No more instances are made after these, and no more counts compared after twice as many."""
+"""The number of facts at which instantiation stops. Comparing counts stops at twice as many."""
 
 
 class Age(NamedTuple):
-    """How far a fact is from the formula."""
+    """The number of derivation steps from the original formula to a fact. It limits
+    instantiation."""
 
     generation: int
     """The number of instances that lead to it."""
@@ -62,7 +67,8 @@ class Age(NamedTuple):
 
 
 class Matcher(NamedTuple):
-    """An argument ``sign * key + offset`` of a function, whose ``domain`` it has."""
+    """A trigger for instantiating a law: a function argument ``sign * key + offset`` of ``domain``.
+    For example, if the law mentions ``f(key + 1)`` and ``f(5)`` occurs, it is used with key = 4."""
 
     domain: str
     sign: int
@@ -81,7 +87,8 @@ class Universal:
 
 
 class Laws:
-    """Some formulas, with the laws on all that occurs in them."""
+    """Collects in `facts` the given formulas, and the laws for their binders and loop-carried
+    values."""
 
     def __init__(
         self,
@@ -91,7 +98,8 @@ class Laws:
         universe: Sequence[Sym] = (),
         watched: Iterable[Sym] = (),
     ) -> None:
-        """More ``effort``, from 0, gives more instances. Counts of servers treat ``pivot`` apart.
+        """A higher ``effort``, from 0, gives more instances. ``pivot`` is a server that the laws on
+        counts treat separately from all others.
 
         With a ``universe`` of distinct servers, the facts also say that all sets of servers are
         within it. That is no law: it serves to find models. So do the ``watched`` terms, which get
@@ -147,7 +155,8 @@ class Laws:
         self._for_all(Universal(key, holds.implies(is_first), FALSE, age, set()), near)
 
     def _of_choice(self, term: Sym) -> None:
-        """Solvers could derive the limits of a minimum or a maximum, but only case by case."""
+        """If ``term`` is a minimum or a maximum, add that it bounds both operands. A solver could
+        derive that, but only by splitting cases."""
         holds, one, other = term.args
         for sign in () if term.is_bool else (1, -1):
             if holds in (one * sign <= other * sign, one * sign < other * sign):
@@ -182,7 +191,8 @@ class Laws:
             self._counts.append((term, age))
 
     def _of_complement(self, term: Sym, age: Age) -> None:
-        """The members of a set of the inputs, which is finite, have a property or lack it."""
+        """For a count of the members of an input set that have a property, add the law: that count
+        plus the count of the other members is the size of the set."""
         key, parts = term.args[0], conjuncts(term.args[1])
         sets = [it for it in parts if it.op == "apply" and it.args == (key,)]
         if len(parts) == 2 and sets and not (sets[0].data.is_ghost or sets[0].data.recurrence):
@@ -195,7 +205,8 @@ class Laws:
         return counted - indicator(_instance(counted.args[0], counted.args[1], self._pivot))
 
     def _of_counts(self, one: Sym, other: Sym, age: Age) -> None:
-        """A set that has more members than another has one that the other lacks."""
+        """Add the law that if one set is larger than another, it has a member that the other lacks.
+        The pivot is left out of both."""
         if self._effort > 0 or (_has_ghost(other) and not _has_ghost(one)):
             key = variable(SERVERS)
             first, second = (_instance(it.args[0], it.args[1], key) for it in (one, other))
@@ -203,7 +214,8 @@ class Laws:
             self._add((self._others(one) > self._others(other)).implies(has_extra), age)
 
     def _of_carried(self, term: Sym, age: Age) -> None:
-        """Each of these follows by induction over the iterations, so no loop needs an invariant."""
+        """Add the laws for a loop-carried value. Each follows by induction over the iterations, so
+        no loop needs an invariant."""
         loop, (is_end, position, *given) = term.data.recurrence, term.args
         key = variable(domain_of(loop.key))
         values = {loop.key: key, **dict(zip(loop.parameters, given, strict=True))}
@@ -235,7 +247,8 @@ class Laws:
         return age.generation <= self._effort and age.depth < 2 + min(self._effort, 1)
 
     def _add(self, fact: Sym, age: Age, unless: Sym = FALSE) -> None:
-        """``unless`` is the binder that the law is about. It needs no further laws for that."""
+        """Add the law "``fact`` or ``unless``", and queue ``fact`` for `_scan`. ``unless`` is the
+        binder that the law describes, and is not scanned again."""
         if (law := fact | unless) is not TRUE and law not in self.facts:
             self.facts[law] = None
             heappush(self._waiting, (age, next(self._numbers), fact))

@@ -1,4 +1,4 @@
-"""The built-in functions, and those of the standard library, that the subset has.
+"""Symbolic implementations of the supported built-in and standard library functions.
 
 Each takes the machine, and then the parameters of Python's function.
 """
@@ -72,7 +72,7 @@ from model_check.symbolic.values import (
 _F = TypeVar("_F", bound=Callable[..., SymValue])
 
 LIBRARY: dict[object, Callable[..., SymValue]] = {}
-"""By the function or class of Python."""
+"""Maps each supported Python function or class to its symbolic implementation."""
 
 
 def _stands_for(*things: object) -> Callable[[_F], _F]:
@@ -103,7 +103,8 @@ def _assert_never(machine: SymbolicMachine, value: SymValue, /) -> SymValue:
 
 @_stands_for(str, repr)
 def formatted(machine: SymbolicMachine, value: SymValue, /) -> SymValue:
-    """A value as a text, which is only good for messages."""
+    """``str(value)`` or ``repr(value)``, as an opaque string that can be passed on but not
+    inspected."""
 
     def check(each: Any) -> None:
         if isinstance(each, SymObject) and (
@@ -173,7 +174,8 @@ LIBRARY[dict] = lambda machine, items=NO_KEYS, /: machine.allocate(table_of(mach
 
 @_stands_for(dict.fromkeys)
 def _fromkeys(machine: SymbolicMachine, items: SymValue, /) -> SymValue:
-    """The usual way to drop repeated elements. The result can only be iterated over."""
+    """``dict.fromkeys(items)``, as used to drop duplicates. The result can only be iterated
+    over."""
 
     def check(each: Any) -> None:
         is_own = isinstance(each, SymObject) and not has_plain_hash(each)

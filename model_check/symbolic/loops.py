@@ -1,7 +1,8 @@
-"""Loops and comprehensions over any number of elements.
+"""Interprets loops and comprehensions over collections of unknown size, without unrolling them.
 
-The body is run for one arbitrary key. A comprehension may change nothing, so that is all there is
-to it. A loop may carry values (`carried`), and ends at the first key for which the body leaves it.
+The body is run for one arbitrary element, identified by a symbolic variable, its *key*. That
+suffices for a comprehension, which must have no side effects. A loop may also pass values to the
+next iteration (`carried`), and ends at the first key for which the body breaks, returns or raises.
 """
 
 from __future__ import annotations
@@ -43,7 +44,8 @@ _MADE_IN_LOOP = SymOpaque("a function or an iterator that was made in a loop", T
 
 
 class _Marks(NamedTuple):
-    """The lengths of the machine's records at one moment."""
+    """The lengths of the machine's lists before a loop body runs, so that what the body appends can
+    be undone or rewritten."""
 
     exits: int
     mishaps: int
@@ -62,7 +64,8 @@ class _Marks(NamedTuple):
         machine.loops = self.loops
 
     def close(self, machine: SymbolicMachine, key: Sym, is_reached: Sym) -> None:
-        """A mishap or a statement for an arbitrary key happens if it does for some key."""
+        """Quantify the conditions recorded since the mark over ``key``: a mishap or a statement
+        occurs if it does in some iteration that is reached."""
         machine.mishaps[self.mishaps :] = [
             replace(each, when=exists(key, each.when & is_reached))
             for each in machine.mishaps[self.mishaps :]
@@ -140,8 +143,10 @@ def run_for(
 
 
 def run_while(machine: SymbolicMachine, body: Thunk, points: Sequence[Sym]) -> None:
-    """Run a body until it takes an exit. That it does is shown by one of the numbers that it
-    carries; of a mapping, by its value at one of the ``points``."""
+    """Interpret a ``while`` loop, and refuse it unless a loop-carried number proves termination.
+
+    For a loop-carried mapping, its values at the keys ``points`` are tried as that number.
+    """
     key, line = variable("iteration"), machine.line
     repetition = _Repetition(machine, Stretch(key, key >= 0, None), key * 0, body)
     machine.line = line
@@ -179,7 +184,8 @@ class _Repetition:
         self.is_reached = ~(self._is_left & precedes(loop.key, loop.rank, self._last, loop.key))
 
     def progress(self, points: Sequence[Sym]) -> Iterator[Sym]:
-        """Formulas of which none can hold in all iterations of an endless loop."""
+        """Yield termination arguments: formulas that say that a number moves towards a bound. If
+        one holds in every iteration, the loop ends."""
         for each in self._carried.numbers.values():
             if each.current.is_bool:
                 continue
@@ -190,8 +196,8 @@ class _Repetition:
                 yield (each.following < each.current) & (each.current >= -1)
 
     def finish(self, *, ends: bool = False) -> None:
-        """Make the exits pending, and go on with the executions that take none. If the loop is
-        known to take one, it ``ends``."""
+        """Record the loop's exits as pending, and continue with the executions that take none.
+        ``ends`` says that the loop always takes an exit."""
         machine, last = self._machine, {self._loop.key: self._last}
         if ends:
             self._is_left, self.is_reached = TRUE, self._loop.key <= self._last

@@ -1,12 +1,15 @@
-"""The state of an interpretation, and its control flow.
+"""The state of the symbolic interpreter, and its control flow.
 
-The machine follows one *path condition* at a time. `SymbolicMachine.fork` runs each side of a
-branch, and merges the values and the variables. A ``return``, a ``break`` or an expected exception
-ends the present side, and waits as a `PendingExit` until its construct joins it.
+The machine has one *path condition* at a time: the formula that the inputs satisfy when execution
+reaches the current point. `SymbolicMachine.fork` runs each side of a branch, and merges the values
+and the variables. For example, if ``x`` is 0, ``if c: x = 1`` leaves ``x = ite(c, 1, 0)``.
 
-An unexpected exception and a refusal are only recorded, as a `Mishap` with its condition. The
-results are those of Python for all inputs for which no mishap happens. So a caller must show that
-none does.
+A ``return``, a ``break`` or an expected exception ends the current side. It waits as a
+`PendingExit` until the enclosing call, loop or ``try`` merges it.
+
+An unexpected exception, or a *refusal* of an unsupported construct, is only recorded, as a `Mishap`
+with its condition. The results equal Python's for all inputs that cause no mishap. So a caller must
+show that none can happen.
 """
 
 from __future__ import annotations
@@ -38,7 +41,8 @@ from model_check.symbolic.values import (
 CellValues: TypeAlias = Mapping[StoreCell, SymValue]
 Thunk: TypeAlias = Callable[[], SymValue]
 CallSummary: TypeAlias = Callable[[Sequence[SymValue]], Thunk | None]
-"""Given the arguments of a call: what stands for the body of the function; None if nothing does."""
+"""Maps the arguments of a call to a replacement for the function's body, or to None if the body
+must be interpreted."""
 ExitKind: TypeAlias = Literal["return", "break", "continue", "raise"]
 
 
@@ -55,7 +59,8 @@ class PathEnded(Exception):
 
 @dataclass(frozen=True, eq=False, slots=True)
 class PendingExit:
-    """The executions that leave a construct in one place."""
+    """A ``return``, ``break``, ``continue`` or ``raise`` that is taken if ``when`` holds, and that
+    the enclosing construct has not merged yet."""
 
     kind: ExitKind
     when: Sym
@@ -66,7 +71,7 @@ class PendingExit:
 
 @dataclass(frozen=True, eq=False, slots=True)
 class Mishap:
-    """The executions that raise an unexpected exception, or leave the subset, in one place."""
+    """An unexpected exception or an unsupported construct, which is reached if ``when`` holds."""
 
     when: Sym
     line: SourceLine
@@ -86,7 +91,7 @@ class BranchPoint:
 
 
 class BranchEnd(NamedTuple):
-    """The executions that reach the end of a construct in one way."""
+    """The condition, the result and the variables at the end of one branch."""
 
     when: Sym
     value: SymValue
@@ -102,13 +107,14 @@ class SymbolicMachine:
         expected: tuple[type, ...] = (),
         horizon: Sym = ZERO,
     ) -> None:
-        """The ``expected`` exceptions are results, and no mishaps. A ``while`` is shown to end by a
-        number that falls towards 0, or rises towards ``horizon``."""
+        """Exceptions of the ``expected`` classes count as results, not as mishaps. To terminate
+        provably, a ``while`` needs a number that falls towards 0, or rises towards ``horizon``."""
         self._call_constant, self._expected, self.horizon = call_constant, expected, horizon
         self.held = ZERO
-        """The number of elements of the inputs. They are in memory, so ``len`` can count them."""
+        """The total number of elements in the inputs. Since they fit in memory, their lengths
+        cannot overflow; see `is_too_large`."""
         self.sizes: list[tuple[Sym, SymValue]] = []
-        """The results of ``len``, each after the condition under which it was called."""
+        """The path condition and the result of each call of ``len``."""
         self.condition = TRUE
         self.store: CellValues = {}
         self.line = SourceLine("", 0)
@@ -116,7 +122,8 @@ class SymbolicMachine:
         self.mishaps: list[Mishap] = []
         self.branches: list[BranchPoint] = []
         self.statements: list[tuple[Sym, SourceLine]] | None = None
-        """If it is a list: each statement, after the condition under which it is run."""
+        """The path condition and the line of each interpreted statement; None if they are not
+        recorded."""
         self.keys: tuple[Sym, ...] = ()
         """The variables of the enclosing loops."""
         self.handlers = 0
@@ -126,9 +133,11 @@ class SymbolicMachine:
         self.called: set[FunctionType] = set()
         """The functions of the program that were interpreted."""
         self.summaries: dict[object, CallSummary] = {}
-        """By function of the program. Whoever adds one must prove that it is right."""
+        """Replacements for the bodies of functions. The caller that adds one must prove it
+        correct."""
         self.initializers: dict[int, Callable[[SymArguments], SymValue]] = {}
-        """By the id of a generated ``__init__`` whose wrapper is running: what stands for it."""
+        """Replacements for the generated ``__init__`` methods whose wrappers are running, by
+        ``id``."""
         self.loops = 0
         self._functions: dict[Hashable, SymFunction] = {}
 
@@ -186,7 +195,8 @@ class SymbolicMachine:
             self.mishaps.append(Mishap(when, self.line, what, is_refusal=True))
 
     def attempt(self, run: Thunk) -> BranchEnd | None:
-        """The end of ``run``; None if no execution reaches it."""
+        """Call ``run``, and record any exception or refusal. Return the state at its end; None if
+        no execution reaches the end."""
         try:
             value = run()
         except PathEnded:
@@ -224,20 +234,23 @@ class SymbolicMachine:
         return self.join(entry, mark, arrivals)
 
     def branch(self, condition: Sym, then: Thunk, otherwise: Thunk) -> SymValue:
-        """A branch of the source."""
+        """Interpret a two-way branch of the source, record it in `branches`, and merge the
+        results."""
         if condition is TRUE or condition is FALSE:
             return then() if condition is TRUE else otherwise()
         self.branches.append(BranchPoint(self.condition, condition, self.line))
         return self.fork([(condition, then), (~condition, otherwise)])
 
     def cases(self, value: SymValue, run: Callable[[SymValue], SymValue]) -> SymValue:
-        """Run for each option of a value."""
+        """Call ``run`` on each alternative of a `SymChoice`, and merge the results. Any other value
+        is passed as it is."""
         if not isinstance(value, SymChoice):
             return run(value)
         return self.fork((when, partial(run, each)) for when, each in value.options)
 
     def contents(self, values: Sequence[SymValue], run: Callable[..., SymValue]) -> SymValue:
-        """Run for each combination of options, with collections in place of references to them."""
+        """As `cases`, for each combination of alternatives of ``values``. References are replaced
+        by the collections that they refer to."""
         for number, value in enumerate(values):
             if isinstance(value, SymChoice | SymReference):
                 before, after = values[:number], values[number + 1 :]
@@ -251,7 +264,8 @@ class SymbolicMachine:
         return run(*values)
 
     def catching(self, kind: ExitKind, run: Thunk) -> SymValue:
-        """Run, and join the exits of this kind with the end."""
+        """Call ``run``, and merge its normal end with its exits of ``kind``, as a call does with
+        ``return``."""
         entry, mark = self.condition, len(self.exits)
         end = self.attempt(run)
         caught = self.taken(mark, lambda each: each.kind == kind)
@@ -259,8 +273,9 @@ class SymbolicMachine:
         return self.join(entry, mark, [*arrivals, end] if end else arrivals)
 
     def harmless(self, run: Thunk, what: str) -> BranchEnd | None:
-        """The end of code that Python may skip, run later, or run in part. It must neither change
-        a cell nor raise an exception that is caught. ``what`` names it in a refusal."""
+        """As `attempt`, for code that Python may skip, delay or run in part. The code is refused if
+        it changes a cell or raises an exception that is caught. ``what`` names it in the
+        refusal."""
         entry, store, mark = self.condition, self.store, len(self.exits)
         end = self.attempt(run)
         self.condition, self.store, line = entry, store, self.line
@@ -285,13 +300,14 @@ class SymbolicMachine:
         self.line = line
 
     def taken(self, mark: int, is_wanted: Callable[[PendingExit], bool]) -> list[PendingExit]:
-        """Remove some of the exits after the first ``mark``."""
+        """Remove and return the exits in ``exits[mark:]`` that satisfy ``is_wanted``."""
         later = self.exits[mark:]
         self.exits[mark:] = [each for each in later if not is_wanted(each)]
         return [each for each in later if is_wanted(each)]
 
     def join(self, entry: Sym, mark: int, arrivals: Sequence[BranchEnd]) -> SymValue:
-        """Go on with all executions from ``entry`` that have not taken an exit after ``mark``."""
+        """Merge the variables of ``arrivals``, and return their merged value. The path condition
+        becomes ``entry``, minus the conditions of ``exits[mark:]``."""
         left = (~beyond(each.when, entry) for each in self.exits[mark:])
         self.condition = conjunction((entry, *left)) if len(self.exits) > mark else entry
         if not arrivals or self.condition is FALSE:
@@ -322,7 +338,8 @@ class SymbolicMachine:
 
 
 def beyond(condition: Sym, entry: Sym) -> Sym:
-    """A formula that is equivalent to ``condition`` where ``entry`` holds."""
+    """``condition`` without the conjuncts of ``entry``. The two forms are equivalent where
+    ``entry`` holds."""
     known = set(conjuncts(entry))
     return conjunction(each for each in conjuncts(condition) if each not in known)
 
@@ -334,7 +351,8 @@ def _unless_unset(value: SymValue) -> SymValue:
 
 
 def _merged(condition: Sym, one: CellValues, other: CellValues) -> CellValues:
-    """A cell that only one side has was made there, so only that side can refer to it."""
+    """The merged variables of two branches. A cell that only one branch has is kept as it is, since
+    the other cannot refer to it."""
     if one is other:
         return one
     merged = dict(other)

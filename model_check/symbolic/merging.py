@@ -1,6 +1,8 @@
-"""One value for the results of two branches.
+"""Merges the results of two branches into one symbolic value.
 
-Values of one shape are merged part by part; those of different shapes become a `SymChoice`.
+Values of the same *shape* (roughly, the same type) are merged part by part: under the condition c,
+``(1, x)`` and ``(2, x)`` become ``(ite(c, 1, 2), x)``. Values of different shapes, such as 1 and
+None, become a `SymChoice`.
 """
 
 from __future__ import annotations
@@ -85,8 +87,8 @@ def _merged_alike(condition: Sym, one: SymValue, other: Any) -> SymValue:
 def _merged_parts(
     condition: Sym, first: list[SequencePart], second: list[SequencePart]
 ) -> Iterator[SequencePart]:
-    """Any interleaving is right, since the two sides exclude each other. This one pairs the parts
-    that both have."""
+    """The parts of a sequence that is ``first`` if ``condition`` holds, and otherwise ``second``.
+    Any interleaving would be correct; this one pairs the parts that both have."""
     while first and second:
         one, other = first[0], second[0]
         if not _is_same(one, other) and any(_is_same(one, each) for each in second):

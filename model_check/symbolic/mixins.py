@@ -1,5 +1,5 @@
-"""The methods that a `Mapping` inherits, and some built-in functions, within the subset. These
-functions are interpreted."""
+"""Python implementations of `Mapping`'s mixin methods and of some built-in functions. They use only
+the supported subset, and are interpreted in place of the originals."""
 
 from __future__ import annotations
 

@@ -1,4 +1,5 @@
-"""Objects: their classes, attributes and truth, the making of dataclasses, and iteration."""
+"""Python's object model for symbolic values: classes, attributes, truth values, the construction of
+dataclasses, and iteration."""
 
 from __future__ import annotations
 
@@ -108,7 +109,8 @@ def _classes(value: SymValue) -> tuple[type, ...]:
 
 
 def bound_to(machine: SymbolicMachine, function: object, first: SymValue) -> SymCallable:
-    """A function with its first argument."""
+    """A callable that calls ``function`` with ``first`` as its first argument, like a bound
+    method."""
 
     def call(arguments: SymArguments) -> SymValue:
         positional = (Single(TRUE, first), *arguments.positional)
@@ -302,7 +304,7 @@ def truth(machine: SymbolicMachine, value: SymValue) -> Sym:
 
 
 def formula(value: SymValue) -> Sym:
-    """The merged result of branches that each give a truth value."""
+    """``value``, asserted to be a Boolean term."""
     assert isinstance(value, Sym)
     assert value.is_bool
     return value
@@ -375,7 +377,8 @@ def _own_iterator(machine: SymbolicMachine, value: SymValue) -> SymValue:
 
 
 def _size_hint(machine: SymbolicMachine, owner: SymObject) -> SymValue:
-    """``list`` and the like ask an iterable for its size, and a ``for`` does not."""
+    """The size that ``list()`` and similar functions request before they iterate; None if there is
+    no ``__len__``."""
     if _declared(owner.kind, "__length_hint__") is not MISSING:
         raise OutsideSubset(f"__length_hint__ of {described(owner)}")
     return None if _declared(owner.kind, "__len__") is MISSING else size_of(machine, owner)

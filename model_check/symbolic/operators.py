@@ -69,7 +69,8 @@ _LARGEST_EXPONENT = 1_000
 
 
 def held(machine: SymbolicMachine, value: SymValue) -> SymValue:
-    """A new value as the program gets it: a list, set or dict is put into a cell."""
+    """A reference to a new cell with ``value`` if that is a list, set or dict; otherwise
+    ``value``."""
     is_mutable = isinstance(value, SymDict) or getattr(value, "kind", None) in (list, set)
     return machine.allocate(value) if is_mutable else value
 
@@ -146,7 +147,7 @@ def in_place(
 
 
 def contains(machine: SymbolicMachine, container: SymValue, element: SymValue) -> SymValue:
-    """``element in container``, for the contents of both."""
+    """``element in container``. `SymbolicMachine.contents` must have resolved both operands."""
     match container := as_tuple(container):
         case SymSet() | SymDict():
             return FALSE if element is None else container.has(as_number(element))
@@ -164,7 +165,7 @@ def contains(machine: SymbolicMachine, container: SymValue, element: SymValue) -
 
 
 def item(machine: SymbolicMachine, owner: SymValue, index: SymValue) -> SymValue:
-    """``owner[index]``, for the contents of both."""
+    """``owner[index]``. `SymbolicMachine.contents` must have resolved both operands."""
     if isinstance(owner := as_tuple(owner), SymDict):
         machine.throw_if(~owner.has(as_key(index)), KeyError)
         return owner.at(as_key(index))
@@ -197,7 +198,7 @@ def _keys_of(table: SymConstant) -> SymSequence:
 def part_of_sequence(
     machine: SymbolicMachine, owner: SymValue, start: SymValue, stop: SymValue, step: SymValue
 ) -> SymValue:
-    """``owner[start:stop:step]``, for the contents of all."""
+    """``owner[start:stop:step]``. `SymbolicMachine.contents` must have resolved all operands."""
     if not isinstance(owner, SymSequence):
         raise OutsideSubset(f"a slice of {described(owner)}")
     if step is term_of(-1) and start is None and stop is None:

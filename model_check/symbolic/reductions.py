@@ -1,4 +1,5 @@
-"""The functions of `library` that make a single value of a collection."""
+"""The built-in functions that reduce a collection to one value, such as ``len``, ``any`` and
+``max``."""
 
 from __future__ import annotations
 
@@ -47,7 +48,7 @@ def mapped(
 
 
 def _checked_length(machine: SymbolicMachine, items: SymSequence) -> Sym:
-    """Only a range can be longer than a length can be."""
+    """The length of ``items``, with Python's OverflowError for a range that is too long."""
     size = sequences.length(items)
     if items.kind is range:
         machine.throw_if(machine.is_too_large(size), OverflowError)

@@ -29,7 +29,8 @@ class NameScope:
 
     machine: SymbolicMachine
     function: FunctionType
-    """The function of the program in whose text it is."""
+    """The function whose source contains this scope, and which supplies globals and closure
+    cells."""
     parent: NameScope | None = None
     cells: dict[str, StoreCell] = field(default_factory=dict)
     is_captured: bool = False
@@ -55,7 +56,8 @@ class NameScope:
         return NameScope(self.machine, self.function, self).open(names, values)
 
     def at(self, node: ast.stmt | ast.expr | ast.pattern) -> None:
-        """Note the line that is interpreted. That of a mixin is the line of its caller."""
+        """Set the machine's current line to that of ``node``. Within `mixins`, the caller's line is
+        kept."""
         if self.function.__module__ != mixins.__name__:
             self.machine.line = SourceLine(self.function.__code__.co_filename, node.lineno)
 

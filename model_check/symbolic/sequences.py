@@ -80,7 +80,7 @@ def as_number(value: SymValue) -> Sym:
 
 
 def as_key(value: SymValue) -> Sym:
-    """A member of a set, or a key of a mapping."""
+    """``value`` as a set member or a dict key. Anything but an ``int`` is refused."""
     if not isinstance(value, Sym) or value.is_bool:
         raise OutsideSubset(f"{described(value)} as a member of a set or a key of a mapping")
     return value
@@ -93,7 +93,8 @@ def fixed(parts: Sequence[SequencePart]) -> list[SymValue] | None:
 
 
 def narrowed(part: Stretch) -> Stretch:
-    """The same elements, with the limits on their keys in the span."""
+    """An equivalent stretch, with the bounds on its key moved from ``when`` to ``span`` if
+    possible."""
     found = limits(part.key, part.guard)
     if domain_of(part.key) == SERVERS or not (found.lows and found.highs):
         return part
@@ -145,12 +146,13 @@ def has_elements(items: SymSequence) -> Sym:
 
 
 def by_cases(value: SymValue, holds: Callable[[SymValue], Sym]) -> Sym:
-    """Whether ``holds`` for the option that a value is."""
+    """The formula that ``holds`` is true of whichever alternative ``value`` takes."""
     return conjunction(when.implies(holds(each)) for when, each in options_of(value))
 
 
 def placed(items: SymSequence) -> Iterator[tuple[Sym, SequencePart]]:
-    """Each part, after the position at which it begins. Every `Stretch` is dense."""
+    """Yield the start position of each part, and the part. A `Stretch` that is not dense is
+    refused."""
     offset = ZERO
     for part in items.parts:
         if isinstance(part, Stretch) and not part.is_dense:
@@ -160,7 +162,7 @@ def placed(items: SymSequence) -> Iterator[tuple[Sym, SequencePart]]:
 
 
 def at(items: SymSequence, position: Sym) -> SymValue:
-    """The element at a position that the sequence has; any value at another."""
+    """``items[position]``; unspecified unless ``0 <= position < len(items)``."""
     if position is ZERO:
         return head(items)[1]
     found: list[tuple[Sym, SymValue]] = []
@@ -216,8 +218,8 @@ def sliced(items: SymSequence, start: Sym | None, stop: Sym | None) -> SymSequen
 
 
 def _sliced_plainly(items: SymSequence, start: Sym | None, stop: Sym | None) -> SymSequence | None:
-    """The slices that need no position within a `Stretch`: the first element, and all but some
-    known ones at the start."""
+    """The slice if it is ``items[:1]``, or ``items[n:]`` that drops only fixed elements; otherwise
+    None. These need no position within a `Stretch`."""
     if start is None and stop is ONE:
         return sequence([Single(*head(items))], items.kind)
     if start is None or stop is not None or start.op != "number" or start.data < 0:
@@ -322,7 +324,8 @@ def updated(table: SymDict, other: SymDict) -> SymDict:
 
 
 def as_dict(pairs: SymSequence) -> SymDict:
-    """``dict(pairs)``. The keys of a `Stretch` must be its own."""
+    """``dict(pairs)``. In a `Stretch`, the first item of each pair must be the key variable
+    itself."""
     table = NO_KEYS
     for part in pairs.parts:
         pair = fixed(part.value.parts) if isinstance(part.value, SymSequence) else None

@@ -26,7 +26,8 @@ class ScriptWriter:
         self._flags = count()
 
     def name(self, term: Sym) -> str:
-        """The text that stands for a term, once the commands of `taken` are given."""
+        """The SMT-LIB text for ``term``. It is valid once the solver has the commands from
+        `taken`."""
         if (name := self._names.get(term)) is None:
             assert not term.free, "a variable is outside its binder"
             name = self._names[term] = self._defined(term)

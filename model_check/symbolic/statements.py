@@ -1,4 +1,4 @@
-"""Statements, and the bodies of functions."""
+"""Interprets Python statements and function bodies symbolically."""
 
 from __future__ import annotations
 import __future__
@@ -240,7 +240,8 @@ def _handle(scope: NameScope, node: ast.Try, raised: PendingExit) -> None:
 
 
 def _caught(scope: NameScope, node: ast.expr) -> set[type]:
-    """Unlike ``isinstance``, a handler takes no union, and knows only real base classes."""
+    """The exception classes that an ``except`` clause names. Unlike ``isinstance``, it accepts no
+    union, and ignores virtual base classes."""
     value = evaluate(scope, node)
     several = fixed(value.parts) if isinstance(value, SymSequence) and value.kind is tuple else None
     kinds: list[Any] = [

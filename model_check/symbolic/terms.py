@@ -151,7 +151,7 @@ def _code(text: str) -> int:
 
 
 def made(op: str, args: tuple[Sym, ...], data: Any, is_bool: bool) -> Sym:
-    """The term with these parts, as it is."""
+    """The unique term with these parts, without simplification."""
     key = (op, args, data)
     if (term := _TERMS.get(key)) is not None:
         return term
@@ -201,7 +201,8 @@ def domain_of(bound: Sym) -> str:
 
 
 def linear(term: Sym) -> tuple[int, dict[Sym, int]]:
-    """A term as a constant, and the factor of each summand."""
+    """The constant and the coefficients of a term. For example, ``2 * x + 3`` gives ``(3, {x:
+    2})``."""
     if term.op == "number":
         return term.data, {}
     if term.op == "sum":
@@ -241,7 +242,8 @@ def _is_negated(term: Sym) -> bool:
 
 
 def as_two_numbers(term: Sym) -> tuple[Sym, Sym, Sym] | None:
-    """A term that is one of two numbers, as the condition and these numbers."""
+    """``(c, a, b)`` if ``term`` chooses between the constants a and b by the condition c; otherwise
+    None."""
     choice = term.args[0] if term.op == "sum" and len(term.args) == 1 else term
     if choice.op != "ite" or not choice.args[1].op == choice.args[2].op == "number":
         return None
@@ -354,7 +356,8 @@ def _choice_of_formulas(condition: Sym, then: Sym, otherwise: Sym) -> Sym:
 
 
 def _choice_of_numbers(condition: Sym, then: Sym, otherwise: Sym) -> Sym:
-    """Summands that both numbers have stay outside, where `laws` can match them."""
+    """An ``ite`` with the common summands moved outside, where `laws` can match them. For example,
+    ``ite(c, x + 1, x)`` becomes ``x + ite(c, 1, 0)``."""
     first, second = linear(then)[1], linear(otherwise)[1]
     common = summed(0, {each: it for each, it in first.items() if second.get(each) == it})
     return made("ite", (condition, then - common, otherwise - common), None, False) + common

@@ -1,8 +1,8 @@
-"""Terms for small inputs, with each binder and each loop written out. No proof depends on this.
+"""Expands binders and loops for inputs of bounded size, to find examples. No proof depends on this.
 
-`laws` tells a solver only some facts, so its models may be wrong, and it takes long to find them.
-An unrolled term has the value of the original, if no collection is larger than a bound. It needs
-no laws.
+For example, with the servers 1 and 2, ``exists(k, p(k))`` becomes ``p(1) or p(2)``. An unrolled
+term equals the original if no collection exceeds the bound. So it needs no `laws`, with which a
+solver finds models slowly, and may find spurious ones.
 """
 
 from __future__ import annotations
@@ -43,14 +43,14 @@ Bindings: TypeAlias = Mapping[Sym, Sym]
 
 
 class Unrolling:
-    """The terms over some inputs, in terms of finitely many unknowns without arguments."""
+    """Rewrites terms over the inputs as terms over finitely many scalar unknowns."""
 
     def __init__(
         self, inputs: Iterable[SymValue], servers: Sequence[int], elements: int, keys: int
     ) -> None:
-        """All sets are within ``servers``, and no tuple of the inputs has more ``elements``. Every
-        other variable takes at most this many ``keys``, counted from its lower limit; the
-        iterations of a ``while`` take one more, in which it ends."""
+        """The bounds: every set is a subset of ``servers``, and every input tuple has at most
+        ``elements`` items. Any other variable takes at most ``keys`` values from its lower bound
+        on; a ``while`` gets one more iteration, in which it ends."""
         self._servers, self._elements, self._keys = servers, elements, keys
         self._done: dict[tuple[Sym, ...], Sym] = {}
         self._tuples: dict[SymFunction, tuple[Stretch, ...]] = {}
@@ -72,8 +72,8 @@ class Unrolling:
             self._note(child, tuples)
 
     def _first_key(self, function: SymFunction, level: int) -> tuple[Sym, list[Sym]] | None:
-        """The least value of an argument, and the variables in that which stand for the earlier
-        arguments. None if it is a server."""
+        """The lower bound of argument number ``level`` of ``function``, and the variables by which
+        the bound refers to earlier arguments. None if the argument is a server."""
         tuples = self._tuples[function]
         span = tuples[level].span if level < len(tuples) else None
         return span and (span[0], [each.key for each in tuples[:level]])
@@ -81,7 +81,8 @@ class Unrolling:
     def positions(
         self, function: SymFunction, keys: tuple[int, ...], valuation: Valuation
     ) -> tuple[int, ...]:
-        """The arguments of an input as `unknowns` has them."""
+        """``keys`` with each key of a tuple converted to a position from 0, as `unknowns` uses
+        them."""
         firsts = (self._first_key(function, level) for level in range(len(keys)))
         return tuple(
             key - valuation.value(first[0], dict(zip(first[1], keys, strict=False)))
@@ -96,13 +97,14 @@ class Unrolling:
         return [each for (function, _), each in self.unknowns().items() if function in own]
 
     def unknowns(self) -> dict[tuple[SymFunction, tuple[int, ...]], Sym]:
-        """By input and arguments, with a position in place of the key of a tuple."""
+        """The unknown for each input function and its arguments. Tuples are indexed by position
+        from 0."""
         for function in self._tuples:
             self._input(function, [SymFunction("any")()] * len(function.domains), ())
         return self._unknowns
 
     def of(self, term: Sym, bindings: Bindings | None = None) -> Sym:
-        """A term, given terms for its free variables."""
+        """The unrolled form of ``term``, with ``bindings`` substituted for its free variables."""
         bindings = bindings or {}
         if term.op in ("number", "truth", "variable"):
             return bindings.get(term, term)
@@ -195,7 +197,8 @@ class Unrolling:
         return first + _first_of(options, partial(bisected, 0, self._keys))
 
     def _carried(self, function: SymFunction, is_end: Sym, position: Sym, *given: Sym) -> Sym:
-        """Iterations are taken to be in the order of their keys, or in the reverse."""
+        """The unrolled value of a loop-carried function. Iterations are assumed to run in ascending
+        or descending order of their keys."""
         loop = function.recurrence
         assert loop is not None
         bindings, sign = (
@@ -216,14 +219,15 @@ class Unrolling:
 
 
 def _length_of(text: Sym) -> Sym:
-    """The length of a text that the source names is known, and no unknown like the others."""
+    """The length of a string: a constant for a literal, and otherwise an uninterpreted term."""
     if text.op == "ite":
         return ite(text.args[0], _length_of(text.args[1]), _length_of(text.args[2]))
     return text_length(SymText(text)) if text.op == "number" else TEXT_LENGTH(text)
 
 
 def _first_of(options: Sequence[tuple[Sym, Callable[[], Sym]]], last: Callable[[], Sym]) -> Sym:
-    """The value of the first option whose condition holds. Only those that may are computed."""
+    """The value of the first option whose condition holds, or else ``last()``. Options that are
+    plainly unreachable are not computed."""
     if not options:
         return last()
     (holds, value), *rest = options

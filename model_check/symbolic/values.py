@@ -1,4 +1,4 @@
-"""Python's values, with terms inside.
+"""Symbolic representations of Python's values.
 
 An ``int`` or a ``bool`` is a term, and None is None. All values are immutable: a list is a
 `SymReference` to a cell of the machine.
@@ -29,11 +29,11 @@ from model_check.symbolic.terms import (
 
 
 class OutsideSubset(Exception):
-    """The interpreter does not know what Python does here. The argument names the construct."""
+    """The program uses a construct that the interpreter does not support. The argument names it."""
 
 
 class PythonRaises(Exception):
-    """Python raises the class that is the argument."""
+    """The interpreted program raises an exception. The argument is its class."""
 
 
 class StoreCell:
@@ -67,13 +67,17 @@ class Single:
 
 @dataclass(frozen=True, eq=False, slots=True)
 class Stretch:
-    """Any number of elements of a sequence: ``value`` for each ``key`` for which `guard` holds."""
+    """A part of a sequence, of unknown length: ``value`` for each ``key`` that satisfies `guard`.
+
+    For example, ``[2 * k for k in range(n) if p(k)]`` is one stretch with the key k, ``when`` p(k),
+    ``value`` 2 * k and ``span`` (0, max(n, 0)).
+    """
 
     key: Sym
     when: Sym
     value: SymValue
     span: tuple[Sym, Sym] | None = None
-    """The least key, and the one after the greatest, which is never less."""
+    """The half-open range ``(low, high)`` of the keys, with ``low <= high``."""
     rank: Sym | None = None
     """The order of the elements, with ties by key; None if keys ascend."""
 
@@ -192,7 +196,7 @@ class SymIterator:
 
 @dataclass(frozen=True, eq=False, slots=True)
 class SymKeywords:
-    """The ``**keywords`` of a function, or another ``dict`` by known texts, to be read only."""
+    """A read-only ``dict`` with constant string keys, such as the ``**keywords`` of a function."""
 
     values: Mapping[str, SymValue]
 
@@ -267,7 +271,7 @@ def set_of(member: Callable[[Sym], Sym], kind: type = frozenset) -> SymSet:
 
 
 def lifted(thing: object) -> SymValue:
-    """A value of Python as a value of the interpreter. A list or a set cannot be changed there."""
+    """The symbolic form of a Python value. A list or a set becomes read-only."""
     kind: Any = type(thing)
     found: Any = thing
     if thing is None or kind in (int, bool):
@@ -379,7 +383,8 @@ def options_of(value: SymValue) -> tuple[tuple[Sym, SymValue], ...]:
 
 
 def choice(options: Iterable[tuple[Sym, SymValue]]) -> SymValue:
-    """The first of the values whose condition holds; the last if none does. None is a choice."""
+    """The first of the values whose condition holds; the last if none does. No value may itself be
+    a `SymChoice`."""
     kept, remaining = [], TRUE
     *others, (_, last) = options
     for condition, value in (*others, (TRUE, last)):
