@@ -83,8 +83,6 @@ class Demo:
     def _write(self, leader: Member) -> None:
         self._title("A write")
         one, other = self._others(leader)
-        for member in (one, other):  # two servers can elect a leader before the third is ready
-            wait_for(member.info, f"{member} to answer")
         start = time.monotonic()
         self._call(one, "SET", "color", "blue")
         self._say(
@@ -131,8 +129,7 @@ class Demo:
             f"{back} was started again. It found its term, its vote and its log on disk. "
             "All else is lost, so it is a follower now, and its log is behind."
         )
-        last = _about(leader, "commit_index")
-        wait_for(lambda: _about(back, "commit_index") == last, f"{back} to catch up")
+        last = wait_for(lambda: _common_commit_index(back, leader), f"{back} to catch up")
         self._say(
             f"{leader} has sent it the missing entries. Both have applied {last} entries: "
             "the commands of clients, and a first entry from each leader (§8)."
@@ -217,6 +214,11 @@ class Demo:
 
 def _about(member: Member, fact: str) -> str:
     return (member.info() or {}).get(fact, "?")
+
+
+def _common_commit_index(one: Member, other: Member) -> str | None:
+    index = _about(one, "commit_index")
+    return index if index != "?" and index == _about(other, "commit_index") else None
 
 
 def _shown(heard: ReplyValue) -> str:

@@ -12,7 +12,7 @@ from rich.live import Live
 
 from model_check.cluster.status import Infos, table_of
 from model_check.present.text.tables import fitted
-from raft_ref.cluster.io.local_cluster import LocalCluster
+from raft_ref.cluster.io.local_cluster import POLL_TIMEOUT, LocalCluster
 from raft_ref.cluster.server.timers import Seconds
 
 EVERY: Seconds = 0.5
@@ -63,7 +63,7 @@ def _infos(cluster: LocalCluster, end: float | None) -> Iterator[Infos]:
             member.start()
             click.echo(f"{member} serves clients at {member.settings.client}")
         cluster.require_any()
-        yield {member.number: member.info() for member in cluster.members.values()}
+        yield {member.number: member.info(POLL_TIMEOUT) for member in cluster.members.values()}
         time.sleep(EVERY)
 
 

@@ -50,6 +50,11 @@ HOST = "127.0.0.1"
 SETTINGS = "settings.toml"
 LOG = "log.ndjson"
 
+POLL_TIMEOUT: Seconds = 1.0
+"""How long to wait for a reply to ``INFO``, if the server will be asked again."""
+FOLLOWERS_TIMEOUT: Seconds = 10.0
+"""How long to wait for the other servers once a majority has elected a leader."""
+
 
 @renamed_methods(last_words="last_log_message")
 class Member:
@@ -62,6 +67,7 @@ class Member:
         self.launch: Callable[..., subprocess.Popen[bytes]] = subprocess.Popen
         """Starts its process."""
         self._process: subprocess.Popen[bytes] | None = None
+        self._is_suspended = False
 
     @property
     def number(self) -> NodeId:
@@ -86,10 +92,16 @@ class Member:
         """Whether its process runs."""
         return self._process is not None and self._process.poll() is None
 
+    @property
+    def is_active(self) -> bool:
+        """Whether its process runs, and `signal` has not suspended it."""
+        return self.is_running and not self._is_suspended
+
     def start(self) -> None:
         """Start the process, unless it runs."""
         if self.is_running:
             return
+        self._is_suspended = False
         with (self.path.parent / LOG).open("ab") as log:
             # In a session of its own, it does not get Ctrl-C: this process does, and then stops it.
             self._process = self.launch(
@@ -104,6 +116,8 @@ class Member:
         """Send a signal, such as SIGKILL, SIGSTOP or SIGCONT."""
         if self._process is not None and self.is_running:
             self._process.send_signal(number)
+            if number in (signal.SIGSTOP, signal.SIGCONT):
+                self._is_suspended = number == signal.SIGSTOP
 
     def kill(self) -> None:
         """End the process at once (``kill -9``)."""
@@ -137,10 +151,15 @@ class Member:
         password = None if file is None else read_password(file)
         return Client(self.settings.client, timeout, password=password)
 
-    def info(self) -> dict[str, str] | None:
-        """The fields of its reply to ``INFO``; None if it does not reply."""
+    def info(self, timeout: Seconds | None = None) -> dict[str, str] | None:
+        """The fields of its reply to ``INFO``; None if it does not reply in time.
+
+        By default, an active server has 10 seconds, since it may only be slow.
+        """
+        if timeout is None:
+            timeout = 10.0 if self.is_active else POLL_TIMEOUT
         try:
-            with self.connect(1.0) as client:
+            with self.connect(timeout) as client:
                 return client.info()
         except ClientError:
             return None
@@ -306,7 +325,7 @@ class LocalCluster:
 
     def leader(self) -> Member | None:
         """The leader of the latest term, as far as the servers report one."""
-        infos = {number: member.info() for number, member in self.members.items()}
+        infos = {number: member.info(POLL_TIMEOUT) for number, member in self.members.items()}
         terms = {
             number: int(info["term"])
             for number, info in infos.items()
@@ -315,17 +334,38 @@ class LocalCluster:
         return self.members[max(terms, key=lambda each: terms[each])] if terms else None
 
     def wait_for_leader(self, within: Seconds = 30.0) -> Member:
-        """The leader, as soon as there is one.
+        """The leader, as soon as there is one and all active servers follow it.
+
+        A majority can elect a leader while another server is still starting. That server may also
+        be cut off, so the wait for it ends after `FOLLOWERS_TIMEOUT`, without an error.
 
         Raises:
             TimeoutError: if there is none ``within`` this many seconds.
             ServiceError: if no server runs any more.
         """
-        return wait_for(self._leader_if_any_runs, "a leader", within)
+        end = time.monotonic() + within
 
-    def _leader_if_any_runs(self) -> Member | None:
-        self.require_any()
-        return self.leader()
+        def followed_leader() -> Member | None:
+            nonlocal end
+            self.require_any()
+            if (leader := self.leader()) is None:
+                return None
+            end = min(end, time.monotonic() + FOLLOWERS_TIMEOUT)
+            return leader if self._all_follow(leader) or time.monotonic() >= end else None
+
+        return wait_for(followed_leader, "a leader", within)
+
+    def _all_follow(self, leader: Member) -> bool:
+        """Whether all active servers in the configuration of ``leader`` report it as the leader."""
+        if (info := leader.info(POLL_TIMEOUT)) is None:
+            return False
+        # Servers of releases without membership changes report no configuration.
+        listed = f"{info.get('voters', '')} {info.get('learners', '')}".split()
+        return all(
+            (member.info(POLL_TIMEOUT) or {}).get("leader") == str(leader.number)
+            for number, member in self.members.items()
+            if member.is_active and (str(number) in listed or not listed)
+        )
 
     def require_any(self) -> None:
         """Check that at least one server runs.

@@ -17,7 +17,7 @@ from random import Random
 from typing import TypeAlias
 
 from raft_ref.cluster.history import RecordedOperation
-from raft_ref.cluster.io.local_cluster import LocalCluster
+from raft_ref.cluster.io.local_cluster import POLL_TIMEOUT, LocalCluster
 from raft_ref.cluster.server.state_machine import StateMachine
 from raft_ref.cluster.server.storage import StorageError
 from raft_ref.cluster.server.timers import Seconds
@@ -247,7 +247,9 @@ class TortureRun:
         for number, member in members.items():
             if not member.is_running and number not in excused:
                 self.errors[number] = member.last_log_message()
-        infos = await asyncio.gather(*(asyncio.to_thread(each.info) for each in members.values()))
+        infos = await asyncio.gather(
+            *(asyncio.to_thread(each.info, POLL_TIMEOUT) for each in members.values())
+        )
         self._infos = dict(zip(members, infos, strict=True))
         leaders = {
             _number(info, "term"): number

@@ -13,6 +13,7 @@ from tests.compatibility import programs
 from tests.compatibility.programs import WITH_ADAPTER, WITH_SOCKETS, name_of
 from tests.compatibility.surface import recorded
 from tests.compatibility.test_surface import NOT_KEPT
+from tests.support.live_servers import servers_killed_afterwards
 
 
 @pytest.fixture(autouse=True)
@@ -28,7 +29,23 @@ def python(*arguments, **environment):
 
 @pytest.mark.parametrize("path", WITH_SOCKETS, ids=name_of)
 def test_the_snippets_of_the_docs_run(path):
-    programs.run_snippets(path)
+    with servers_killed_afterwards():
+        programs.run_snippets(path)
+
+
+def test_a_snippet_that_fails_leaves_no_server():
+    (path := Path("snippet.txt")).write_text(
+        "```python\n"
+        "from pathlib import Path\n"
+        "from raft_ref.cluster.io.local_cluster import LocalCluster\n"
+        "server = LocalCluster(Path('data'), 1).members[1]\n"
+        "server.start()\n"
+        "raise LookupError(server)\n"
+        "```\n"
+    )
+    with pytest.raises(LookupError) as failure:
+        test_the_snippets_of_the_docs_run(path)
+    assert not failure.value.args[0].is_running
 
 
 @pytest.mark.parametrize("path", WITH_ADAPTER, ids=name_of)

@@ -28,6 +28,7 @@ from model_check.cli import main as cli
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.engine import prepared
 from raft_ref.entry import OURS
+from tests.support.live_servers import servers_killed_afterwards
 from tests.support.markdown import DOCS, FENCED, README, name_of
 from tests.support.paths import ROOT
 
@@ -279,7 +280,7 @@ def assert_as_shown(
     names: dict[str, Any] = {}
     problems = []
     monkeypatch.chdir(clone[0])
-    try:
+    with servers_killed_afterwards():
         for each in to_run:
             if isinstance(each, Code):
                 problems.append(run_python(each, names))
@@ -288,9 +289,6 @@ def assert_as_shown(
                 problems.append(each.problem(run(each.command, *where)))
             else:
                 problems.append(each.problem(run_in_process(each.command, clone[1])))
-    finally:
-        if "cluster" in names:
-            names["cluster"].stop()
     if any(problems):
         pytest.fail("\n".join(filter(None, problems)), pytrace=False)
 
