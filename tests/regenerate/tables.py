@@ -17,7 +17,6 @@ import click
 
 from model_check.cli.help import CommandHelp, command_helps
 from model_check.cli.main import cli
-from model_check.ladder.plan import RUNGS, WITH_SIMULATIONS
 from model_check.libraries.catalogue import libraries
 from model_check.libraries.known_bugs import KnownBug, known_bugs_of
 from model_check.liveness.mutants import LIVENESS_BUGS, NEEDED_FOR_LIVENESS
@@ -38,7 +37,7 @@ from tests.detection import consequences
 from tests.regenerate import Files
 from tests.support.markdown import DOCS
 from tests.support.paths import ROOT
-from tests.support.recorded_searches import PAIRS, SEARCHES
+from tests.support.recorded_searches import SEARCHES
 
 Rows: TypeAlias = Iterator[Sequence[object]]
 """The headings of a table, and then its rows."""
@@ -100,17 +99,6 @@ def schemas() -> Rows:
         yield f"[`{name}`](../../{link})", json.loads(path.read_text("utf-8"))["title"]
 
 
-def rungs() -> Rows:
-    """Without the guided runs and the rungs of single features and pairs, which are all alike."""
-    yield "rung", "looks for", "`check`", "`conform`"
-    depths = [{each.name: each.depth for each in RUNGS[kind]} for kind in ("core", "adapter")]
-    for name, rung in {each.name: each for each in chain(*RUNGS.values())}.items():
-        if not name.startswith(("random-", "large-", "with-")):
-            yield f"`{name}`", rung.looks_for, *(each.get(name, "") for each in depths)
-    first = next(rung for rung in WITH_SIMULATIONS if rung.simulation_seconds)
-    yield "`simulated-N`", first.looks_for, "", f"{first.depth}, if it simulates"
-
-
 def bug_counts() -> Rows:
     yield "count", "of", "used by"
     yield len(MUTANTS), "mutants: bugs, controls, and equivalents of the core", "`raft-ref mutants`"
@@ -128,7 +116,7 @@ def bug_counts() -> Rows:
     yield (
         len(known_bugs(())),
         "bugs that need no snapshots, reads or membership changes",
-        "[the widest searches](measurements.md#the-widest-searches)",
+        "[the widest searches](../../tests/support/searches.toml)",
     )
     yield (
         len(bugs_within(Bounds())),
@@ -189,21 +177,11 @@ def step_bugs() -> Rows:
     yield from ((f"`{name}`", each.breaks) for name, each in STEP_BUGS.items())
 
 
-def pairs() -> Rows:
-    yield "pair", "options", "states", "milestones reached", "bugs that need both"
-    for name, row in PAIRS.items():
-        yield name, f"`{row.options}`", row.states, _code(row.milestones), _code(row.bugs)
-
-
-def searches(table: str) -> Rows:
-    """With those columns for which some search has a figure."""
-    headings = {name: name for name in ("states", "transitions", "depth", "stored")}
-    headings |= {"unreduced": "stored without `--reduce`", "gib": "GiB", "bugs": "bugs caught"}
-    rows = SEARCHES[table]
-    fields = [name for name in headings if any(getattr(row, name) for row in rows)]
-    yield "options of `raft-ref check`", *(headings[name] for name in fields)
-    for row in rows:
-        yield f"`{row.options}`", *(getattr(row, name) or "" for name in fields)
+def searches() -> Rows:
+    yield "with", "options of `raft-ref check`", "states"
+    for row in chain(*SEARCHES.values()):
+        if row.title:
+            yield row.title, f"`{row.options}`", row.states
 
 
 _OF_KNOWN = "versions", "needed settings", "harm", "upstream"
@@ -251,17 +229,15 @@ TABLES: Mapping[str, Callable[[], Rows]] = {
     "rules of timers": timer_rules,
     "milestones": milestones,
     "schemas": schemas,
-    "rungs": rungs,
     "counts of bugs": bug_counts,
     **{f"bugs of {topic}": partial(bugs, topic) for topic in map(_topic, BUGS)},
     "controls": controls,
     "bugs of liveness": liveness_bugs,
     "bugs of liveness in one step": step_bugs,
-    "pairs": pairs,
     "consequences found": lambda: consequences.table(consequences.read()),
     **{f"known bugs of {name}": partial(library_bugs, name) for name in libraries()},
     "known findings that are no bugs": other_library_findings,
-    **{f"searches, {table}": partial(searches, table) for table in SEARCHES},
+    "searches": searches,
 }
 
 

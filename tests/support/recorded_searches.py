@@ -1,4 +1,4 @@
-"""Searches whose results are recorded: slow tests repeat them, and the documentation lists them."""
+"""Searches whose results are recorded: slow tests repeat them, and the documentation lists some."""
 
 from __future__ import annotations
 
@@ -20,6 +20,7 @@ class Search(NamedTuple):
     gib: float | None = None
     bugs: int | None = None
     short: bool = False
+    title: str = ""
 
 
 class PairSearch(NamedTuple):
@@ -39,7 +40,7 @@ def _read(name: str) -> dict[str, Any]:
 SEARCHES: Mapping[str, Sequence[Search]] = {
     table: [Search(**row) for row in rows] for table, rows in _read("searches.toml").items()
 }
-"""By the name of their table."""
+"""By topic."""
 
 PAIRS: Mapping[str, PairSearch] = {
     name: PairSearch(tuple(name.partition(" (")[0].split(", ")), **row)
