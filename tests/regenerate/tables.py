@@ -6,7 +6,6 @@ A page asks for one with the lines ``<!-- generated: NAME -->`` and ``<!-- end -
 
 from __future__ import annotations
 
-import json
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import partial
@@ -15,28 +14,21 @@ from typing import TypeAlias
 
 import click
 
-from model_check.cli.help import CommandHelp, command_helps
+from model_check.cli.help import command_helps
 from model_check.cli.main import cli
-from model_check.libraries.catalogue import libraries
+from model_check.libraries.catalogue import Library, libraries
 from model_check.libraries.known_bugs import KnownBug, known_bugs_of
-from model_check.liveness.mutants import LIVENESS_BUGS, NEEDED_FOR_LIVENESS
-from model_check.liveness.step_bugs import STEP_BUGS
 from model_check.oracle.vectors.bugs import bugs_within
-from model_check.pages.pages import kept_page
 from model_check.raft.bounds import Bounds
-from model_check.raft.mutants import MUTANTS, Mutant
-from model_check.raft.mutants.catalogue import known_bugs
-from model_check.raft.mutants.mutant import NO_REPORT
+from model_check.raft.mutants import MUTANTS
 from model_check.raft.runs.stored import recorded_runs
 from model_check.rules.necessity import NECESSITY
-from spec.milestones import DESCRIPTIONS
 from spec.properties import ALL_PROPERTIES
 from spec.rule_forms import Rule
 from spec.rules import FEATURE_RULES, SAFETY_RULES, TIMER_RULES
 from tests.detection import consequences
 from tests.regenerate import Files
 from tests.support.markdown import DOCS
-from tests.support.paths import ROOT
 from tests.support.recorded_searches import SEARCHES
 
 Rows: TypeAlias = Iterator[Sequence[object]]
@@ -63,16 +55,9 @@ def _kind_of_rule(rule: Rule) -> str:
 
 
 def safety_rules(kind: str) -> Rows:
-    yield "rule", "statement", "without it"
+    yield "rule", "statement", "protects"
     for rule in (each for each in SAFETY_RULES if _kind_of_rule(each) == kind):
-        known = NECESSITY[rule.id]
-        if known.breaks is None:
-            yield rule.id, rule.statement, "nothing breaks"
-        else:
-            steps = (
-                f"{'≤ ' * known.searches[0].reduced}{known.steps} step{'s' * (known.steps != 1)}"
-            )
-            yield rule.id, rule.statement, f"{known.breaks} breaks in {steps}"
+        yield rule.id, rule.statement, NECESSITY[rule.id].breaks or "none"
 
 
 def liveness_rules() -> Rows:
@@ -87,18 +72,6 @@ def timer_rules() -> Rows:
     yield from ((rule.id, rule.statement) for rule in TIMER_RULES)
 
 
-def milestones() -> Rows:
-    yield "name", "reached when"
-    yield from ((f"`{name}`", text) for name, text in DESCRIPTIONS.items())
-
-
-def schemas() -> Rows:
-    yield "schema", "of"
-    for path in sorted(ROOT.glob("spec/formats/schemas/*.json")):
-        name, link = path.name.partition(".")[0], path.relative_to(ROOT).as_posix()
-        yield f"[`{name}`](../../{link})", json.loads(path.read_text("utf-8"))["title"]
-
-
 def bug_counts() -> Rows:
     yield "count", "of", "used by"
     yield len(MUTANTS), "mutants: bugs, controls, and equivalents of the core", "`raft-ref mutants`"
@@ -109,72 +82,26 @@ def bug_counts() -> Rows:
         "the known runs of `conform`; [what to log](what-to-log.md)",
     )
     yield (
-        sum(each.bounds.membership == "none" for each in BUGS),
-        "bugs that need no membership changes",
-        "`detection` at most, if the members are fixed",
-    )
-    yield (
-        len(known_bugs(())),
-        "bugs that need no snapshots, reads or membership changes",
-        "[the widest searches](../../tests/support/searches.toml)",
-    )
-    yield (
         len(bugs_within(Bounds())),
-        "bugs that need none of these, and no asynchronous disk",
+        "bugs that need no snapshots, reads or membership changes either",
         "the default [test vectors](../../spec/formats/vectors.md)",
     )
 
 
-def _topic(bug: Mutant) -> str:
-    if bug.bounds.membership != "none":
-        return "membership"
-    if bug.bounds.reads != "none":
-        return "reads"
-    if bug.bounds.snapshots:
-        return "snapshots"
-    return "disks" if bug.is_of_disk else "Figure 2"
+_EXAMPLES = (
+    "vote-not-persisted",
+    "commit-old-term-by-counting",
+    "entries-acknowledged-before-durable",
+    "snapshot-keeps-conflicting-suffix",
+    "read-before-own-term-commit",
+    "change-before-own-term-commit",
+)
 
 
-def _seen_in(mutant: Mutant) -> str:
-    return "; ".join(each for each in mutant.seen_in if each != NO_REPORT)
-
-
-def bugs(topic: str) -> Rows:
-    has_variants = topic == "membership"
-    yield "mutant", *["protocol"] * has_variants, "breaks", "violates", "actions", "seen in"
-    for bug in (each for each in BUGS if _topic(each) == topic):
-        kept = kept_page(bug)
-        assert kept.run is not None
-        assert kept.run.violation is not None
-        yield (
-            f"`{bug.id}`",
-            *[f"{bug.bounds.membership}, on {bug.bounds.effective}"] * has_variants,
-            bug.breaks,
-            kept.run.violation.property,
-            f"{'' if kept.is_shortest else '≤ '}{len(kept.run.moments)}",
-            _seen_in(bug),
-        )
-
-
-def controls() -> Rows:
-    yield "mutant", "change", "violates"
-    for each in MUTANTS.values():
-        if each.kind != "bug":
-            name = f"`{each.id}`{' (equivalent)' * (each.kind == 'equivalent')}"
-            yield name, each.title, ", ".join(each.expected)
-
-
-def liveness_bugs() -> Rows:
-    yield "mutant", "failure", "shows the need for"
-    rules = {bug.id: rule for rule, bug in NEEDED_FOR_LIVENESS.items()}
-    yield from (
-        (f"`{name}`", it.expected, rules.get(name, "")) for name, it in LIVENESS_BUGS.items()
-    )
-
-
-def step_bugs() -> Rows:
-    yield "mutant", "breaks"
-    yield from ((f"`{name}`", each.breaks) for name, each in STEP_BUGS.items())
+def example_bugs() -> Rows:
+    yield "mutant", "mistake", "seen in"
+    for bug in (MUTANTS[name] for name in _EXAMPLES):
+        yield f"`{bug.id}`", bug.title, "; ".join(bug.seen_in[:2])
 
 
 def searches() -> Rows:
@@ -184,41 +111,44 @@ def searches() -> Rows:
             yield row.title, f"`{row.options}`", row.states
 
 
-_OF_KNOWN = "versions", "needed settings", "harm", "upstream"
-
-
-def _known_cells(bug: KnownBug) -> tuple[str, ...]:
+def _known_cells(bug: KnownBug, library: Library) -> tuple[str, ...]:
     name = f"[`{bug.name}`](../findings/{bug.page}.md)" if bug.page else f"`{bug.name}`"
-    summary = bug.summary + {"search": "", "reading": " †", "both": " ‡"}[bug.found_by]
-    return name, summary, ", ".join(bug.versions), _code(bug.settings), bug.harm, bug.upstream
+    versions = () if {*bug.versions} == {*library.versions} else bug.versions
+    conditions = "; ".join(filter(None, (", ".join(versions), _code(bug.settings))))
+    summary = f"{bug.summary} ({conditions})" if conditions else bug.summary
+    mark = {"search": "", "reading": " †", "both": " ‡"}[bug.found_by]
+    upstream = "" if bug.upstream == "not searched for" else bug.upstream
+    return name, summary + mark, bug.harm, upstream
 
 
 def library_bugs(name: str) -> Rows:
-    yield "name", "bug", *_OF_KNOWN
-    yield from (_known_cells(bug) for bug in known_bugs_of(libraries()[name]) if bug.kind == "bug")
+    library = libraries()[name]
+    yield "name", f"bug in {', '.join(library.versions)}", "harm", "upstream"
+    yield from (_known_cells(bug, library) for bug in known_bugs_of(library) if bug.kind == "bug")
 
 
-def other_library_findings() -> Rows:
-    yield "library", "kind", "name", "finding", *_OF_KNOWN
+def other_library_findings(*kinds: str) -> Rows:
+    yield "library", "name", "finding", "harm", "upstream"
     for name, library in libraries().items():
-        others = (known for known in known_bugs_of(library) if known.kind != "bug")
-        yield from ((name, known.kind, *_known_cells(known)) for known in others)
+        others = (known for known in known_bugs_of(library) if known.kind in kinds)
+        yield from ((name, *_known_cells(known, library)) for known in others)
 
 
-def _summaries(group: click.Group, prefix: str = "") -> Iterator[tuple[str, str]]:
+def _command_names(group: click.Group, prefix: str = "") -> Iterator[str]:
     for name, command in group.commands.items():
-        entry = command_helps().get(words := prefix + name, CommandHelp())
-        yield words, entry.summary or command.get_short_help_str(200).rstrip(".")
+        yield prefix + name
         if isinstance(command, click.Group):
-            yield from _summaries(command, f"{words} ")
+            yield from _command_names(command, f"{prefix}{name} ")
 
 
 def commands() -> Rows:
     """In the order of ``raft-ref --help``."""
-    yield "command", "purpose"
-    order = [*command_helps()]
-    for words, summary in sorted(_summaries(cli), key=lambda it: order.index(it[0].split()[0])):
-        yield f"`raft-ref {words}`", re.sub(r"--[\w-]+", r"`\g<0>`", summary)
+    yield "command", "purpose", "subcommands"
+    names = [each.partition(" ") for each in _command_names(cli)]
+    for name, entry in command_helps().items():
+        if (name, "", "") in names:
+            below = (rest for first, _, rest in names if first == name and rest)
+            yield f"`{name}`", entry.summary, _code(below)
 
 
 TABLES: Mapping[str, Callable[[], Rows]] = {
@@ -227,16 +157,12 @@ TABLES: Mapping[str, Callable[[], Rows]] = {
     **{f"rules of {it}": partial(safety_rules, it) for it in map(_kind_of_rule, SAFETY_RULES)},
     "rules of liveness": liveness_rules,
     "rules of timers": timer_rules,
-    "milestones": milestones,
-    "schemas": schemas,
     "counts of bugs": bug_counts,
-    **{f"bugs of {topic}": partial(bugs, topic) for topic in map(_topic, BUGS)},
-    "controls": controls,
-    "bugs of liveness": liveness_bugs,
-    "bugs of liveness in one step": step_bugs,
+    "examples of bugs": example_bugs,
     "consequences found": lambda: consequences.table(consequences.read()),
     **{f"known bugs of {name}": partial(library_bugs, name) for name in libraries()},
-    "known findings that are no bugs": other_library_findings,
+    "duties of the application": partial(other_library_findings, "duty of the application"),
+    "deviations": partial(other_library_findings, "harmless deviation", "documented behaviour"),
     "searches": searches,
 }
 

@@ -1,6 +1,6 @@
 """Computes which known bugs a trace shows, depending on what is logged.
 
-``python -m tests.regenerate what-to-log`` writes the tables of ``docs/reference/what-to-log.md``
+``python -m tests.regenerate what-to-log`` writes the table of ``docs/reference/what-to-log.md``
 anew.
 """
 
@@ -107,25 +107,20 @@ def found(name: str, observation: Observation) -> str:
 
 
 def tables() -> Iterator[str]:
-    """The tables of the page."""
+    """The lines of the page's table."""
     results = {
         bug: {name: found(bug, each) for name, each in OBSERVATIONS.items()}
         for bug in recorded_runs()
     }
-    yield f"| | what is logged | found | perhaps | of {len(results)} bugs not |"
-    yield "|---|---|---|---|---|"
+    yield "| what is logged | found | inconclusive | missed |"
+    yield "|---|---|---|---|"
     for name, observation in OBSERVATIONS.items():
         answers = [row[name] for row in results.values()]
         counts = " | ".join(str(answers.count(each)) for each in ("yes", "perhaps", "no"))
-        yield f"| {name} | {observation.statement} | {counts} |"
-    yield ""
-    yield f"| bug | {' | '.join(OBSERVATIONS)} |"
-    yield "|---|" + "---|" * len(OBSERVATIONS)
-    for bug, row in results.items():
-        yield f"| `{bug}` | {' | '.join(row.values())} |"
+        yield f"| {observation.statement} | {counts} |"
 
 
 def files() -> Files:
-    """The page, with new tables."""
+    """The page, with a new table."""
     text, _, _ = PAGE.read_text("utf-8").partition(BEGINNING)
     yield PAGE, text + BEGINNING + "\n" + "\n".join(tables()) + "\n"

@@ -19,7 +19,6 @@ from model_check.oracle.traces import verdict as trace_verdict
 from model_check.present.text.summary import STATEMENTS
 from model_check.wiretap.checks import REASONS
 from raft_ref.cluster.io.settings import read_settings
-from spec.monitor.profiles import PROFILES
 from spec.properties.progress import PROGRESS
 from spec.rules import RULES_BY_ID
 from tests.support.markdown import CURRENT, DOCS, FENCED, name_of
@@ -84,7 +83,8 @@ def test_a_command_that_does_not_exist_is_found() -> None:
 
 @pytest.mark.parametrize("name", [name for name, _ in commands(cli)])
 def test_every_command_is_listed(name: str) -> None:
-    assert re.search(rf"^\| `{name}\b", text_of("commands"), re.MULTILINE)
+    row = ".*".join(f"`{word}`" for word in name.split()[1:])
+    assert re.search(rf"^\| {row}", text_of("commands"), re.MULTILINE)
 
 
 def test_every_option_of_check_is_listed() -> None:
@@ -108,10 +108,6 @@ def test_every_name_of_a_finding_is_listed() -> None:
     )
     assert {"Totality", "the log"} <= {*names}
     assert [each for each in names if each not in listed] == []
-
-
-def test_every_built_in_profile_is_listed() -> None:
-    assert [each for each in PROFILES if f"\n| `{each}` |" not in text_of("rules")] == []
 
 
 def test_every_consequence_is_listed_in_its_order() -> None:

@@ -21,9 +21,9 @@ def test_the_tables_of_a_page_are_current(page: Path) -> None:
 
 
 def test_a_stale_table_is_replaced_and_the_text_around_it_stays() -> None:
-    page = "before\n<!-- generated: milestones -->\n{}<!-- end -->\nafter\n"
-    current = page.format(f"\n{markdown(TABLES['milestones']())}\n")
-    assert "| `election` | a candidate became leader |" in current
+    page = "before\n<!-- generated: properties -->\n{}<!-- end -->\nafter\n"
+    current = page.format(f"\n{markdown(TABLES['properties']())}\n")
+    assert "| ElectionSafety |" in current
     assert regenerated(page.format("| stale |\n")) == regenerated(page.format("")) == current
 
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
 
 from model_check.raft.most_general import most_general_steps
@@ -20,7 +22,8 @@ PAGE = ROOT / "docs/explanation/membership.md"
 def test_the_table_is_what_the_searches_find(rule: Rule) -> None:
     runs = {case: explore_case(case) for case in CASES if case.rule is rule}
     for row in variant_rows(runs):
-        assert f"| {' | '.join(row)} |" in PAGE.read_text()
+        cells = re.sub(r"needed: (\w+) breaks in ≤ (\d+) steps", r"\1 (\2)", " | ".join(row))
+        assert f"| {cells} |" in PAGE.read_text()
     for found in (each.explored[-1] for each in runs.values()):
         if found.run is not None:  # it must fail for lack of this rule, not by a gap in all rules
             scope, steps = found.search, most_general_steps(found.run.moments)
