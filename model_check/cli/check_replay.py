@@ -24,6 +24,7 @@ from model_check.present.text.check_answer import check_replay_answer
 from model_check.present.text.runs import Rendering, as_mermaid, as_table
 from model_check.present.text.summary import (
     describe_unreproduced,
+    describe_violation,
 )
 from model_check.present.text.tables import show_table
 from model_check.raft.check import RaftReplay, Setup
@@ -31,7 +32,6 @@ from model_check.raft.json_actions import ReportError
 from model_check.raft.system import AnyDiskAction
 from raft_ref.files.documents import read_json, require_json
 from raft_ref.files.sources import InputFile
-from raft_ref.files.text import printable
 
 
 @click.command("check replay")
@@ -86,8 +86,8 @@ def report_in(data: bytes, path: Path) -> tuple[Setup, list[AnyDiskAction], Stal
 
 def _show_violation(setup: Setup, run: RaftReplay, rendering: Rendering) -> None:
     assert run.violation is not None
-    words = f"violated: {run.violation.property}: {run.violation.explanation}"
-    click.echo(printable(words), err=rendering != "table")
+    words = f"violated: {describe_violation(run.violation, len(run.moments))}"
+    click.echo(words, err=rendering != "table")
     show_run(setup, run, rendering)
 
 

@@ -126,7 +126,7 @@ def conform_command(options: _ConformOptions, /) -> int:
         setup = base.compared_in(setup) if base else setup
         result, subject = _ladder(options, replace(setup, adapter=adapter, baseline=known))
     except KeyboardInterrupt:  # also at the deadline
-        write_junit(error_as_junit("stopped while the adapter was being tested"))
+        write_junit(error_as_junit("inconclusive: stopped while the adapter was being tested"))
         raise
     except AdapterFailed as failed:
         write_junit(error_as_junit(describe_failure(text_of_failure(setup, failed))))

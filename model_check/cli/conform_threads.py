@@ -46,7 +46,12 @@ from model_check.oracle.play.plan import Plan
 from model_check.present.text.locations import location_annotations
 from model_check.wiretap.runner.process import printed_text
 from model_check.wiretap.threaded.against import ThreadedBase
-from model_check.wiretap.threaded.answer import cause_texts, threaded_answer, threaded_lines
+from model_check.wiretap.threaded.answer import (
+    cause_texts,
+    threaded_answer,
+    threaded_headline,
+    threaded_lines,
+)
 from model_check.wiretap.threaded.causes import FoundCause
 from model_check.wiretap.threaded.functions import unshared_functions
 from model_check.wiretap.threaded.plan import (
@@ -134,13 +139,13 @@ def conform_threads(library: LibraryChoice, options: _Options, ladder: LadderOpt
         report = structs.replace(report, code_coverage=coverage.write())
     report = structs.replace(report, locations=[*_crash_locations(report, harness)])
     has_stdout, texts = write_json(report, json_path), [*cause_texts(report, outcome)]
-    inconclusive_reason = report.reason if report.verdict == "inconclusive" else None
-    ladder.write_junit(causes_as_junit(texts, inconclusive_reason, report.against))
+    error = threaded_headline(report) if report.verdict == "inconclusive" else None
+    ladder.write_junit(causes_as_junit(texts, error, report.against))
     if has_stdout:
         show_lines(partial(threaded_answer, report, outcome), threaded_lines(report, outcome))
     if options.github and report.verdict != "conforms":
         _annotate(report, texts, err=not has_stdout)
-    return exit_code(is_wrong=bool(texts), is_unfinished=inconclusive_reason is not None)
+    return exit_code(is_wrong=bool(texts), is_unfinished=error is not None)
 
 
 def _crash_locations(report: ThreadedReport, harness: Sequence[str]) -> Iterator[CauseLocation]:
@@ -155,7 +160,7 @@ def _crash_locations(report: ThreadedReport, harness: Sequence[str]) -> Iterator
 
 def _annotate(report: ThreadedReport, texts: Sequence[str], *, err: bool) -> None:
     """Print GitHub annotations for the ``texts`` of the causes, and at the lines of crashes."""
-    for text in texts or [f"{report.verdict}: {report.reason}"]:
+    for text in texts or [threaded_headline(report)]:
         title, _, details = text.partition(": ")
         is_error = bool(texts) or report.verdict == "inconclusive"
         click.echo(annotation(title, details, is_error=is_error), err=err)

@@ -10,7 +10,7 @@ from pathlib import Path
 import click
 from rich.table import Table
 
-from model_check.cli.exit_codes import EXIT_CODES, exit_code
+from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.liveness import mutant_option, show_lassos
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import id_option, json_option, with_ids
@@ -23,6 +23,7 @@ from model_check.cli.options.settings import NETWORK, completed_setup, settings_
 from model_check.cli.options.values import CountOption
 from model_check.cli.output import live_status, require_writable, write_json
 from model_check.cli.spreading import Spreading
+from model_check.cli.table_verdict import TableVerdict
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.explore import Budget
 from model_check.kernel.graphs.graph import MAX_EDGES
@@ -76,11 +77,16 @@ def known_command(
         spreading.search_each(chosen, "{.id}", lambda case, budget, _: case.check(budget), deadline)
     )
     found = list(zip(chosen, cells, strict=False))
+    others = {case.id: cell.result for case, cell in found if not case.is_reproduced_by(cell)}
+    verdict = TableVerdict(
+        claim="each case has its known result",
+        unexpected=[name for name, result in others.items() if result.stopped_by is None],
+        is_unfinished=bool(others or deadline.ended),
+    )
     if write_json(known_report(found, deadline.ended), json_path):
+        click.echo(verdict.headline)
         show_study(text.known_table(found), cells if ids else (), deadline)
-    others = [cell.result for case, cell in found if not case.is_reproduced_by(cell)]
-    is_wrong = any(each.stopped_by is None for each in others)
-    return exit_code(is_wrong=is_wrong, is_unfinished=bool(others or deadline.ended))
+    return verdict.exit_code
 
 
 @click.command("mutants liveness")
@@ -116,13 +122,21 @@ def liveness_mutants_command(
             others, "{.id}", lambda bug, left, _: run_step_bug(bug, left), deadline
         )
     ]
-    counts = Counter([run.verdict for run in runs] + [run.verdict for run in by_step])
+    found = [(run.bug.id, run.verdict) for run in runs]
+    found += [(run.bug.id, run.verdict) for run in by_step]
+    counts = Counter(result for _, result in found)
+    verdict = TableVerdict(
+        claim="each mutant is killed",
+        unexpected=[name for name, result in found if result == "survived"],
+        is_unfinished=bool(counts["inconclusive"] or deadline.ended),
+    )
     report = LivenessBugsReport(
         stopped_by=deadline.ended,
         mutants=[*map(bug_part, runs)],
         by_step=[*map(step_bug_part, by_step)],
     )
     if write_json(report, json_path):
+        click.echo(verdict.headline)
         click.echo(", ".join(f"{name}: {count}" for name, count in counts.most_common()))
         if by_step:
             show_table(text.step_bugs_table(by_step))
@@ -130,8 +144,7 @@ def liveness_mutants_command(
             click.echo("\n".join(text.step_bug_lines(run)))
         if runs or deadline.ended:
             show_study(text.bugs_table(runs), [run.cell for run in runs if ids], deadline)
-    is_unfinished = bool(counts["inconclusive"] or deadline.ended)
-    return exit_code(is_wrong=counts["survived"] > 0, is_unfinished=is_unfinished)
+    return verdict.exit_code
 
 
 def run_liveness_bugs(

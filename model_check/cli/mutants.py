@@ -8,7 +8,6 @@ from pathlib import Path
 
 import click
 
-from model_check.cli.exit_codes import exit_code
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import id_option, json_option, with_ids
 from model_check.cli.options.groups import (
@@ -17,6 +16,7 @@ from model_check.cli.options.groups import (
 from model_check.cli.output import require_writable, usable, write_json
 from model_check.cli.spreading import Spreading
 from model_check.cli.subcommands import subcommand_follows
+from model_check.cli.table_verdict import TableVerdict
 from model_check.present.json.mutants import mutant_list_report, mutants_report
 from model_check.present.text.mutants import catalogue_table, describe_mutants, mutants_table
 from model_check.present.text.tables import show_table
@@ -74,7 +74,9 @@ def mutants_command(
     explore = partial(run_mutant, without=without)
     runs = list(spreading.search_each(chosen, "{.id}", explore, deadline))
     stopped_by = deadline.ended
+    verdict = _verdict_on(runs, stopped_by)
     if write_json(mutants_report(runs, without, stopped_by), json_path):
+        click.echo(verdict.headline)
         if runs:
             show_table(mutants_table(runs))
             click.echo(describe_mutants(runs))
@@ -86,7 +88,7 @@ def mutants_command(
 
         with usable(html_path):
             write_mutants(runs, html_path)
-    return _exit_code(runs, stopped_by)
+    return verdict.exit_code
 
 
 @mutants_command.command("list")
@@ -101,10 +103,13 @@ def list_command(*, ids: tuple[str, ...], json_path: Path | None) -> int:
     return 0
 
 
-def _exit_code(runs: Sequence[MutantRun], stopped_by: str | None) -> int:
-    verdicts = {run.verdict for run in runs if not _is_as_expected(run)}
-    is_wrong = bool(verdicts - {"inconclusive"})
-    return exit_code(is_wrong=is_wrong, is_unfinished=bool(verdicts or stopped_by))
+def _verdict_on(runs: Sequence[MutantRun], stopped_by: str | None) -> TableVerdict:
+    others = [run for run in runs if not _is_as_expected(run)]
+    return TableVerdict(
+        claim="each mutant has its expected result",
+        unexpected=[run.mutant.id for run in others if run.verdict != "inconclusive"],
+        is_unfinished=bool(others or stopped_by),
+    )
 
 
 def _is_as_expected(run: MutantRun) -> bool:

@@ -6,9 +6,8 @@ from functools import partial
 from pathlib import Path
 
 import click
-from rich.table import Table
 
-from model_check.cli.exit_codes import EXIT_CODES, exit_code
+from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.liveness_studies import run_liveness_bugs, show_study
 from model_check.cli.options.budget import deadline_of, max_seconds_option
 from model_check.cli.options.common import id_option, json_option, with_ids
@@ -18,6 +17,7 @@ from model_check.cli.options.groups import (
 from model_check.cli.output import require_writable, usable, write_json
 from model_check.cli.spreading import Spreading
 from model_check.cli.subcommands import subcommand_follows
+from model_check.cli.table_verdict import TableVerdict
 from model_check.kernel.deadline import Deadline
 from model_check.liveness.mutants import NEEDED_FOR_LIVENESS
 from model_check.present.text.summary import without_guard
@@ -25,7 +25,6 @@ from model_check.present.text.tables import show_table
 from model_check.rules.departures import ExploredProfile, explore_departures, lock_text, scopes_for
 from model_check.rules.necessity import SUFFICIENT, find_need, find_sufficiency
 from model_check.rules.report import (
-    SufficiencyReport,
     departures_report,
     necessity_report,
     profiles_report,
@@ -124,12 +123,20 @@ def sufficient_command(
     if path is not None:
         return _judge_departures(path, spreading, deadline, json_path)
     explored = list(spreading.search_each(SUFFICIENT, "{}", find_sufficiency, deadline))
+    found = [(str(each.search), each.exploration.verdict) for each in explored]
+    verdict = TableVerdict(
+        claim="the rules imply the properties within these bounds",
+        unexpected=[name for name, result in found if result == "violated"],
+        is_unfinished=bool(deadline.ended) or any(result == "inconclusive" for _, result in found),
+    )
     report = sufficiency_report(explored, deadline.ended)
-    begun = f"{len(explored)} of {len(SUFFICIENT)} searches"
-    _show(sufficiency_table(explored), report, json_path, begun)
-    verdicts = {each.exploration.verdict for each in explored}
-    is_unfinished = bool(deadline.ended) or "inconclusive" in verdicts
-    return exit_code(is_wrong="violated" in verdicts, is_unfinished=is_unfinished)
+    if write_json(report, json_path):
+        click.echo(verdict.headline)
+        show_table(sufficiency_table(explored))
+        if report.stopped_by is not None:
+            begun = f"{len(explored)} of {len(SUFFICIENT)} searches begun"
+            click.echo(f"stopped by {report.stopped_by}: {begun}")
+    return verdict.exit_code
 
 
 def _judge_departures(
@@ -202,7 +209,15 @@ def necessary_command(
     runs = list(spreading.search_each(of_safety, "without {.id}", find_need, deadline))
     found = [] if deadline.ended else run_liveness_bugs([*bugs.values()], spreading, deadline)
     cycles = dict(zip(bugs, found, strict=False))
+    others: dict[str, str] = {run.rule.id: run.need for run in runs if not run.is_as_known}
+    others |= {name: each.verdict for name, each in cycles.items() if not each.shows_need_of(name)}
+    verdict = TableVerdict(
+        claim="leaving out each rule has its expected effect",
+        unexpected=[name for name, need in others.items() if need != "inconclusive"],
+        is_unfinished=bool(others or deadline.ended),
+    )
     if write_json(necessity_report(runs, deadline.ended, cycles), json_path):
+        click.echo(verdict.headline)
         if of_safety:
             show_table(necessity_table(runs))
         for run in runs if ids else ():
@@ -214,14 +229,4 @@ def necessary_command(
         if deadline.ended:
             begun = len(runs) + len(cycles)
             click.echo(f"stopped by {deadline.ended}: {begun} of {len(chosen)} rules begun")
-    needs: set[str] = {run.need for run in runs if not run.is_as_known}
-    needs |= {each.verdict for name, each in cycles.items() if not each.shows_need_of(name)}
-    is_wrong = bool(needs - {"inconclusive"})
-    return exit_code(is_wrong=is_wrong, is_unfinished=bool(needs or deadline.ended))
-
-
-def _show(table: Table, report: SufficiencyReport, json_path: Path | None, begun: str) -> None:
-    if write_json(report, json_path):
-        show_table(table)
-        if report.stopped_by is not None:
-            click.echo(f"stopped by {report.stopped_by}: {begun} begun")
+    return verdict.exit_code

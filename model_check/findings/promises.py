@@ -100,6 +100,20 @@ def promise_of(violation: Violation) -> LibraryPromise | None:
     return promise
 
 
+def violated_name(violation: Violation) -> str:
+    """Return the name of the property, rule or promise that is violated, for a sentence."""
+    if isinstance(violation, PromiseViolation):
+        return f"the promise {violation.promise.name}"
+    return violation.property
+
+
+def violation_details(violation: Violation) -> str:
+    """Return the explanation that follows the `violated_name`, which it does not repeat."""
+    if isinstance(violation, PromiseViolation):
+        return violation.explanation.removeprefix(f"{violation.promise.name}: ")
+    return violation.explanation
+
+
 def broken_promises(outputs: Iterable[object]) -> list[BrokenPromise]:
     """Return the broken promises among the outputs of a step."""
     return [output for output in outputs if type(output) is BrokenPromise]

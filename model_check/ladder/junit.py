@@ -22,6 +22,7 @@ from model_check.present.text.against import against_rows
 from model_check.present.text.baseline import baseline_rows
 from model_check.present.text.summary import as_rows
 
+_TOLERATED = "passed: no finding of this search is bad enough for --fail-on"
 _NOT_XML = re.compile("[\x00-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\uffff]")
 """Matches the characters that XML cannot hold, which the tested implementation may print."""
 
@@ -50,7 +51,7 @@ def as_junit(
             if any(finding.cost is None or finding.cost.fails for finding in findings):
                 _add_outcome(element, "failure", text)
             else:
-                SubElement(element, "system-out").text = text
+                SubElement(element, "system-out").text = f"{_TOLERATED}\n{text}"
         elif rung_result.incomplete is not None:
             _add_outcome(element, "skipped", rung_result.incomplete)
     for rung in result.planned[len(result.results) :]:
@@ -64,7 +65,7 @@ def as_junit(
     if not result.rung_findings or result.is_tolerated:
         verdict = case("verdict")
         if (reason := error or result.why_worse_may_be_missed) is not None:
-            _add_outcome(verdict, "error", reason)
+            _add_outcome(verdict, "error", error or f"inconclusive: {reason}")
         SubElement(verdict, "system-out").text = "\n".join(
             [str(result.detection), *notes_on_profile(result)]
         )

@@ -49,6 +49,7 @@ from model_check.present.text.summary import (
     as_rows,
     count,
     describe_violation,
+    plain_name,
 )
 from model_check.present.text.verdict_text import (
     CHECK_ADAPTER,
@@ -75,13 +76,13 @@ SLOW_SIMULATION = "slow simulation: see raft-ref adapter test"
 
 def describe_rung(result: RungResult[CounterexampleT]) -> str:
     """Return a line on one search: its findings, its size, and why it was not completed."""
-    names = ", ".join(result.violated)
+    names = ", ".join(dict.fromkeys(map(plain_name, result.violated)))
     unit = "states" if result.rung.is_exploration else "steps"
     if result.coverage and result.coverage.simulated_steps:
         unit = f"checked steps, {result.coverage.simulated_steps:,} simulated"
     size = f"{result.size:,} {unit}, in {result.seconds:.1f} s" if result.size else ""
     return "; ".join(
-        filter(None, (names and f"violates {names}", size, result.remark, result.incomplete))
+        filter(None, (names and f"found {names}", size, result.remark, result.incomplete))
     )
 
 
@@ -120,7 +121,7 @@ def _describe_other_searches(result: PlanResult[CounterexampleT]) -> str:
 
 def _verbose_rows(result: PlanResult[CounterexampleT]) -> Iterator[tuple[str, str]]:
     """Yield the label and text of each verbose row. Rows with an empty text are not printed."""
-    violated = (name for finding in result.findings for name in finding.names)
+    violated = (plain_name(name) for finding in result.findings for name in finding.names)
     yield "findings", ", ".join(dict.fromkeys(violated))
     for cost in result.costs if len(result.costs) > 1 else ():
         yield f"cause {cost.cause}", f"{_name_of_cause(result, cost)}: {cost}"
@@ -162,20 +163,11 @@ def _verbose_rows(result: PlanResult[CounterexampleT]) -> Iterator[tuple[str, st
 
 
 def _describe_sizes(result: PlanResult[CounterexampleT]) -> str:
-    """Return the largest log, batch, cluster, term and index of the random runs."""
+    """Return the largest cluster, log and batch of the random runs."""
     most = result.extent
-    voters, term, index = count(most.voters, "voter"), most.highest_term, most.highest_index
     reads = f"{count(most.waiting_reads, 'waiting read')}, " if most.waiting_reads else ""
-    ages = f"term {_magnitude(term)}, index {_magnitude(index)}"
-    return (
-        f"up to {count(most.longest_log, 'entry', 'entries')} in a log, {most.largest_batch:,} in "
-        f"a batch, {reads}{voters}, {ages}"
-    )
-
-
-def _magnitude(number: int) -> str:
-    """Return a number in full, or from a million on in a form such as ``4.3e9``."""
-    return f"{number:,}" if number < 10**6 else f"{number:.1e}".replace("+0", "").replace("+", "")
+    voters, entries = count(most.voters, "voter"), count(most.longest_log, "entry", "entries")
+    return f"at most {voters}, {reads}{entries} in a log and {most.largest_batch} in a batch"
 
 
 def _name_of_cause(result: PlanResult[CounterexampleT], cost: Cost) -> str:

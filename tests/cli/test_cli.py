@@ -306,7 +306,7 @@ def test_a_step_that_fails_is_a_counterexample(
     broken_cores.divide_by_zero_on_commit(monkeypatch)
     outcome = Outcome([*QUICK, "--network", "fifo"], capsys)
     assert outcome.code == 1
-    assert outcome.out.startswith("violated: Totality after 9 actions: ZeroDivisionError")
+    assert outcome.out.startswith("violated: a run of 9 actions crashes a server: ZeroDivision")
     assert "fails: ZeroDivisionError" in outcome.out
 
 

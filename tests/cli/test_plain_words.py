@@ -4,6 +4,9 @@ from types import SimpleNamespace
 
 import pytest
 
+from model_check.cli.conform_threads import _annotate
+from model_check.cli.exit_codes import EXIT_CODES
+from model_check.cli.table_verdict import TableVerdict
 from model_check.kernel.monitor import TOTALITY, Violation
 from model_check.oracle.describe import describe_message
 from model_check.present.text.allowed import allowed_by_rule
@@ -48,5 +51,21 @@ def test_a_reply_with_another_id_is_not_described_by_rounds(replied, is_other_id
 def test_the_first_line_of_a_crash(monkeypatch):
     monkeypatch.setattr(ExplainedRun, "_lesser_harm", None)
     run = SimpleNamespace(violation=Violation(TOTALITY, "panic"), moments=range(3))
-    headline = ExplainedRun(run, None).headline("failed-step")
+    headline = ExplainedRun(run, None).headline("failed")
     assert headline == "failed: a run of 3 actions crashes a server"
+
+
+@pytest.mark.parametrize(
+    ("unexpected", "is_unfinished", "code"),
+    [("", False, 0), ("", True, 4), ("a", False, 1), ("abcde", True, 1)],
+)
+def test_the_line_above_a_table_agrees_with_the_exit_code(unexpected, is_unfinished, code):
+    verdict = TableVerdict(claim="", unexpected=[*unexpected], is_unfinished=is_unfinished)
+    assert EXIT_CODES[verdict.headline.partition(":")[0]] == verdict.exit_code == code
+
+
+def test_the_annotation_of_a_pass_with_threads_says_so(capsys):
+    library = SimpleNamespace(source=None)
+    report = SimpleNamespace(verdict="violates", reason="nothing new", causes=(), library=library)
+    _annotate(report, [], err=False)
+    assert capsys.readouterr().out == "::warning title=raft-ref passed::nothing new\n"

@@ -68,7 +68,7 @@ def test_a_known_finding_passes_in_every_report_but_does_not_conform(conform, tm
     report, junit = tmp_path / "report.json", tmp_path / "junit.xml"
     code, out = conform("votes-twice", "--github", f"--json={report}", f"--junit={junit}")
     assert (code, out.split(";")[0]) == (0, "passed: nothing new")
-    assert "::warning" in out
+    assert "::warning title=raft-ref passed::nothing new" in out
     assert "::error" not in out
     assert 'failures="0" errors="0"' in junit.read_text()
     assert "1 of 1 known finding seen again" in junit.read_text()

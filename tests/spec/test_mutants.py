@@ -206,7 +206,9 @@ def test_an_unexpected_verdict_is_a_failure(
     (row,) = valid(capsys.readouterr().out)
     assert row["verdict"] == verdict
     assert run(["mutants", "--id", name]) == 1
-    assert f"1 mutants: 1 {verdict}" in capsys.readouterr().out
+    out = capsys.readouterr().out
+    assert out.startswith(f"failed: an unexpected result for {name}\n")
+    assert f"1 mutants: 1 {verdict}" in out
 
 
 def valid(text: str) -> list[dict[str, object]]:
@@ -256,6 +258,7 @@ def test_an_interrupt_reports_what_was_done_so_far(
 def test_the_table(capsys: pytest.CaptureFixture[str]) -> None:
     assert run(["mutants", "--id", "vote-not-recorded", "--id", "follower-commit-falls"]) == 0
     out = capsys.readouterr().out
+    assert out.startswith("passed: ")
     assert "│ vote-not-recorded" in out
     assert "CommitStability (auxiliary alone)" in out
     assert "2 mutants: 2 killed" in out

@@ -9,10 +9,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
-from model_check.kernel.monitor import TOTALITY
 from model_check.present.json.against import AgainstPart
 from model_check.present.text.answer import AnswerRow, Caveat
-from model_check.present.text.summary import count
+from model_check.present.text.summary import count, plain_name
 from model_check.present.text.verdict_text import VerdictText
 
 
@@ -27,7 +26,10 @@ def against_rows(against: AgainstPart | None) -> Iterator[AnswerRow]:
         yield "against", against.base
         for old in against.old:
             evidence = ", ".join(f"{name} {number:,}" for name, number in old.evidence.items())
-            yield "old", f"{old.violates}{old.detail and f' ({old.detail})'}: {evidence}"
+            yield (
+                "old",
+                f"{plain_name(old.violates)}{old.detail and f' ({old.detail})'}: {evidence}",
+            )
 
 
 def against_caveats(against: AgainstPart | None) -> Iterator[Caveat]:
@@ -35,9 +37,7 @@ def against_caveats(against: AgainstPart | None) -> Iterator[Caveat]:
     briefer wordings of that text."""
     if against is None:
         return
-    names = dict.fromkeys(
-        "a crash" if old.violates == TOTALITY else old.violates for old in against.old
-    )
+    names = dict.fromkeys(plain_name(old.violates) for old in against.old)
     kinds = f"{count(len(against.old), 'kind')} of violation"
     whole = f"{kinds} that {against.base} has too"
     if names:

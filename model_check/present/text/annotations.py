@@ -18,12 +18,16 @@ from raft_ref.entry.github import annotation
 def annotate(text: VerdictText, *, err: bool) -> None:
     """Print an annotation for each cause, or else for any verdict but ``conforms``. The causes keep
     the order of the answer, since GitHub shows only the first ten errors of a step."""
+    if text.tolerance:
+        word, _, reason = text.tolerance.partition(": ")
+        click.echo(annotation(word, reason, is_error=word != "passed"), err=err)
     for index in worst_findings(text):
         finding, cost = text.costed[index]
         lines = [finding_details(finding, cost)]
         if path := text.saved_runs.get(index):
             lines += as_rows([("replay", shlex.join(replay_command(text.setup, path)))])
-        title, fails = verdict_on_finding(finding), cost is None or cost.fails
+        fails = cost is None or cost.fails
+        title = verdict_on_finding(finding) if fails else "tolerated"
         click.echo(annotation(title, "\n".join(lines), is_error=fails), err=err)
     # A release has no files in the user's repository that GitHub could annotate.
     if (choice := choice_of(text.setup.adapter)) is None or choice.source:
@@ -32,11 +36,6 @@ def annotate(text: VerdictText, *, err: bool) -> None:
                 click.echo(line, err=err)
     if text.findings or text.verdict == "conforms":
         return
-    if text.verdict == "violates":  # with known findings only
-        click.echo(
-            annotation("against" if text.against else "baseline", text.otherwise, is_error=False),
-            err=err,
-        )
-        return
     rows = as_rows(text.rows if text.verdict == "adapter-failed" else ())
-    click.echo(annotation(text.verdict, "\n".join([text.reason, *rows]), is_error=True), err=err)
+    word, message = text.first_word, "\n".join([text.reason, *rows])
+    click.echo(annotation(word, message, is_error=word != "passed"), err=err)

@@ -11,9 +11,8 @@ from collections.abc import Collection, Iterator, Mapping
 from dataclasses import replace
 
 from model_check.findings.signature import Baseline, Signature
-from model_check.kernel.monitor import TOTALITY
 from model_check.present.text.answer import Caveat
-from model_check.present.text.summary import count
+from model_check.present.text.summary import count, plain_name
 from model_check.present.text.verdict_text import VerdictText
 
 
@@ -37,10 +36,7 @@ def baseline_rows(
 
 def _entries_caveat(label: str, entries: Mapping[int, Signature], remark: str = "") -> Caveat:
     """Return a row that names ``entries`` by their number in the file, since their text is long."""
-    names = {
-        index + 1: "crash" if entry.violates == TOTALITY else entry.violates
-        for index, entry in entries.items()
-    }
+    names = {index + 1: plain_name(entry.violates) for index, entry in entries.items()}
     listing = ", ".join(f"{index} ({name})" for index, name in names.items())
     text = f"baseline {'entries' if len(names) > 1 else 'entry'} {listing}"
     return label, listing and text + remark, count(len(names), "known finding") + remark

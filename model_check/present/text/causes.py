@@ -47,7 +47,7 @@ from model_check.present.text.crashes import (
 from model_check.present.text.severity import risk_of, rule_row
 from model_check.present.text.stalls import narrower_statement, stall_rows
 from model_check.present.text.story import joined, story, with_names_of_reads
-from model_check.present.text.summary import count, statement_of
+from model_check.present.text.summary import count, statement_of, violation_title
 from model_check.present.text.wording import plain, plain_mismatch
 from model_check.present.text.worst_cases import at_worst
 from model_check.raft.age import age_of
@@ -171,12 +171,9 @@ class ExplainedRun:
 
     def headline(self, verdict: str) -> str:
         """Return the first line of the output, for the case that this is the worst cause."""
-        name, actions = self._violation.property, count(len(self.run.moments), "action")
-        if name == TOTALITY:
-            return f"{verdict.removesuffix('-step')}: a run of {actions} {self.harm}"
-        if isinstance(self._violation, PromiseViolation):
-            name = f"the promise {self._violation.promise.name}"
-        start = f"{verdict}: {name} after {actions}"
+        start = f"{verdict}: {violation_title(self._violation, len(self.run.moments))}"
+        if self._violation.property == TOTALITY:
+            return start
         who = f"S{self.breach.node}" if self.breach else "a server"
         return f"{start}: {self.harm or f'{who} breaks this rule'}"
 

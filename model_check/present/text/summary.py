@@ -13,13 +13,20 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from functools import partial
 
 from model_check.findings import stall
-from model_check.findings.promises import PROMISE_STATEMENTS, promise_of
+from model_check.findings.promises import (
+    PROMISE_STATEMENTS,
+    is_promise,
+    promise_of,
+    violated_name,
+    violation_details,
+)
 from model_check.kernel.explore import Exploration
 from model_check.kernel.monitor import TOTALITY, Violation
 from model_check.kernel.node import M
 from model_check.oracle.adapter.observed import ForeignReplay
 from model_check.oracle.describe import describe_action, server_name
 from model_check.present.text.answer import Caveat
+from model_check.present.text.crashes import harm_of_failure
 from model_check.present.text.departures import describe_departures, notes_on_departures
 from model_check.present.text.notes import Note, UntestedNote
 from model_check.present.text.rows import as_line
@@ -276,16 +283,33 @@ def check_headline(result: CheckResult) -> str:
     return "holds: everything within the bounds was explored, and no property is violated"
 
 
+def plain_name(name: str) -> str:
+    """Return the name of a violated property or rule, for a list of findings. Crashes and promises
+    get words, since their names in reports are no terms of Raft."""
+    if name == TOTALITY:
+        return "a crash"
+    return "a broken promise" if is_promise(name) else name
+
+
+def violation_title(violation: Violation, depth: int) -> str:
+    """Return the words after the verdict on a run that has ``depth`` actions."""
+    actions = count(depth, "action")
+    if violation.property == TOTALITY:
+        return f"a run of {actions} {harm_of_failure(violation.explanation)}"
+    return f"{violated_name(violation)} after {actions}"
+
+
 def describe_violation(violation: Violation, depth: int) -> str:
-    """Return two lines: what was violated after ``depth`` actions and how; and its statement."""
+    """Return a line on what was violated after ``depth`` actions and how. Except for a crash, a
+    second line has its statement."""
+    first = f"{violation_title(violation, depth)}: {as_line(violation_details(violation))}"
+    if violation.property == TOTALITY:
+        return first
     label = "rule" if violation.property in RULES_BY_ID else "property"
     statement = statement_of(violation.property).split("\n\n")[0]
     if promise := promise_of(violation):
         label, statement = "promise", str(promise)
-    return (
-        f"{violation.property} after {depth} actions: {as_line(violation.explanation)}\n"
-        f"  {label:<12} {' '.join(statement.split())}"
-    )
+    return f"{first}\n  {label:<12} {' '.join(statement.split())}"
 
 
 def statement_of(name: str) -> str:
@@ -323,7 +347,7 @@ def why_unreproduced(run: RaftReplay | ForeignReplay) -> str:
     if run.not_enabled is None:
         return f"all {len(run.moments)} actions, and nothing is violated"
     return (
-        f"after {len(run.moments)} actions the next one cannot happen any more: "
+        f"after {count(len(run.moments), 'action')} the next one cannot happen any more: "
         f"{describe_action(run.not_enabled)}"
     )
 

@@ -50,7 +50,7 @@ from model_check.present.json.against import AgainstPart
 from model_check.present.pytest_file import Redoing, as_foreign_pytest
 from model_check.present.text.answer import Caveat, word_without_findings
 from model_check.present.text.availability import availability_lines
-from model_check.present.text.crashes import PYTHON_TRACEBACK, crash_line, harm_of_failure
+from model_check.present.text.crashes import PYTHON_TRACEBACK, crash_line
 from model_check.present.text.departures import describe_departures, notes_on_departures
 from model_check.present.text.locations import location_rows
 from model_check.present.text.notes import Note
@@ -62,6 +62,7 @@ from model_check.present.text.summary import (
     count,
     describe_servers,
     describe_violation,
+    violation_title,
     why_unreproduced,
 )
 from model_check.present.text.tables import show_table
@@ -148,6 +149,11 @@ class VerdictText:
         if self.findings:
             return "\n".join(filter(None, (self.tolerance, describe_finding(*self.costed[0]))))
         return f"{word_without_findings(self.verdict)}: {self.reason}"
+
+    @property
+    def first_word(self) -> str:
+        """The verdict with which the `headline` begins. It agrees with the exit code."""
+        return self.headline.partition(":")[0]
 
     @property
     def reason(self) -> str:
@@ -241,8 +247,8 @@ def describe_finding(finding: Finding, cost: Cost | None = None) -> str:
 
 
 def verdict_on_finding(finding: Finding) -> str:
-    """Return ``failed-step`` if a server crashed or hung, and ``violates`` for other findings."""
-    return "failed-step" if finding.is_failure else "violates"
+    """Return ``failed`` if a server crashed or hung, and ``violates`` for other findings."""
+    return "failed" if finding.is_failure else "violates"
 
 
 def finding_details(finding: Finding, cost: Cost | None) -> str:
@@ -253,9 +259,7 @@ def finding_details(finding: Finding, cost: Cost | None) -> str:
         first, *_ = violation.explanation.splitlines() or [""]
         has_traceback = PYTHON_TRACEBACK in violation.explanation
         placed = crash_line(violation.explanation) if has_traceback else first
-        lines = [f"after {actions} actions: {as_line(placed)}"]
-        if cost is None:
-            lines += as_rows([("consequence", harm_of_failure(first))])
+        lines = [f"{violation_title(violation, actions)}: {as_line(placed)}"]
     else:
         lines = [describe_violation(violation, actions)]
         if cost is None and severity_of(finding.labels) == "minor":

@@ -58,7 +58,7 @@ def threaded_answer(report: ThreadedReport, outcome: ThreadedOutcome) -> ShortAn
     elif report.runs < report.planned:
         advice = "raise --budget, or use --depth quick"
     return ShortAnswer(
-        headline=_headline(report),
+        headline=threaded_headline(report),
         is_pass=not (causes or report.doubts),
         causes=causes,
         checked=_describe_scope(report),
@@ -74,7 +74,8 @@ def threaded_answer(report: ThreadedReport, outcome: ThreadedOutcome) -> ShortAn
     )
 
 
-def _headline(report: ThreadedReport) -> str:
+def threaded_headline(report: ThreadedReport) -> str:
+    """Return the first line of the output, whose verdict agrees with the exit code."""
     if not report.causes:
         return f"{word_without_findings(report.verdict)}: {report.reason}"
     name = report.causes[0].violates
@@ -86,7 +87,7 @@ def _headline(report: ThreadedReport) -> str:
 
 def threaded_lines(report: ThreadedReport, outcome: ThreadedOutcome) -> Iterator[str]:
     """Yield the lines of the full report, with the run of each cause."""
-    yield as_line(_headline(report))
+    yield as_line(threaded_headline(report))
     reached = ", ".join(f"{name} {count:,}" for name, count in report.reached.items() if count)
     caveats = ((label, text) for label, text, *_ in _caveats(report, outcome))
     yield from as_rows([("checked", _describe_scope(report)), ("reached", reached), *caveats])
