@@ -6,27 +6,31 @@
 #[allow(warnings, unused, unused_extern_crates, unused_qualifications)]
 pub(crate) fn raft_ref_probe(block: usize) {
     extern crate std; // the crate may be no_std
-    struct Hits {
-        file: std::fs::File,
-        is_kept: bool,
-        written: std::cell::RefCell<std::vec::Vec<bool>>,
+    type Flag = std::sync::atomic::AtomicBool;
+    const BLOCKS: usize = 1 << 18;
+    const UNSET: Flag = Flag::new(false);
+    /// The blocks that need no further write. A search calls this function millions of times.
+    static IS_DONE: [Flag; BLOCKS] = [UNSET; BLOCKS];
+
+    #[cold]
+    #[inline(never)]
+    fn write(block: usize) {
+        std::thread_local!(static HITS: std::option::Option<(std::fs::File, bool)> = {
+            std::env::var_os("RAFT_REF_PROBES")
+                .and_then(|path| std::fs::OpenOptions::new().write(true).open(path).ok())
+                .map(|file| (file, std::env::var_os("RAFT_REF_PROBES_KEPT").is_some()))
+        });
+        let _ended = HITS.try_with(|hits| {
+            let is_done = hits.as_ref().map_or(true, |hits| {
+                std::os::unix::fs::FileExt::write_at(&hits.0, &[1], block as u64).is_ok() && hits.1
+            });
+            if block < BLOCKS {
+                IS_DONE[block].store(is_done, std::sync::atomic::Ordering::Relaxed);
+            }
+        });
     }
-    std::thread_local!(static HITS: std::option::Option<Hits> = {
-        let path = std::env::var_os("RAFT_REF_PROBES");
-        path.and_then(|path| std::fs::OpenOptions::new().write(true).open(path).ok()).map(|file| {
-            let is_kept = std::env::var_os("RAFT_REF_PROBES_KEPT").is_some();
-            Hits { file, is_kept, written: std::default::Default::default() }
-        })
-    });
-    let _ended = HITS.try_with(|hits| {
-        if let Some(hits) = hits {
-            let mut written = hits.written.borrow_mut();
-            if written.len() <= block {
-                written.resize(block + 1, false);
-            }
-            if !std::mem::replace(&mut written[block], hits.is_kept) {
-                let _failed = std::os::unix::fs::FileExt::write_at(&hits.file, &[1], block as u64);
-            }
-        }
-    });
+
+    if block >= BLOCKS || !IS_DONE[block].load(std::sync::atomic::Ordering::Relaxed) {
+        write(block);
+    }
 }
