@@ -49,6 +49,8 @@ class BuiltBase(NamedTuple):
     """The signatures of the known bugs that the base may have."""
     tree: Tree | None = None
     """The files from which a project's base was built."""
+    is_unchanged: bool = False
+    """Whether it has the same sources as the checked build."""
 
     def compared_in(self, setup: ForeignSetup) -> ForeignSetup:
         """Return ``setup`` with this base.
@@ -152,7 +154,7 @@ def _project_base(text: str, project: Project, settings: Adapter) -> BuiltBase:
     if base.is_unchanged:
         tell(_UNCHANGED.format(base.name))
     known = tuple(signature for bug in known_bugs_of(project) for signature in bug.signatures)
-    return BuiltBase(base.name, base.project, copy.command, known, base.tree)
+    return BuiltBase(base.name, base.project, copy.command, known, base.tree, base.is_unchanged)
 
 
 def answers_init(settings: Adapter, command: tuple[str, ...]) -> bool:
@@ -182,7 +184,7 @@ def _library_base(text: str, checked: LibraryChoice, settings: Adapter | None) -
     if choice.version in checked.library.versions:
         bugs = [bug for bug in bugs if choice.version in bug.versions]
     known = tuple(signature for bug in bugs for signature in bug.signatures)
-    return BuiltBase(name, choice, command, known)
+    return BuiltBase(name, choice, command, known, is_unchanged=command == own)
 
 
 def _first_that_works(

@@ -10,6 +10,7 @@ from pathlib import Path
 import click
 
 from model_check.cli.against import AgainstOptions
+from model_check.cli.changed_lines import ChangeRecorder
 from model_check.cli.command import LongCommand
 from model_check.cli.conform_play import PlayOptions, play_runs
 from model_check.cli.conform_shared import (
@@ -53,6 +54,7 @@ from model_check.present.text.against import with_base
 from model_check.present.text.annotations import annotate
 from model_check.present.text.baseline import with_baseline
 from model_check.present.text.verdict_text import (
+    VerdictText,
     describe_failure,
     describe_finding,
     text_of_failure,
@@ -122,8 +124,14 @@ def conform_command(options: _ConformOptions, /) -> int:
     try:
         # A user's adapter is started for this, and may fail.
         coverage = coverage or (CoverageRecorder(None, path, setup.adapter) if path else None)
-        adapter = replace(setup.adapter, command=coverage.command) if coverage else setup.adapter
         setup = base.compared_in(setup) if base else setup
+        if changes := ChangeRecorder(base, setup.adapter.command, coverage) if base else None:
+            changes.measure_adapter(
+                setup.adapter,
+                is_remote=options.plan.engine == "ray",
+                stops_at_first=options.ladder.stop_at_first,
+            )
+        adapter = replace(setup.adapter, command=(changes or coverage or setup.adapter).command)
         result, subject = _ladder(options, replace(setup, adapter=adapter, baseline=known))
     except KeyboardInterrupt:  # also at the deadline
         write_junit(error_as_junit("inconclusive: stopped while the adapter was being tested"))
@@ -140,14 +148,7 @@ def conform_command(options: _ConformOptions, /) -> int:
     text = text_of_foreign_ladder(result, subject)
     text = with_base(text, against) if against else text
     text = with_baseline(text, result.known, known, is_complete=not result.unfinished_rungs)
-    if coverage:
-        unmeasured = replace(text.setup.adapter, command=setup.adapter.command)
-        text = replace(
-            text,
-            setup=replace(text.setup, adapter=unmeasured),
-            code_coverage=coverage.write(),
-            remarks=(*text.remarks, *coverage.notes(base)),
-        )
+    text = _with_measurements(text, setup, coverage, changes)
     left = deadline_of(options.max_seconds).left if options.max_seconds else None
     locate = partial(located, text, seconds_left=left)
     text = locate(base.command, base.tree) if base else locate()
@@ -160,6 +161,27 @@ def conform_command(options: _ConformOptions, /) -> int:
     save_limits(setup, text.availability_limits, options.schedule_path)
     is_broken = failure is not None and result.is_tolerated
     return EXIT_CODES["adapter-failed"] if is_broken else ladder_exit_code(result)
+
+
+def _with_measurements(
+    text: VerdictText,
+    setup: ForeignSetup,
+    coverage: CoverageRecorder | None,
+    changes: ChangeRecorder | None,
+) -> VerdictText:
+    """Return ``text`` with the code that has run, and with the unmeasured command of ``setup``."""
+    fails = bool(text.findings) and not text.tolerance
+    notes = (
+        *(changes.notes(fails=fails) if changes else ()),
+        *(coverage.notes() if coverage else ()),
+    )
+    unmeasured = replace(text.setup.adapter, command=setup.adapter.command)
+    return replace(
+        text,
+        setup=replace(text.setup, adapter=unmeasured),
+        code_coverage=coverage.write() if coverage else None,
+        remarks=(*notes, *text.remarks),
+    )
 
 
 def _ladder(

@@ -16,6 +16,7 @@ from msgspec import structs
 from model_check.cli.against import AgainstOptions, BuiltBase
 from model_check.cli.answers import show_lines
 from model_check.cli.baseline import BaselineOptions
+from model_check.cli.changed_lines import ChangeRecorder
 from model_check.cli.coverage import CoverageRecorder
 from model_check.cli.exit_codes import exit_code
 from model_check.cli.known_bugs import BugNames
@@ -115,8 +116,11 @@ def conform_threads(library: LibraryChoice, options: _Options, ladder: LadderOpt
             Path(keep).mkdir(parents=True, exist_ok=True)
     base = options.base.built(library)
     harness = library_command(library)
+    if changes := ChangeRecorder(base, harness, coverage) if base else None:
+        changes.measure_library(library.library)
+    recorder = changes or coverage
     runs = ThreadedPlan(
-        harness=Path((coverage.command if coverage else harness)[0]),
+        harness=Path((recorder.command if recorder else harness)[0]),
         unusual=frozenset(library.library.unusual_conditions),
         runs=RUNS[ladder.depth],
         seed=plan.seed,
@@ -130,19 +134,20 @@ def conform_threads(library: LibraryChoice, options: _Options, ladder: LadderOpt
     )
     outcome = _carried_out(runs, library, deadline_of(options.max_seconds))
     if baseline.update_baseline:
-        if keep is None:  # the answer names none of these recordings
-            for place in {cause.run.files["wire"].parent for cause in outcome.causes}:
-                shutil.rmtree(place)
         outcome = _update_baseline(outcome, baseline, library)
     report = threaded_report(outcome, library)
     if coverage:
         report = structs.replace(report, code_coverage=coverage.write())
-    report = structs.replace(report, locations=[*_crash_locations(report, harness)])
+    notes = changes.notes(fails=bool(report.causes)) if changes else []
+    locations = [*_crash_locations(report, harness)]
+    report = structs.replace(report, locations=locations, notes=[*map(str, notes)])
     has_stdout, texts = write_json(report, json_path), [*cause_texts(report, outcome)]
     error = threaded_headline(report) if report.verdict == "inconclusive" else None
     ladder.write_junit(causes_as_junit(texts, error, report.against))
     if has_stdout:
-        show_lines(partial(threaded_answer, report, outcome), threaded_lines(report, outcome))
+        show_lines(
+            partial(threaded_answer, report, outcome, notes), threaded_lines(report, outcome)
+        )
     if options.github and report.verdict != "conforms":
         _annotate(report, texts, err=not has_stdout)
     return exit_code(is_wrong=bool(texts), is_unfinished=error is not None)
@@ -279,6 +284,9 @@ def _update_baseline(
 
     A baseline changes no run, so no run is made again.
     """
+    if outcome.plan.keep is None:  # the answer names none of these recordings
+        for place in {cause.run.files["wire"].parent for cause in outcome.causes}:
+            shutil.rmtree(place)
     unusual = outcome.plan.unusual
     entries: list[NewEntry] = []
     for cause, entry in zip(outcome.causes, outcome.entries, strict=True):

@@ -7,7 +7,6 @@ from pathlib import Path
 
 import click
 
-from model_check.cli.against import BuiltBase
 from model_check.cli.options.library import library_command
 from model_check.cli.output import require_writable, usable
 from model_check.cli.probes import scratch_directory, with_probes
@@ -18,10 +17,8 @@ from model_check.libraries.coverage.jacoco import JacocoMeter
 from model_check.libraries.coverage.llvm import LlvmMeter
 from model_check.libraries.coverage.meter import CodeCoverage, CoverageMeter
 from model_check.libraries.coverage.project import ProjectMeter
-from model_check.libraries.locating.changes import unreached_changes
-from model_check.libraries.locating.locator import probe_table_of
 from model_check.libraries.projects.file import PROJECT_FILE
-from model_check.libraries.projects.probed import has_sources, sources_in
+from model_check.libraries.projects.probed import has_sources
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.present.text.notes import Note
 from raft_ref.files.text import listed
@@ -74,22 +71,18 @@ class CoverageRecorder:
             raise click.ClickException(f"--coverage cannot be measured: {error}") from None
         self.command = self._meter.command
 
-    def notes(self, base: BuiltBase | None) -> Iterator[Note]:
-        """Yield notes on an adapter that counts, and on unreached changes since ``base``."""
+    @property
+    def hits(self) -> Path | None:
+        """The file that the probes write; None if the language's own tool counts."""
+        return self._meter.hits if isinstance(self._meter, GoMeter | ProjectMeter) else None
+
+    def notes(self) -> Iterator[Note]:
+        """Yield a note if the adapter's own code counts."""
         meter = self._meter
         if isinstance(meter, ProjectMeter) and (files := meter.protocol_code().counted_adapter):
             yield Note(
                 f"the coverage includes {listed(files, 3)}: no Raft was found outside the adapter"
             )
-        if base and base.tree and isinstance(meter, ProjectMeter):
-            old: Mapping[str, str] = sources_in(base.tree, meter.project.language)
-        elif base and isinstance(meter, GoMeter):
-            old = (probe_table_of(meter.choice.library, base.command) or meter.table).sources
-        else:
-            return
-        if lines := unreached_changes(meter.blocks(), meter.table.sources, old):
-            places = listed([f"{file}:{line}" for file, line in lines], 8)
-            yield Note(f"no run has reached these changed lines: {places}", "warning")
 
     def write(self) -> CodeCoverage | None:
         """Write the file, and return its totals. If a tool fails, warn: the verdict still

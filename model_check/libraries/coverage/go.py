@@ -1,17 +1,18 @@
 """Measures the code coverage of a Go library, as a cover profile for ``go tool cover``.
 
 A *probe* is a statement added to a block of code. When the block runs, probe ``n`` sets byte ``n``
-of the file that the environment `VARIABLE` names. Only *protocol code* counts: the library's
+of the file that ``RAFT_REF_PROBES`` names. Only *protocol code* counts: the library's
 ``library.toml`` leaves out generated code, transports and the like.
 """
 
 from __future__ import annotations
 
 from collections.abc import Sequence
+from pathlib import Path
 
 from model_check.libraries.coverage.formats import cover_profile
-from model_check.libraries.coverage.meter import CoverageFile, CoverageMeter
-from model_check.libraries.probes.table import VARIABLE, SourceProbe
+from model_check.libraries.coverage.meter import CoverageFile, CoverageMeter, recording_hits
+from model_check.libraries.probes.table import SourceProbe
 
 
 class GoMeter(CoverageMeter):
@@ -22,12 +23,16 @@ class GoMeter(CoverageMeter):
 
     def start(self) -> Sequence[str]:
         """Create the file that all processes share, and return their command."""
-        (self.directory / "hits").write_bytes(bytes(len(self.table.probes)))
-        return "env", f"{VARIABLE}={self.directory / 'hits'}", *self.command
+        return recording_hits(self.command, self.table, self.hits)
+
+    @property
+    def hits(self) -> Path:
+        """The file that the probes write."""
+        return self.directory / "hits"
 
     def blocks(self) -> list[tuple[SourceProbe, int]]:
         """Return the blocks of the protocol code, each with 1 if it has run."""
-        hits = zip(self.table.probes, (self.directory / "hits").read_bytes(), strict=True)
+        hits = zip(self.table.probes, self.hits.read_bytes(), strict=False)
         return [(probe, hit) for probe, hit in hits if self.is_protocol_code(*probe[:2])]
 
     def read(self) -> CoverageFile:

@@ -19,7 +19,7 @@ import msgspec
 
 from model_check.libraries.build import TOOLCHAINS
 from model_check.libraries.catalogue import LibraryChoice, LibraryError
-from model_check.libraries.probes.table import ProbeTable, read_probe_table
+from model_check.libraries.probes.table import VARIABLE, ProbeTable, read_probe_table
 from model_check.libraries.processes import run_tool
 from model_check.libraries.toolchain import Instrumentation
 from raft_ref.files.text import abridged
@@ -45,6 +45,20 @@ class CoverageFile(NamedTuple):
     text: str
     covered: int
     total: int
+
+
+def recording_hits(command: Sequence[str], table: ProbeTable, hits: Path) -> tuple[str, ...]:
+    """Create the file ``hits``, and return ``command`` such that its probes write there."""
+    hits.write_bytes(bytes(len(table.probes) or 1))  # an empty file cannot be mapped
+    return "env", f"{VARIABLE}={hits}", f"{VARIABLE}_KEPT=1", *command
+
+
+def launcher_of(command: Sequence[str], directory: Path) -> Path:
+    """Return a new script that runs ``command``. The checker starts a harness by its path alone."""
+    script = directory / "adapter"
+    script.write_bytes(os.fsencode(f'#!/bin/sh\nexec {shlex.join(command)} "$@"\n'))
+    script.chmod(0o700)
+    return script
 
 
 @dataclass(frozen=True)
@@ -79,12 +93,8 @@ class CoverageMeter(ABC):
         """Return the coverage of the protocol code so far."""
 
     def launcher(self) -> Path:
-        """Call `start`, and return a script that runs the resulting command. The checker starts a
-        harness by its path alone, so the script holds the rest of the command."""
-        script = self.directory / "adapter"
-        script.write_bytes(os.fsencode(f'#!/bin/sh\nexec {shlex.join(self.start())} "$@"\n'))
-        script.chmod(0o700)
-        return script
+        """Call `start`, and return a script that runs the resulting command."""
+        return launcher_of(self.start(), self.directory)
 
     @property
     def build(self) -> Path:

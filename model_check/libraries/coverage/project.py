@@ -8,9 +8,9 @@ from pathlib import Path
 from typing import Literal
 
 from model_check.libraries.coverage.formats import cover_profile, lcov_file
-from model_check.libraries.coverage.meter import CoverageFile
+from model_check.libraries.coverage.meter import CoverageFile, recording_hits
 from model_check.libraries.go import Go
-from model_check.libraries.probes.table import VARIABLE, SourceProbe
+from model_check.libraries.probes.table import SourceProbe
 from model_check.libraries.projects.probed import ProbedProject
 from model_check.libraries.projects.protocol_code import ProjectCode
 
@@ -19,9 +19,8 @@ class ProjectMeter:
     """One measurement over all processes of `command`, which share a file in ``directory``."""
 
     def __init__(self, project: ProbedProject, directory: Path) -> None:
-        self.project, self._hits, self.table = project, directory / "hits", project.table
-        self._hits.write_bytes(bytes(len(self.table.probes) or 1))
-        self.command = "env", f"{VARIABLE}={self._hits}", f"{VARIABLE}_KEPT=1", *project.command
+        self.project, self.hits, self.table = project, directory / "hits", project.table
+        self.command = recording_hits(project.command, self.table, self.hits)
 
     @property
     def unit(self) -> Literal["statements", "lines"]:
@@ -30,12 +29,12 @@ class ProjectMeter:
 
     def protocol_code(self) -> ProjectCode:
         """Return the code that counts, by the runs so far."""
-        hits = self._hits.read_bytes()
+        hits = self.hits.read_bytes()
         return self.project.protocol_code(number for number, hit in enumerate(hits) if hit)
 
     def blocks(self) -> list[tuple[SourceProbe, int]]:
         """Return the blocks of the protocol code, each with 1 if it has run."""
-        hits, code = self._hits.read_bytes(), self.protocol_code()
+        hits, code = self.hits.read_bytes(), self.protocol_code()
         return [
             (probe, hit)
             for probe, hit in zip(self.table.probes, hits, strict=False)

@@ -38,9 +38,18 @@ def changed_lines(
                 number
                 for kind, _, _, start, end in edits
                 if kind != "equal"
-                for number in numbers[start : end if every else start + 1]
+                for number in numbers[_span(code, start, end) if every else slice(start, start + 1)]
             ]
     return changed
+
+
+def _span(code: list[str], start: int, end: int) -> slice:
+    """Return the lines of an edit; for a deletion, a line beside it, in its block if possible."""
+    if start < end:
+        return slice(start, end)
+    before, after = ["", *code, ""][start : start + 2]
+    ends_block = after.startswith("}") and not before.endswith(("{", "}"))
+    return slice(start - ends_block, start - ends_block + 1)
 
 
 def unreached_changes(

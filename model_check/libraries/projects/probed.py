@@ -9,7 +9,7 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Callable, Collection, Iterable, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path, PurePosixPath
 
@@ -67,6 +67,8 @@ class ProbedProject:
     adapter_files: Collection[str] = ()
     """The files that the project file calls the adapter's."""
     declared: ProtocolCode | None = None
+    python_files: Mapping[Path, str] = field(default_factory=dict)
+    """The name in the `table` of each file that Python may load."""
 
     def protocol_code(self, hit: Iterable[int]) -> ProjectCode:
         """Return the code to rank and to count, given the probes that some runs have ``hit``."""
@@ -90,7 +92,7 @@ def probed_project(adapter: Adapter, scratch: Path, say: Callable[[str], None]) 
         root = Path.cwd() if program.is_relative_to(Path.cwd()) else program.parent
         return _traced(adapter, repository_root(program.parent) or root, {}, scratch)
     tree = project_tree(project)
-    language = _language_of(project, tree)
+    language = language_of(project, tree)
     sources = sources_in(tree, language)
     if language == "python":
         probed = _traced(adapter, project.root, sources, scratch)
@@ -124,7 +126,7 @@ def sources_in(tree: Tree, language: str) -> dict[str, str]:
     )
 
 
-def _language_of(project: Project, tree: Tree) -> str:
+def language_of(project: Project, tree: Tree) -> str:
     """Return the language of the adapter. Among several adapters, the commands decide, and then
     the place of the project file."""
     commands = f"{project.table.build} {project.table.adapter}"
@@ -246,7 +248,7 @@ def _traced(adapter: Adapter, root: Path, known: Mapping[str, str], scratch: Pat
                 names[path] = original
             elif not is_installed(str(path)) and handwritten({name: text}):
                 names[path] = name
-    return ProbedProject("python", command, tracer.watch(names), root)
+    return ProbedProject("python", command, tracer.watch(names), root, python_files=names)
 
 
 def _may_be_the_users(folder: Path) -> bool:

@@ -6,13 +6,16 @@ occurrences are only *presumed* old, since they resemble an old one.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from itertools import groupby
 
 from model_check.present.json.against import AgainstPart
 from model_check.present.text.answer import AnswerRow, Caveat
+from model_check.present.text.notes import Note
 from model_check.present.text.summary import count, plain_name
 from model_check.present.text.verdict_text import VerdictText
+from raft_ref.files.text import listed
 
 
 def nothing_new(against: AgainstPart) -> str:
@@ -45,6 +48,26 @@ def against_caveats(against: AgainstPart | None) -> Iterator[Caveat]:
     if presumed := sum(old.evidence.get("presumed", 0) for old in against.old):
         brief = f"{count(presumed, 'occurrence')} only presumed old"
         yield "old", f"{brief}, which the base has not shown", brief
+
+
+def unreached_note(lines: Sequence[tuple[str, int]]) -> Note:
+    """Return the warning on these sorted changed lines, each a file and a number."""
+    places = []
+    for _, group in groupby(enumerate(lines), lambda it: (it[1][0], it[1][1] - it[0])):
+        (file, first), *rest = (line for _, line in group)
+        places.append(f"{file}:{first}-{first + len(rest)}" if rest else f"{file}:{first}")
+    changed = count(len(lines), "changed line")
+    return Note(
+        f"no run has reached these changed lines: {', '.join(places)}",
+        "warning",
+        caveat=("not run", *(f"{changed}: {listed(places, most)}" for most in (8, 3, 1))),
+    )
+
+
+def unmeasured_note(obstacle: str) -> Note:
+    """Return the warning that the reached lines are unknown because of this ``obstacle``."""
+    text = f"whether the runs reach the changed lines was not measured: {obstacle}"
+    return Note(text, "warning", caveat=("warning", text, "changed lines not measured"))
 
 
 def with_base(text: VerdictText, against: AgainstPart) -> VerdictText:

@@ -10,7 +10,7 @@ only such findings, the verdict is ``violates``, but there is no cause, and the 
 from __future__ import annotations
 
 import shlex
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from model_check.findings.cost import CONSEQUENCES
@@ -32,6 +32,7 @@ from model_check.present.text.availability import availability_caveat, availabil
 from model_check.present.text.baseline import baseline_rows
 from model_check.present.text.known import known_caveat, marked
 from model_check.present.text.layout import MOST_FURTHER
+from model_check.present.text.notes import Note, note_rows
 from model_check.present.text.rows import as_line, as_rows
 from model_check.present.text.severity import risk_of
 from model_check.wiretap.answer import describe_reached
@@ -40,7 +41,9 @@ from model_check.wiretap.threaded.plan import ThreadedOutcome
 from model_check.wiretap.threaded.report import ThreadedCause, ThreadedReport
 
 
-def threaded_answer(report: ThreadedReport, outcome: ThreadedOutcome) -> ShortAnswer:
+def threaded_answer(
+    report: ThreadedReport, outcome: ThreadedOutcome, notes: Sequence[Note] = ()
+) -> ShortAnswer:
     """Return the default answer: the verdict, the run of the worst cause, and what to do next."""
     causes = [
         _answer_cause(found, part, report)
@@ -66,6 +69,7 @@ def threaded_answer(report: ThreadedReport, outcome: ThreadedOutcome) -> ShortAn
             *unnamed,
             known_caveat(part.known for part in report.causes),
             *against_caveats(report.against),
+            *note_rows(notes),
             availability_caveat(report.availability_limits),
             *_caveats(report, outcome),
         ],
@@ -92,6 +96,7 @@ def threaded_lines(report: ThreadedReport, outcome: ThreadedOutcome) -> Iterator
     caveats = ((label, text) for label, text, *_ in _caveats(report, outcome))
     yield from as_rows([("checked", _describe_scope(report)), ("reached", reached), *caveats])
     yield from as_rows(against_rows(report.against))
+    yield from report.notes
     yield from availability_lines(report.availability_limits)
     for number, text in enumerate(cause_texts(report, outcome), start=1):
         yield from ("", *f"[{number}] {text}".splitlines())

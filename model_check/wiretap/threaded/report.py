@@ -110,6 +110,8 @@ class ThreadedReport(Report, frozen=True, kw_only=True):
     code_coverage: CodeCoverage | None = None
     availability_limits: Sequence[AvailabilityLimit] = ()
     """The stalls under a lasting fault that the library does not promise to avoid."""
+    notes: Sequence[str] = ()
+    """Warnings, such as on changed lines that no run has reached."""
 
 
 def threaded_report(outcome: ThreadedOutcome, library: LibraryChoice) -> ThreadedReport:
