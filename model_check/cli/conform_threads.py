@@ -110,7 +110,7 @@ def conform_threads(library: LibraryChoice, options: _Options, ladder: LadderOpt
         raise click.UsageError(f"--seed must be at most {_LARGEST_SEED}")
     require_writable(json_path, ladder.junit_path)
     known = baseline.read(library, json_path, ladder.junit_path, options.coverage_path)
-    coverage = options.coverage_path and CoverageRecorder(library, options.coverage_path)
+    coverage = CoverageRecorder(library, options.coverage_path) if options.coverage_path else None
     if keep is not None:
         with usable(Path(keep)):
             Path(keep).mkdir(parents=True, exist_ok=True)

@@ -8,8 +8,10 @@ from types import SimpleNamespace as Fake
 
 import pytest
 
-from model_check.drive.against import comparison
-from model_check.drive.against.comparison import FIRST_STEPS, NEARBY_STEPS, BaseComparison
+from model_check.drive.against import comparison, similar
+from model_check.drive.against.comparison import BaseComparison
+from model_check.drive.against.inputs import InputReplay
+from model_check.drive.against.similar import FIRST_STEPS, NEARBY_STEPS, SimilarRuns
 from model_check.findings.signature import Signature
 from model_check.findings.stall import Stall
 from model_check.kernel.deadline import Deadline
@@ -42,7 +44,7 @@ class ScriptedBuild:
 class ScriptedComparison(BaseComparison):
     """Only the means `shown_by` shows a violation."""
 
-    shown_by, label = None, STALL.label
+    shown_by, label, effect = None, STALL.label, "commits"
     is_literal = refuses_inputs = False
     repeats_itself = True
 
@@ -71,13 +73,13 @@ class ScriptedComparison(BaseComparison):
 
         return Fake(finds=finds)
 
-    def _fed(self, occurrence, _):
+    def fed(self, occurrence, _):
         is_shown = self._tries("inputs", occurrence)
         if self.refuses_inputs:
             raise ExternalFailure("unknown message")
         return Fake(found=[Signature("TERM-ADOPT"), *[occurrence.signature] * is_shown])
 
-    def _repeated(self, occurrence):
+    def repeated(self, occurrence):
         known = Fake(base=Fake(last_new=replace(occurrence, moves=[])))
         run = Fake(label="short", moves=occurrence.moves, checker=Fake(known=known))
         return run if self.repeats_itself else None
@@ -101,10 +103,14 @@ class ScriptedComparison(BaseComparison):
 def compared(monkeypatch):
     scripted = ScriptedComparison()
     monkeypatch.setattr(comparison, "TolerantReplay", scripted.replay)
-    monkeypatch.setattr(comparison, "NearbySearch", scripted.search)
-    monkeypatch.setattr(comparison, "shortened_within", lambda run, _: (run, True))
+    monkeypatch.setattr(similar, "NearbySearch", scripted.search)
+    monkeypatch.setattr(similar, "shortened_within", lambda run, _: (run, True))
     alike = Fake(differs=False, is_shown_with_other_limit=lambda: False)
-    monkeypatch.setattr(comparison, "BatchComparison", lambda *_: alike)
+    monkeypatch.setattr(similar, "BatchComparison", lambda *_: alike)
+    monkeypatch.setattr(similar, "evidence_for_crash", lambda *_, presumes: None)
+    monkeypatch.setattr(similar, "effect_of", lambda *_: scripted.effect)
+    monkeypatch.setattr(SimilarRuns, "_repeated", scripted.repeated)
+    monkeypatch.setattr(InputReplay, "_fed", scripted.fed)
     return scripted
 
 
@@ -202,6 +208,12 @@ def test_repetitions_are_shortened_at_powers_of_two(compared, presumes, is_liter
     found = [compared.ask(needing(HARM, "restart"), "short near")[0] for _ in range(9)]
     assert [number for number, it in enumerate(found) if it != "similar run"] == presumed
     assert compared.ask(HARM)[0] == "new"
+
+
+def test_a_breach_with_another_effect_is_no_repetition(compared):
+    assert [compared.ask(BREACH, "short near")[0] for _ in range(6)][-1] == "presumed"
+    compared.effect = "only replies"
+    assert compared.ask(BREACH)[0] == "new"
 
 
 def test_a_breach_on_another_event_is_no_repetition(compared):

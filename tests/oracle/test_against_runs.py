@@ -8,7 +8,7 @@ from types import SimpleNamespace as Fake
 
 import pytest
 
-from model_check.drive.against import nearby
+from model_check.drive.against import nearby, similar
 from model_check.drive.against.comparison import BaseComparison
 from model_check.drive.against.nearby import NearbySearch
 from model_check.drive.against.replay import (
@@ -391,3 +391,18 @@ def test_an_old_breach_that_a_change_brings_forward_twice_is_old(monkeypatch):
     base = lying(lambda step: acknowledged_again(step) and not commits(step))
     changed = lying(lambda step: step.node == 1 and commits(step))
     assert evidence_for_last(f"{COMMITTED} 1c 12 21", [base], [changed]) == ["similar run"]
+
+
+@pytest.mark.parametrize(("script", "evidence"), [("21", []), ("1c 12 21", ["similar run"])])
+def test_an_old_breach_that_needs_shortening_excuses_no_later_one(script, evidence, monkeypatch):
+    def finds(search, base, steps, is_literal):
+        return steps > similar.FIRST_STEPS and thoroughly(
+            search, base, steps, is_literal=is_literal
+        )
+
+    thoroughly = NearbySearch.finds
+    monkeypatch.setattr(NearbySearch, "finds", finds)  # as in a run too long for a few variations
+    monkeypatch.setattr(nearby, "MOST_TRIES", 4)
+    old = lying(lambda step: step.node == 1 and commits(step), to=3)
+    new = lying(lambda step: acknowledged_again(step) and not commits(step), to=3)
+    assert evidence_for_last(f"3h {COMMITTED} 3h {script}", [lazy, old], [old, new]) == evidence

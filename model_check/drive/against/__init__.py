@@ -2,5 +2,7 @@
 
 Searches run on the changed build. Each violation that they meet is tried on the base at once, and
 the run goes on if it is *old*. `comparison` decides that. `replay` takes a run on the base, and
-`nearby` varies its timing if the base does not follow it. `batches` varies its batch sizes.
+`inputs` one server's part of it. If neither shows the violation, `similar` tries other runs: with
+other timing (`nearby`), other batch sizes (`batches`, `batch_crashes`) or fewer moves
+(`last_step`).
 """

@@ -24,7 +24,7 @@ _Sizes: TypeAlias = dict[tuple[int, ...], int]
 """The sizes of a run's batches, in their order. A key has all that should decide the size."""
 
 
-def _batches_of(step: MonitoredStep) -> Iterator[tuple[int, int, int]]:
+def batches_of(step: MonitoredStep) -> Iterator[tuple[int, int, int]]:
     """Yield the receiver, first index and size of each batch. A server applies to itself."""
     if applied := [output.index for output in step.outputs if isinstance(output, Apply)]:
         yield step.node, applied[0], len(applied)
@@ -38,9 +38,20 @@ def _sizes_in(steps: Iterable[MonitoredStep]) -> _Sizes:
     for step in steps:
         # A server that commits too far also applies more, but that is no change of batching.
         state = step.node, step.after.log.last_index, step.after.commit_index
-        for receiver, start, size in _batches_of(step):
+        for receiver, start, size in batches_of(step):
             sizes.setdefault((*state, receiver, start), size)
     return sizes
+
+
+def numeric_settings(servers: Servers[Any]) -> list[SettingValue]:
+    """Return the settings that may limit a batch."""
+    return [it for it in servers.settings if all(map(str.isdecimal, it.values))]
+
+
+def with_value(servers: Servers[Any], setting: SettingValue, value: int) -> Servers[Any] | None:
+    """Return ``servers`` with this value of ``setting``; None if they refuse it."""
+    others = (other for other in servers.settings if other.option != setting.option)
+    return servers.with_settings([*others, setting.everywhere(str(value))])
 
 
 class BatchComparison:
@@ -67,15 +78,14 @@ class BatchComparison:
 
     def is_shown_with_other_limit(self) -> bool:
         """Return whether the base has the violation once a setting gives it such a batch."""
-        numbers = (it for it in self._base.settings if all(map(str.isdecimal, it.values)))
-        return self.differs and any(map(self._is_shown_by_bisecting, numbers))
+        return self.differs and any(map(self._is_shown_by_bisecting, numeric_settings(self._base)))
 
     def _is_shown_by_bisecting(self, setting: SettingValue) -> bool:
         """Bisect ``setting`` towards the changed build's batches, from the extreme value, which
         tells whether it limits them at all. Zero is left out: it often means something else."""
         low, high, usual_excess = 1, LARGEST_LIMIT, self._excess(self._usual)
         value = low if usual_excess > 0 else high
-        while low <= high and (servers := self._base_with(setting, value)):
+        while low <= high and (servers := with_value(self._base, setting, value)):
             shows, sizes = self._replayed(servers)
             # One batch suffices: a limit in bytes cannot imitate a limit in entries everywhere.
             if shows and not self._resized.isdisjoint(sizes.items()):
@@ -85,10 +95,6 @@ class BatchComparison:
             low, high = (low, value - 1) if excess > 0 else (value + 1, high)
             value = isqrt(low * high)
         return False
-
-    def _base_with(self, setting: SettingValue, value: int) -> Servers[Any] | None:
-        others = (other for other in self._base.settings if other is not setting)
-        return self._base.with_settings([*others, setting.everywhere(str(value))])
 
     def _replayed(self, servers: Servers[Any]) -> tuple[bool, _Sizes]:
         """Return whether ``servers`` show the violation, and their batches in its run."""

@@ -4,12 +4,9 @@ A violation that the base shows too is *old*. Its *signature* consists of its *k
 the part of it that is broken) and the *conditions* of its run, such as a restart. Two bugs can have
 one signature, so each single *occurrence* is tried on the base, by the cheapest means:
 
-1. A broken rule or a crash (`TOTALITY`) depends on one server. So only that server of the base gets
-   the same events and messages, which works however the builds differ in timing.
+1. For a broken rule or a crash (`TOTALITY`), one server of the base gets the same `inputs`.
 2. The whole run is replayed. The replay is *literal* if the base can take exactly the same moves.
-3. A few runs *near* it are tried: the same requests and faults, with deliveries, writes or
-   heartbeats added, or messages lost. Then the run is shortened, and many runs near the result are
-   tried. If the builds end a batch differently, so are other values of the base's limits.
+3. `similar` runs are tried: with other timing, fewer moves, or other batch sizes.
 
 Step 1 can mislead, since the base might never send those messages. A correct server may fail on a
 message that only a new bug sends, so step 1 needs a violation that is expected of the base
@@ -17,74 +14,33 @@ message that only a new bug sends, so step 1 needs a violation that is expected 
 literal: for a crash, for a kind that has been new before, and for conditions that no old occurrence
 has had.
 
-An occurrence that passes all three steps without showing on the base is new. Step 3 takes seconds,
-so its shortening is sampled. If the base cannot follow a run move by move, and step 3 has already
-found an occurrence with the same conditions to be old, only the 1st, 2nd, 4th, 8th... repetition is
-shortened. The others are *presumed* old, and the verdict says so. Without a literal replay, a
-violated property is also presumed old if old breaches of rules explain it. So is a violation after
-a crash that the change has fixed, or a batch that it has resized, if the base shows it in a shorter
-run.
+An occurrence that passes all three steps without showing on the base is new. Without a literal
+replay, a violated property is *presumed* old if old breaches of rules explain it.
 """
 
 from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Sequence
-from dataclasses import replace
-from typing import Any, NamedTuple, Protocol, cast
+from typing import Any
 
-from model_check.drive.against.batches import BatchComparison
-from model_check.drive.against.nearby import NearbySearch
+from model_check.drive.against.build import Build
+from model_check.drive.against.inputs import FedServers, InputReplay
 from model_check.drive.against.replay import (
     Occurrence,
     TolerantReplay,
-    listing_run,
-    possible_event,
-    violations_by,
 )
-from model_check.drive.healing.phase import with_phase_of
+from model_check.drive.against.similar import SimilarRuns, conditions_of, evidence_by
 from model_check.drive.run import Run, RunMove
 from model_check.drive.servers import Servers
-from model_check.drive.shorten import shortened_within
 from model_check.findings.base import OldEvidence, OldViolations, kind_of
-from model_check.findings.conditions import AFTER, essential
+from model_check.findings.conditions import AFTER
 from model_check.findings.promises import is_promise
 from model_check.findings.signature import Baseline, Signature, covering
 from model_check.findings.stall import Stall
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.monitor import TOTALITY
-from model_check.kernel.node import ExternalFailure
-from raft_ref import NodeId
 from spec.observation.changed import shallow_copy
-
-FIRST_STEPS, NEARBY_STEPS = 600, 12_000
-"""The step budgets of the search near a run, before and after the run is shortened. A run that the
-base takes literally has few variations, and gets all steps at once."""
-
-
-class Build(Protocol):
-    """A build of an implementation, in a process that no search uses."""
-
-    def like(self, servers: Servers[Any]) -> Servers[Any] | None:
-        """Return servers of this build with the number, settings and initial term and index of
-        ``servers``; None if the build refuses these."""
-
-    def is_open(self, servers: Servers[Any]) -> bool:
-        """Return whether servers that `like` has returned can still be used."""
-
-    def close(self) -> None:
-        """End the build's process. The next call of `like` starts another."""
-
-
-class _Inputs(NamedTuple):
-    """The base's servers after each was given the events and messages that its counterpart got in
-    the first moves of a run of the changed build."""
-
-    run: Run[Any]
-    taken: dict[NodeId, int]
-    """For each server, the number of the run's moves from which it has got its inputs."""
-    found: Sequence[Signature]
-    """The violations by the last input."""
 
 
 class BaseComparison:
@@ -104,27 +60,12 @@ class BaseComparison:
         self.old: OldViolations = Counter()
         self.first_old: dict[Signature, Occurrence] = {}
         """The first old occurrence of each kind."""
-        self.new_runs: dict[str, tuple[Run[Any], bool]] = {}
-        """The shortened runs to new violations, each with whether it is minimal, by the violation's
-        name."""
         self._new_kinds: set[Signature] = set()
-        self._found_nearby = Counter[Signature]()
-        """The conditions of the occurrences that were old once shortened, each with the number of
-        later occurrences that had them."""
         self._replayed: set[Signature] = set()
         """The conditions of the old occurrences whose whole runs the base was given."""
-        self._takes_inputs = True
-        """Whether step 1 is possible: the base has not failed to read the other build's
-        messages."""
-        self._is_suspended = False
-        """Whether every violation counts as new, so that a run is shortened as without a base."""
-        self._varies_all = False
-        """Whether step 3 begins even for the violations that shortening meets."""
-        self._sought: Signature | None = None
-        """If set, shortening passes over the violations that it does not cover."""
-        self._live: Run[Any] | None = None
-        """The `_Inputs.run` whose states the base's process still holds, so that it can go on
-        without a replay."""
+        self._inputs = InputReplay(self._base)
+        self._similar = SimilarRuns(self._replay, self._changed, deadline, presumes=presumes)
+        self.new_runs = self._similar.new_runs
 
     def close(self) -> None:
         """End the processes, until they are needed again."""
@@ -142,10 +83,8 @@ class BaseComparison:
     def is_old(self, occurrence: Occurrence, run: RunComparison, *, follows_old: bool) -> bool:
         """Return whether the base shows ``occurrence``. ``follows_old`` says that it violates a
         property, and that old violations of rules earlier in its run explain that."""
-        if self._is_suspended:
-            return False
-        if self._sought and not self._sought.covers(occurrence.signature):
-            return True
+        if (is_old := self._similar.passes_over(occurrence)) is not None:
+            return is_old
         evidence = self._evidence(occurrence, run, follows_old=follows_old)
         if evidence and run.is_thorough:
             self.old[kind_of(occurrence.signature), evidence] += 1
@@ -161,7 +100,7 @@ class BaseComparison:
         if kind not in self.first_old or (replay := self._replay(occurrence)) is None:
             return False
         replay.is_impatient = True
-        if evidence := self._evidence_by(replay):
+        if evidence := evidence_by(replay, presumes=self._presumes):
             self.old[kind, evidence] += 1
         return evidence is not None
 
@@ -185,7 +124,7 @@ class BaseComparison:
             occurrence, run, follows_old=follows_old, tries_inputs=not trusts_inputs
         )
         if evidence:
-            self._replayed.add(_conditions_of(signature))
+            self._replayed.add(conditions_of(signature))
         return evidence
 
     def _evidence_in_run(
@@ -195,19 +134,18 @@ class BaseComparison:
         new. With ``tries_inputs``, its server alone is tried if the base cannot follow the run."""
         if (replay := self._replay(occurrence)) is None:
             return None
-        if evidence := self._evidence_by(replay):
+        if evidence := evidence_by(replay, presumes=self._presumes):
             return evidence
         if tries_inputs and not replay.is_literal:
             if self._server_shows(occurrence, run):
                 return "same inputs"
-            self._live = None
+            self._inputs.release()
             # The base has failed on the inputs and was closed. Start again; step 1 is now off.
             if not self._base.is_open(replay.run.servers):
                 return self._evidence(occurrence, run, follows_old=follows_old)
         if self._presumes and follows_old and not replay.is_literal:
             return "presumed"
-        # This leaves the changed build at the end of the same moves, so the run can go on.
-        if self._varies_all and self._is_found_near(replay, FIRST_STEPS):
+        if self._similar.is_old_while_shortening(replay):
             return "similar run"
         kind = kind_of(occurrence.signature)
         # Step 3 is not worth its time for a violation that is already reported, or is ignored.
@@ -216,30 +154,19 @@ class BaseComparison:
         )
         if is_reported or not run.is_thorough:
             return None
-        evidence = self._evidence_nearby(replay)
+        evidence = self._similar.evidence(replay)
         if evidence is None:
             self._new_kinds.add(kind)
         return evidence
 
-    def _evidence_by(self, replay: TolerantReplay) -> OldEvidence | None:
-        """Run ``replay``, and return why its violation is old; None if the base does not show it.
-        If the base stalls with another symptom, the stall is at most presumed old."""
-        if not replay.shows_violation():
-            return None
-        if (stall := replay.occurrence.stall) and stall.label != replay.run.label:
-            return "presumed" if self._presumes else None
-        return "same run"
-
     def servers_like(self, servers: Servers[Any]) -> Servers[Any] | None:
         """Return servers of the base for a new run; see `Build.like`."""
-        self._live = None
+        self._inputs.release()
         return self._base.like(servers)
 
     def _replay(self, occurrence: Occurrence) -> TolerantReplay | None:
         base = self.servers_like(occurrence.servers)
         return None if base is None else TolerantReplay(occurrence, base, self.deadline.check)
-
-    # --- one server ------------------------------------------------------------------------------
 
     def _is_expected(self, occurrence: Occurrence) -> bool:
         """Whether a server of the base can have this violation without a new bug's message: it was
@@ -256,145 +183,8 @@ class BaseComparison:
         """Whether the base's server has an expected violation when it gets the same inputs."""
         if not self._is_expected(occurrence):
             return False
-        try:
-            run.inputs = self._fed(occurrence, run.inputs) if self._takes_inputs else None
-        except ExternalFailure:  # another version may not read these messages
-            self._takes_inputs, run.inputs = False, None
-            self._base.close()
+        run.inputs = self._inputs.continued(occurrence, run.inputs)
         return run.inputs is not None and any(map(occurrence.is_like, run.inputs.found))
-
-    def _fed(self, occurrence: Occurrence, inputs: _Inputs | None) -> _Inputs | None:
-        """Bring the violating server in ``inputs`` up to date with its events and messages, and
-        return the result; None if the base refuses the run's setup."""
-        moves, node = occurrence.moves, occurrence.moves[-1].node
-        live, self._live = self._live, None
-        if inputs and inputs.run.failure is None and self._base.is_open(inputs.run.servers):
-            run = inputs.run.copy() if inputs.run is live else inputs.run.resume()
-        elif base := self._base.like(occurrence.servers):
-            inputs = _Inputs(run := listing_run(base), {}, ())
-        else:
-            return None
-        found = inputs.found
-        own = [move for move in moves[inputs.taken.get(node, 0) :] if move.node == node]
-        run.prefetch(move.action for move in (own[:-1] if occurrence.checked == TOTALITY else own))
-        for move in own:
-            possible = move if move.sent_message else possible_event(run, move)
-            found = violations_by(run, [possible] if possible else [])
-            run.links.discard(run.sent)
-        self._live = run
-        return _Inputs(run, inputs.taken | {node: len(moves)}, found)
-
-    # --- near the run ----------------------------------------------------------------------------
-
-    def _evidence_nearby(self, replay: TolerantReplay) -> OldEvidence | None:
-        """Return why a violation is old although its ``replay`` has not shown it, after varying and
-        shortening the run; None if it is new."""
-        occurrence = replay.occurrence
-        if self._is_found_near(replay, NEARBY_STEPS if replay.is_literal else FIRST_STEPS):
-            return "similar run"
-        earlier = self._found_nearby
-        alike = [old for old in earlier if old.covers(occurrence.signature)]
-        if alike and self._presumes and not replay.is_literal:
-            earlier[alike[0]] += 1
-            # Shorten only if the count of repetitions is a power of two.
-            if earlier[alike[0]].bit_count() > 1:
-                return "presumed"
-        if (run := self._repeated(occurrence)) is None:
-            # The changed build does not repeat its own run. That is reported as a fault of the
-            # adapter when the finding is confirmed.
-            return None
-        # The run may have ended at an earlier violation, which only a variation shows on the base.
-        is_whole = len(run.moves) >= len(occurrence.moves)
-        # Shortening accepts a shorter run only if a replay on the base still misses the violation.
-        past_earlier = None if is_whole else self._shortened_whole(occurrence)
-        is_whole |= past_earlier is not None
-        run, is_minimal = past_earlier or shortened_within(run, self.deadline)
-        short = _last_new_in(run)
-        evidence = self._evidence_when_short(short) if short else None
-        if short and evidence and (is_whole or self._presumes):
-            # Adding 0 enters these conditions in the counter, and keeps a count that they have.
-            earlier[replace(_conditions_of(short.signature), step=_event_of(occurrence))] += 0
-            return evidence if is_whole else "presumed"
-        self.new_runs.setdefault(run.label, (run, is_minimal))
-        return None
-
-    def _shortened_whole(self, occurrence: Occurrence) -> tuple[Run[Any], bool] | None:
-        """Shorten the run to ``occurrence`` past the earlier violations that only variations show
-        on the base; None if it still ends at one.
-
-        Those with another key or on another kind of event are simply passed over. To tell the
-        others from the occurrence, each attempt needs a search on the base.
-        """
-        self._sought = replace(kind_of(occurrence.signature), step=_event_of(occurrence))
-        try:
-            for self._varies_all in False, True:
-                run = self._repeated(occurrence)
-                if run is not None and len(run.moves) >= len(occurrence.moves):
-                    return shortened_within(run, self.deadline, is_hasty=self._varies_all)
-            return None
-        finally:
-            self._sought, self._varies_all = None, False
-
-    def _evidence_when_short(self, short: Occurrence) -> OldEvidence | None:
-        """Return why the violation of a shortened run is old; None if it is new."""
-        if (replay := self._replay(short)) is None:
-            return None
-        if (evidence := self._evidence_by(replay)) or self._is_found_near(replay, NEARBY_STEPS):
-            return "presumed" if evidence == "presumed" else "similar run"
-        may_be_masked = replay.run.failure is not None
-        if changed := self._changed.like(short.servers):
-            batches = BatchComparison(short, replay.run.servers, changed, self.deadline.check)
-            if batches.is_shown_with_other_limit():
-                return "similar run"
-            may_be_masked |= batches.differs
-        return "presumed" if self._presumes and may_be_masked and self._is_masked(short) else None
-
-    def _is_masked(self, short: Occurrence) -> bool:
-        """Return whether the base has the violation in a shorter run.
-
-        Shortening has kept the moves that crash the base or overfill a batch, even if the violation
-        does not need them, since it is old without them. So it is repeated without the base.
-        """
-        self._is_suspended = True
-        try:
-            run = self._repeated(short)
-            if run is None or len(run.moves) < len(short.moves):
-                return False  # it ends at an earlier, old violation, which says nothing of this one
-            shorter = _last_new_in(shortened_within(run, self.deadline)[0])
-        finally:
-            self._is_suspended = False
-        replay = self._replay(shorter) if shorter and short.is_like(shorter.signature) else None
-        return replay is not None and replay.shows_violation()
-
-    def _is_found_near(self, replay: TolerantReplay, steps: int) -> bool:
-        if (changed := self._changed.like(replay.occurrence.servers)) is None:
-            return False
-        search = NearbySearch(replay.occurrence, changed, self.deadline.check)
-        return search.finds(replay.run.servers, steps, is_literal=replay.is_literal)
-
-    def _repeated(self, occurrence: Occurrence) -> Run[Any] | None:
-        """Return the run on a second process of the changed build, if it has the violation."""
-        if (servers := self._changed.like(occurrence.servers)) is None:
-            return None
-        stall, name = occurrence.stall, occurrence.checked
-        run = Run.of(servers, [move.action for move in occurrence.moves], name)
-        run = with_phase_of(stall, run, self.deadline.check)
-        return None if run.violated is None or run.is_known() else run
-
-
-def _last_new_in(run: Run[Any]) -> Occurrence | None:
-    return cast(RunComparison, run.checker.known.base).last_new
-
-
-def _conditions_of(signature: Signature) -> Signature:
-    """Return the rule and the key of ``signature``, with the conditions that tell causes apart."""
-    return replace(kind_of(signature), needs=essential(signature.needs))
-
-
-def _event_of(occurrence: Occurrence) -> frozenset[tuple[str, str]]:
-    """Return the kind of event on which one server has a violation, as a `Signature.step`."""
-    events = occurrence.signature.values("event") if occurrence.is_of_one_server else ()
-    return frozenset(("event", event) for event in events)
 
 
 class RunComparison:
@@ -409,7 +199,7 @@ class RunComparison:
     def __init__(self, comparison: BaseComparison) -> None:
         self._comparison = comparison
         self.is_thorough = self.has_old = False
-        self.inputs: _Inputs | None = None
+        self.inputs: FedServers | None = None
         self.last_new: Occurrence | None = None
         self._new = frozenset[Signature]()
         self._repeated: Stall | None = None

@@ -46,7 +46,7 @@ def _last_sent(run: Run[Any]) -> set[tuple[NodeId, object]]:
     return {(sent.link[1], kind_of_message(sent)) for sent in run.sent}
 
 
-def _progress(run: Run[Any], node: NodeId) -> tuple[int, ...]:
+def progress_of(run: Run[Any], node: NodeId) -> tuple[int, ...]:
     """Return how far a server has come, as numbers that deliveries and writes raise."""
     state = run.states[node - 1]
     return (
@@ -67,7 +67,7 @@ class NearbySearch:
     ) -> None:
         self.occurrence, self.before_each = occurrence, before_each
         self.progress: list[tuple[int, ...]] = []
-        """The `_progress` of each move's server after that move."""
+        """The `progress_of` of each move's server after that move."""
         self.work: list[list[RunMove[Any]]] = []
         """The writes and applies that wait at each move's server after that move."""
         self.overtaking: set[int] = set()
@@ -80,7 +80,7 @@ class NearbySearch:
             is_like = any(map(occurrence.is_like, violations_by(run, [move])))
             if is_like and position < last and self.is_in_place(move.node):
                 self._earlier.append(position)
-            self.progress.append(_progress(run, move.node))
+            self.progress.append(progress_of(run, move.node))
             self.work.append([*run.work_left([move.node])])
         self._last_sent = _last_sent(run)
 
@@ -185,7 +185,7 @@ class _VariedReplay(TolerantReplay):
             return found is not None and (not is_strict or is_same_move(found, move))
 
         def has_caught_up() -> bool:
-            pairs = zip(_progress(run, move.node), self._search.progress[position], strict=True)
+            pairs = zip(progress_of(run, move.node), self._search.progress[position], strict=True)
             return all(reached >= wanted for reached, wanted in pairs)
 
         if chance.random() < self._noise:
@@ -210,9 +210,9 @@ class _VariedReplay(TolerantReplay):
         run, search, position = self.run, self._search, self._position
         if position in search.overtaking and self._chance.random() < 0.5:
             chosen = None
-        before = _progress(run, move.node)
+        before = progress_of(run, move.node)
         self._note(move.node, self.take(position, chosen))
-        steps = zip(before, search.progress[position], _progress(run, move.node), strict=True)
+        steps = zip(before, search.progress[position], progress_of(run, move.node), strict=True)
         may_lose = self._delivers and move.sent_message
         if may_lose and any(old <= wanted < new for old, wanted, new in steps):
             search.overtaking.add(position)

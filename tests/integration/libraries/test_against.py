@@ -166,6 +166,16 @@ def test_a_new_way_to_an_old_crash_is_listed_after_a_new_kind_of_violation(confo
     assert out.count("(like an old finding)") == 1
 
 
+@pytest.mark.parametrize("is_new", [False, True])
+def test_a_crash_in_a_smaller_batch_is_as_old_as_its_assertion(conform, is_new):
+    line = SMALL_BATCHES[0]
+    asserts = line, f"{line}[:8]; assert len(rest) == len(self.log[prev:])"
+    edits = [asserts, ("[:8]", "[:1]")]
+    old, new = ([], edits) if is_new else (edits[:1], edits[1:])
+    code, _, report = conform(old, new, AGAINST, "--stop-at-first")
+    assert (code == 1, "Totality" in old_in(report)) == (is_new, not is_new)
+
+
 def test_an_exploration_says_that_it_has_compared_only_one_run(conform, monkeypatch):
     rung = next(rung for rung in RUNGS["adapter"] if rung.name == "restarts")
     monkeypatch.setattr(
