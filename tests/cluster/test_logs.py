@@ -16,6 +16,7 @@ from collections.abc import Callable
 import pytest
 
 from raft_ref.cluster.io.logs import BURST, EventLog, json_logs, log_unhandled, report_fatal_problem
+from tests.support.event_loops import run_in_idle_time
 
 
 def logged(act: Callable[[], object]) -> list[dict[str, object]]:
@@ -65,7 +66,7 @@ def on_a_loop(act: Callable[[asyncio.AbstractEventLoop], object]) -> None:
         act(loop)
         await asyncio.sleep(0.01)
 
-    asyncio.run(main())
+    run_in_idle_time(main())
 
 
 def in_a_callback() -> None:

@@ -4,7 +4,7 @@
 After each part that it has made durable, it syncs the file ``ROOT.mark``, which is not on the disk.
 """
 
-import shutil
+import os
 import subprocess
 import sys
 from contextlib import closing
@@ -27,6 +27,7 @@ from raft_ref.cluster.torture.power import calls_in, under_strace, write_image
 from tests.support.paths import ROOT
 
 DATA = Path("above/data")
+IN_MEMORY = Path("/dev/shm")  # noqa: S108 - only as the parent of temporary directories
 SETTINGS = """id = {}
 cluster = "/srv/raft"
 directory = "."
@@ -111,14 +112,17 @@ class Opener:
     """Opens each image of a disk once."""
 
     def __init__(self, scratch):
-        self._scratch, self._contents = scratch, {}
+        # Each opening syncs several files, which takes long on a busy disk.
+        self._scratch = IN_MEMORY if os.access(IN_MEMORY, os.W_OK) else scratch
+        self._scratch.mkdir(exist_ok=True)
+        self._contents = {}
 
     def __call__(self, image):
         key = frozenset(image.items())
         if key not in self._contents:
-            write_image(image, self._scratch)
-            self._contents[key] = content(self._scratch)
-            shutil.rmtree(self._scratch)
+            with TemporaryDirectory(dir=self._scratch) as root:
+                write_image(image, Path(root))
+                self._contents[key] = content(Path(root))
         return self._contents[key]
 
 

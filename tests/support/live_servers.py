@@ -1,22 +1,41 @@
 """Support for tests that start the servers of a `LocalCluster`."""
 
+import subprocess
+import sys
 from contextlib import ExitStack, contextmanager
-from unittest import mock
 
+import pytest
+
+from raft_ref.cluster.io import admin, local_cluster
 from raft_ref.cluster.io.local_cluster import Member
+from tests.support import lockstep_server
+
+SERVER = sys.executable, "-P", lockstep_server.__file__
+"""The command that takes the place of ``python -m raft_ref.cluster``."""
+HANG_TIMEOUT = 60.0
+
+
+def _launch(command, **options):
+    return subprocess.Popen([*SERVER, *command[3:]], **options)  # noqa: S603
 
 
 @contextmanager
-def servers_killed_afterwards():
-    """Kill the servers that were created in this context and still run at its end.
+def managed_servers():
+    """Servers that are created in this context run in lockstep, and are killed at its end.
 
-    A process that a failing test leaves behind would fail a later test with a `ResourceWarning`.
+    The timeouts of their clients only guard against hangs. A process that a failing test left
+    behind would fail a later test with a `ResourceWarning`.
     """
     create = Member.__init__
 
     def register(member, *arguments, **keywords):
         create(member, *arguments, **keywords)
+        member.launch = _launch
         stack.callback(member.kill)
 
-    with ExitStack() as stack, mock.patch.object(Member, "__init__", register):
+    with ExitStack() as stack, pytest.MonkeyPatch.context() as patch:
+        patch.setattr(Member, "__init__", register)
+        patch.setattr(Member.connect, "__defaults__", (HANG_TIMEOUT,))
+        patch.setattr(local_cluster, "POLL_TIMEOUT", HANG_TIMEOUT)
+        patch.setattr(admin, "CONNECT_TIMEOUT", HANG_TIMEOUT)
         yield

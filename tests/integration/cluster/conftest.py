@@ -1,9 +1,9 @@
 import pytest
 
-from tests.support.live_servers import servers_killed_afterwards
+from tests.support.live_servers import managed_servers
 
 
-@pytest.fixture(autouse=True)
-def _no_server_is_left():
-    with servers_killed_afterwards():
+@pytest.fixture(scope="module", autouse=True)
+def _managed_servers():
+    with managed_servers():
         yield

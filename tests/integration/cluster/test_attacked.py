@@ -240,9 +240,14 @@ def test_a_server_refuses_data_with_an_impossible_term(tmp_path: Path) -> None:
 def test_limits_can_be_set_on_the_command_line(tmp_path: Path) -> None:
     cluster = LocalCluster(tmp_path, 1, options={"maxclients": "2"})
     member = cluster.members[1]
-    with running(cluster), member.connect() as one, member.connect(), member.connect() as third:
+    with running(cluster), member.connect() as one:
         assert one.info()["maxclients"] == "2"
-        with pytest.raises(ClientError, match="max number of clients reached"):
+        wait_for(lambda: one.info()["connected_clients"] == "1", "earlier clients to be closed")
+        with (
+            member.connect(),
+            member.connect() as third,
+            pytest.raises(ClientError, match="max number of clients reached"),
+        ):
             third.call("PING")
 
 
@@ -251,6 +256,7 @@ def test_a_server_survives_a_lack_of_file_descriptors(tmp_path: Path) -> None:
     member = cluster.members[1]
     with running(cluster), member.connect() as client:
         assert member.pid is not None
+        client.call("PING")  # it must be accepted while there are descriptors
         few = psutil.Process(member.pid).num_fds() + 5
         resource.prlimit(member.pid, resource.RLIMIT_NOFILE, (few, few))
         with connections(member.settings.servers[1], 30), connections(member.settings.client, 30):

@@ -20,6 +20,7 @@ from raft_ref.cluster.io.settings import Address
 from raft_ref.cluster.server.inbox import Inbox
 from raft_ref.cluster.server.replies import Reply, Value
 from raft_ref.types import Command
+from tests.support.event_loops import run_in_idle_time
 
 PING = b"*1\r\n$4\r\nPING\r\n"
 PONG = b"+PONG\r\n"
@@ -110,7 +111,7 @@ def play(scene: Callable[[Service], Awaitable[None]], limits: ClientLimits = DEF
         async with served(limits) as service, asyncio.timeout(60):
             await scene(service)
 
-    asyncio.run(main())
+    run_in_idle_time(main())
 
 
 async def until(is_so: Callable[[], object]) -> None:

@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 import json
+import shlex
 import shutil
+import signal
 import socket
 import subprocess
 import sys
+import time
 import urllib.request
 from collections.abc import Iterator
 from pathlib import Path
@@ -19,6 +22,7 @@ from raft_ref.cluster.io.client import Client, ClientError
 from raft_ref.cluster.io.local_cluster import HOST, LOG, LocalCluster, Member, free_ports, wait_for
 from raft_ref.cluster.io.settings import Address
 from raft_ref.cluster.io.wire import with_length
+from tests.support.live_servers import HANG_TIMEOUT, SERVER
 
 
 @pytest.fixture(scope="module")
@@ -36,7 +40,7 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LocalCluster]:
 
 
 def redis_client(member: Member, version: int = 3) -> redis.Redis:
-    return redis.Redis(*member.settings.client, protocol=version)
+    return redis.Redis(*member.settings.client, protocol=version, socket_timeout=HANG_TIMEOUT)
 
 
 @pytest.mark.parametrize("version", [2, 3])
@@ -147,9 +151,19 @@ def test_logs_are_lines_of_json(cluster: LocalCluster) -> None:
     assert warnings[-len(MALFORMED) :] == ["warning"] * len(MALFORMED)
 
 
+def test_in_lockstep_a_leader_that_gets_no_processor_stays_leader(cluster: LocalCluster) -> None:
+    leader = cluster.wait_for_leader()
+    term = leader.info()["term"]
+    leader.signal(signal.SIGSTOP)
+    time.sleep(3 * leader.settings.timing.election_timeout)
+    leader.signal(signal.SIGCONT)
+    assert cluster.wait_for_leader().info()["term"] == term
+
+
 def test_a_killed_leader_is_replaced_without_loss_or_repetition(
-    cluster: LocalCluster, capsys: pytest.CaptureFixture[str]
+    cluster: LocalCluster, capsys: pytest.CaptureFixture[str], request: pytest.FixtureRequest
 ) -> None:
+    request.addfinalizer(lambda: (cluster.start(), cluster.wait_for_leader()))  # for later tests
     first = cluster.wait_for_leader()
     others = [member for member in cluster.members.values() if member is not first]
     with redis_client(first) as client:
@@ -209,7 +223,7 @@ def test_the_reason_why_a_server_cannot_run_is_one_line(tmp_path: Path) -> None:
 
 def test_a_full_disk_stops_the_server_without_loss(tmp_path: Path) -> None:
     (member,) = LocalCluster(tmp_path, 1).members.values()
-    command = f"ulimit -f 1500; exec {sys.executable} -m raft_ref.cluster {member.path}"
+    command = f"ulimit -f 1500; exec {shlex.join(SERVER)} {member.path}"
     acknowledged: list[int] = []
     with subprocess.Popen(["bash", "-c", command], stderr=subprocess.PIPE, text=True) as process:  # noqa: S603, S607
         wait_for(member.info, "the server")

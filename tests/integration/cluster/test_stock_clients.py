@@ -13,6 +13,8 @@ from raft_ref.cluster.io.client import Client, ClientError
 from raft_ref.cluster.io.durable import write_durably
 from raft_ref.cluster.io.local_cluster import LocalCluster
 from raft_ref.cluster.io.session import SessionClient
+from tests.support.live_servers import HANG_TIMEOUT
+from tests.support.paths import ROOT
 
 PASSWORD = "open sesame"  # noqa: S105
 
@@ -40,7 +42,7 @@ def tool(cluster, name, *arguments, given=b""):
 
 @pytest.mark.parametrize("options", [{}, {"protocol": 2}, {"protocol": 3, "username": "default"}])
 def test_redis_py_gives_its_password_and_name(cluster, options):
-    address = cluster.addresses[0]
+    address, options = cluster.addresses[0], options | {"socket_timeout": HANG_TIMEOUT}
     with redis.Redis(*address, password=PASSWORD, client_name="mine", **options) as client:
         assert (client.set("k", "v"), client.get("k")) == (True, b"v")
 
@@ -68,13 +70,19 @@ def test_redis_benchmark_runs_all_its_tests(cluster):
 def test_redis_py_is_answered_before_it_repeats_a_write(cluster):
     leader = cluster.wait_for_leader()
     (other,) = (each for each in cluster.members.values() if each is not leader)
+    with redis.Redis(*leader.settings.client) as stock:
+        repeats_after = stock.get_connection_kwargs()["socket_timeout"]
+    assert repeats_after is None or leader.settings.timing.request_timeout < repeats_after
     other.kill()
     with (
-        redis.Redis(*leader.settings.client, password=PASSWORD) as client,
+        redis.Redis(
+            *leader.settings.client, password=PASSWORD, socket_timeout=HANG_TIMEOUT
+        ) as client,
         pytest.raises(redis.RedisError, match=r"outcome unknown|not done"),
     ):
         client.incr("once")
     other.start()
+    cluster.wait_for_leader()
     with SessionClient(cluster.addresses, password=PASSWORD) as client:
         assert client.get("once") in (None, b"1")
 
@@ -101,6 +109,8 @@ SLOW = """
 import time
 from raft_ref.cluster.__main__ import main
 from raft_ref.cluster.io.sqlite import SqliteStorage
+from tests.support.lockstep_server import install
+install()
 save = SqliteStorage.save_now
 def slowly(self, change, note):
     if any(f"slow at {self.identity.server}" in (each.payload or "") for each in change.entries):
@@ -116,7 +126,7 @@ def test_a_leader_outlasts_one_slow_write(tmp_path):
     for member in cluster.members.values():
         member.launch = (
             lambda command, **options: subprocess.Popen(  # noqa: S603
-                [sys.executable, "-c", SLOW, *command[3:]], **options
+                [sys.executable, "-c", SLOW, *command[3:]], cwd=ROOT, **options
             )
         )
     with cluster, SessionClient(cluster.addresses) as client:
@@ -125,6 +135,6 @@ def test_a_leader_outlasts_one_slow_write(tmp_path):
         (follower,) = (each for each in cluster.members.values() if each is not leader)
         with leader.connect() as writer, ThreadPoolExecutor(1) as pool:
             written, seen = pool.submit(writer.call, "SET", "k", f"slow at {leader.number}"), set()
-            while not wait([written], 0.1).done:
-                seen.add((follower.info() or {"role": "follower"})["role"])
+            while not seen or not wait([written], 0.1).done:
+                seen.add(follower.info()["role"])
         assert seen == {"follower"}

@@ -30,6 +30,7 @@ from raft_ref.cluster.torture.fault_counts import FaultCounts
 from raft_ref.cluster.torture.network import NetworkFaults, ProxyNetwork
 from raft_ref.cluster.torture.plan import plan
 from raft_ref.cluster.torture.run import TortureOutcome, TortureScale
+from tests.support.event_loops import run_in_idle_time
 from tests.support.screen import read_back, run_in_terminal
 
 # --- the plan --------------------------------------------------------------------------------
@@ -64,7 +65,7 @@ def through_a_link(
 ) -> tuple[list[bytes], FaultCounts]:
     """The frames that arrive. ``during`` is called after the handshake."""
     faults = NetworkFaults(Random(1), FaultCounts(), conditions)  # noqa: S311
-    return asyncio.run(_through_a_link(faults, during)), faults.counts
+    return run_in_idle_time(_through_a_link(faults, during)), faults.counts
 
 
 async def _through_a_link(

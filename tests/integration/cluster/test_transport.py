@@ -33,6 +33,7 @@ from raft_ref.cluster.server.replies import Count, Value
 from raft_ref.cluster.server.server import Server
 from raft_ref.cluster.server.timers import Timing
 from raft_ref.types import NodeId
+from tests.support.event_loops import run_in_idle_time
 
 CHANCE = Random(1)  # noqa: S311
 
@@ -86,7 +87,7 @@ def play(scene: Callable[[], Awaitable[None]]) -> None:
     async def main() -> None:
         await scene()
 
-    asyncio.run(main())
+    run_in_idle_time(main())
 
 
 def test_frames_wait_for_the_peer_and_arrive_in_order(

@@ -1,5 +1,7 @@
 """``raft-ref record etcd`` as a command: its options, its end, and a small run of real etcd."""
 
+import json
+import os
 import resource
 import shutil
 import signal
@@ -7,12 +9,13 @@ import socket
 import subprocess
 import sys
 from random import Random
+from unittest.mock import patch
 
 import pytest
 
 from model_check.cli.main import run
 from model_check.wiretap.files import check_wire_file
-from raft_ref.cluster.io.local_cluster import HOST, free_ports
+from raft_ref.cluster.io.local_cluster import HOST, free_ports, wait_for
 from tests.support.etcd_cluster import FIRST, RecordedEtcd
 from tests.support.etcd_runs import lose_writes
 
@@ -90,12 +93,27 @@ def wire(tmp_path):
     return tmp_path / "run.ndjson"
 
 
+def recorded_as_running(wire):
+    records = map(json.loads, wire.read_text().split("\n")[:-1])
+    last = {each["server"]: each["e"] for each in records if each["e"] in ("up", "down")}
+    return {name for name, event in last.items() if event == "up"}
+
+
 @pytest.fixture
 def cluster(tmp_path, wire):
+    """Its kills wait for the proxy, which would miss a quick restart."""
+
+    def kill(*names):
+        RecordedEtcd.kill(cluster, *names)
+        wait_for(lambda: recorded_as_running(wire).isdisjoint(names), "the record of a kill", 60)
+
     with RecordedEtcd(["etcd"], tmp_path) as cluster:
         cluster.record(wire)
         cluster.start(*FIRST)
-        yield cluster
+        cluster.put(1)
+        cluster.await_caught_up(*FIRST)
+        with patch.object(cluster, "kill", kill):
+            yield cluster
 
 
 @needs_etcd
@@ -121,8 +139,11 @@ def test_lost_writes_are_a_violation(cluster, wire):
 @pytest.mark.skipif(not hasattr(resource, "prlimit"), reason="only Linux limits another process")
 def test_a_full_disk_ends_the_recording_but_not_the_traffic(cluster, wire):
     cluster.put(3)
+    cluster.recorder.send_signal(signal.SIGSTOP)  # or the file might outgrow the limit meanwhile
+    os.waitpid(cluster.recorder.pid, os.WUNTRACED)
     most = wire.stat().st_size + 3000
     resource.prlimit(cluster.recorder.pid, resource.RLIMIT_FSIZE, (most, most))
+    cluster.recorder.send_signal(signal.SIGCONT)
     cluster.put(20)
     assert "the recording ends here with a gap" in cluster.end_recording(exit_code=4)
     assert wire.read_text().splitlines()[-1].startswith('{"e":"gap"')

@@ -20,6 +20,7 @@ from tests.support.etcd_bytes import (
     snapshot,
     snapshot_head,
 )
+from tests.support.event_loops import run_in_idle_time
 from tests.support.mock_etcd import IDS, MockCluster, carry, is_closed, until
 
 A, B, C, D = IDS.values()
@@ -32,6 +33,7 @@ ELSEWHERE = "http://127.0.0.1:1"
 @pytest.fixture
 def cluster(tmp_path, monkeypatch):
     monkeypatch.setattr(voters, "RETRY_SECONDS", 0)
+    monkeypatch.setattr(voters, "_ANSWER_SECONDS", 60)
     monkeypatch.setattr(members, "_HOLD_SECONDS", 0.05)
     return MockCluster(tmp_path / "run.ndjson")
 
@@ -42,7 +44,7 @@ def play(cluster, scene, running="abc"):
             await cluster.start(running)
             await scene()
 
-    asyncio.run(recorded())
+    run_in_idle_time(recorded())
 
 
 def append(*entries, **more):
@@ -271,7 +273,7 @@ def test_a_cluster_is_not_new_if_a_member_has_run_before(cluster):
             await cluster.start("b")
             await cluster.post("a", "b", VOTE)
 
-    asyncio.run(scene())
+    run_in_idle_time(scene())
     assert "bootstrap" not in cluster.records("cluster")[0]
     assert [each.get("running") for each in cluster.records("up")] == [True, None]
 

@@ -25,8 +25,15 @@ from tests.compatibility.stored_clusters import (
     identity_of,
     unpack,
 )
+from tests.support.live_servers import managed_servers
 
 ADDRESS = re.compile(r"127\.0\.0\.1:\d+")
+
+
+@pytest.fixture(autouse=True)
+def _managed_servers():
+    with managed_servers():
+        yield
 
 
 def with_free_ports(directory):

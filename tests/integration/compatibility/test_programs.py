@@ -13,7 +13,7 @@ from tests.compatibility import programs
 from tests.compatibility.programs import WITH_ADAPTER, WITH_SOCKETS, name_of
 from tests.compatibility.surface import recorded
 from tests.compatibility.test_surface import NOT_KEPT
-from tests.support.live_servers import servers_killed_afterwards
+from tests.support.live_servers import managed_servers
 
 
 @pytest.fixture(autouse=True)
@@ -29,7 +29,7 @@ def python(*arguments, **environment):
 
 @pytest.mark.parametrize("path", WITH_SOCKETS, ids=name_of)
 def test_the_snippets_of_the_docs_run(path):
-    with servers_killed_afterwards():
+    with managed_servers():
         programs.run_snippets(path)
 
 

@@ -28,7 +28,7 @@ from model_check.cli import main as cli
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.engine import prepared
 from raft_ref.entry import OURS
-from tests.support.live_servers import servers_killed_afterwards
+from tests.support.live_servers import managed_servers
 from tests.support.markdown import DOCS, FENCED, README, name_of
 from tests.support.paths import ROOT
 
@@ -280,7 +280,7 @@ def assert_as_shown(
     names: dict[str, Any] = {}
     problems = []
     monkeypatch.chdir(clone[0])
-    with servers_killed_afterwards():
+    with managed_servers():
         for each in to_run:
             if isinstance(each, Code):
                 problems.append(run_python(each, names))
