@@ -236,11 +236,12 @@ def test_a_difference_is_described_by_the_paths_of_the_fields(now: ForeignStep, 
     assert difference(ForeignStep(STATE, (MESSAGE,)), now) == words
 
 
-def test_an_adapter_that_does_not_start_is_reported() -> None:
+def test_an_adapter_that_does_not_start_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:
     with pytest.raises(AdapterFailed, match="cannot start nobody: No such file"):
         explore(("nobody",), COUNTING)
     with pytest.raises(AdapterFailed, match="exit code 0, at init"):
         explore(("true",), COUNTING)
+    monkeypatch.setattr("model_check.oracle.adapter.cluster.INIT_TIMEOUT", 0.1)
     with pytest.raises(AdapterFailed, match=r"no answer in 0\.3 s, at init"):
         misbehave("silent", step_timeout=0.3)
 

@@ -80,7 +80,7 @@ class AdapterOptions(LibraryOptions):
         "--step-timeout",
         type=POSITIVE,
         default=STEP_TIMEOUT,
-        help="Seconds that the adapter has to answer a request.",
+        help="Seconds that the adapter has to answer a request; at least 60 for init.",
     )
 
     @property

@@ -22,7 +22,6 @@ from model_check.oracle.adapter.old_start import (
     wrong_start,
 )
 from model_check.oracle.adapter.process import (
-    STEP_TIMEOUT,
     AdapterFailed,
     AdapterProcess,
     Unanswered,
@@ -135,8 +134,8 @@ class Adapter:
 LOCAL_COMMANDS: dict[tuple[str, ...], Callable[[], tuple[str, ...]]] = {}
 """In a worker: for a command of another machine, a function that returns the command here."""
 
-_IMPORT_TIMEOUT = 60.0
-"""Seconds for ``init`` in Python, which includes the imports. Other tests may load the machine."""
+INIT_TIMEOUT = 60.0
+"""The least seconds for ``init``, which may include imports or the start of a virtual machine."""
 MOST_PREFETCHED = 256
 """The most steps in one exchange. It bounds the memory for replies, the time between two checks of
 the deadline, and the work that is lost if the run takes other steps."""
@@ -202,10 +201,8 @@ class Cluster(AdapterProcess):
         self.settings = settings
 
     def _start_servers(self, init: InitRequest) -> InitOk:
-        command, timeout = self._adapter.command, self._adapter.step_timeout
-        is_script = timeout == STEP_TIMEOUT and any(".py" in word for word in command)
-        if is_script or CLASS_ADAPTER in command:
-            self._timeout = max(timeout, _IMPORT_TIMEOUT)
+        timeout = self._adapter.step_timeout
+        self._timeout = max(timeout, INIT_TIMEOUT)
         try:
             (reply,) = self.exchange([init])
             self._timeout = timeout
