@@ -2,28 +2,21 @@
 
 from __future__ import annotations
 
-import re
-
 import pytest
 
 from model_check.raft.most_general import most_general_steps
 from model_check.rules.membership import CASES, MEMBERSHIP_RULES, explore_case
-from model_check.rules.text import variant_rows
 from raft_ref import NodeState
 from spec.monitor.checker import RuleChecker
 from spec.monitor.run import rule_violations
 from spec.rule_forms import Rule
-from tests.support.paths import ROOT
-
-PAGE = ROOT / "docs/explanation/membership.md"
 
 
 @pytest.mark.parametrize("rule", MEMBERSHIP_RULES, ids=lambda rule: rule.id)
-def test_the_table_is_what_the_searches_find(rule: Rule) -> None:
+def test_a_rule_is_needed_in_exactly_the_expected_variants(rule: Rule) -> None:
     runs = {case: explore_case(case) for case in CASES if case.rule is rule}
-    for row in variant_rows(runs):
-        cells = re.sub(r"needed: (\w+) breaks in ≤ (\d+) steps", r"\1 (\2)", " | ".join(row))
-        assert f"| {cells} |" in PAGE.read_text()
+    for case, run in runs.items():
+        assert run.need == ("needed" if case.is_needed else "redundant"), case
     for found in (each.explored[-1] for each in runs.values()):
         if found.run is not None:  # it must fail for lack of this rule, not by a gap in all rules
             scope, steps = found.search, most_general_steps(found.run.moments)

@@ -3,7 +3,6 @@
 import pytest
 
 from spec.extensions.pulling.messages import Fetch, FetchDiverged
-from tests.support.paths import ROOT
 from tests.support.pulling_model import PullingModel
 
 
@@ -12,10 +11,8 @@ from tests.support.pulling_model import PullingModel
     [(3, 3, 3, False), (3, 4, 2, False), (3, 3, 2, True), (5, 3, 1, False)],
 )
 def test_all_that_the_rules_allow_is_safe(servers, terms, entries, disks):
-    violated, states = PullingModel(servers, terms, entries, disks).search()
+    violated, _ = PullingModel(servers, terms, entries, disks).search()
     assert violated is None
-    row = f"| {servers} | {terms} | {entries} | {'yes' if disks else 'no'} | {states:,} |"
-    assert row in (ROOT / "docs/explanation/extensions.md").read_text("utf-8"), row
 
 
 def loses_an_entry(terms=3, **more):

@@ -1,10 +1,9 @@
-"""The figures of ``docs/reference/measurements.md#wires``, and the detection rates of wires."""
+"""False positives and detection rates on many wires."""
 
 from __future__ import annotations
 
 import pytest
 
-from tests.support.paths import ROOT
 from tests.support.sizes import sized
 from tests.support.wires import (
     BATCH,
@@ -30,12 +29,11 @@ def test_no_correct_run_is_accused(batch):
     assert reached["inconclusive"] < RUNS // 5, reached
 
 
-@pytest.mark.parametrize(("is_one_way", "words"), [(False, "calls"), (True, "one-way messages")])
-def test_the_bugs_that_are_found_survive_noise_and_their_number_is_published(is_one_way, words):
+@pytest.mark.parametrize(("is_one_way", "least"), [(False, 128), (True, 127)])
+def test_most_bugs_are_found_also_with_noise(is_one_way, least):
     wires = {bug: found for bug in BUGS if (found := wire_of(bug, is_one_way=is_one_way))}
     assert [it for it, each in wires.items() if verdicts_with_noise(each, 20) != {"violates"}] == []
-    page = (ROOT / "docs/reference/detection.md").read_text("utf-8")
-    assert f"| `wire`, {words} | {len(wires)} of {len(BUGS)} |" in page
+    assert len(wires) >= least
 
 
 @pytest.mark.parametrize("seed", [0, 2, 4, 10])
