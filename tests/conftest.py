@@ -8,6 +8,8 @@ import gc
 import os
 import signal
 from collections.abc import Iterator
+from itertools import count
+from typing import Any
 
 import pytest
 from hypothesis import HealthCheck, settings
@@ -74,6 +76,32 @@ def _own_temporary_root(tmp_path_factory: pytest.TempPathFactory) -> Iterator[No
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("PYTEST_DEBUG_TEMPROOT", str(tmp_path_factory.mktemp("pytest")))
         yield
+
+
+@pytest.fixture(scope="session", autouse=True)
+def _long_time_limits() -> Iterator[None]:
+    """On a slow machine, these limits would add lines of progress, or end a search early."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr("model_check.cli.output.STATUS_SECONDS", 600)
+        patch.setattr("model_check.cli.schedule.SIMPLIFYING_SECONDS", 600)
+        patch.setattr("model_check.oracle.stateful.failure.SHORTENING_SECONDS", 600)
+        yield
+
+
+@pytest.fixture
+def counted_budgets(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A budget from 1 ms to 1 s ends at the tenth reading of its clock, and never by an alarm."""
+    from model_check.kernel.deadline import Deadline
+
+    create = Deadline.__init__
+
+    def create_counted(deadline: Deadline, seconds: float | None = None, **options: Any) -> None:
+        if seconds and 0.001 <= seconds < 1:
+            options |= {"started": None, "clock": count(step=seconds / 10).__next__}
+        create(deadline, seconds, **options)
+
+    monkeypatch.setattr(Deadline, "__init__", create_counted)
+    monkeypatch.setattr("model_check.kernel.deadline.GRACE", 600)
 
 
 def pytest_collection_finish() -> None:

@@ -77,7 +77,7 @@ def test_what_must_be_finished_is_not_interrupted(monkeypatch: pytest.MonkeyPatc
     monkeypatch.setattr("model_check.kernel.deadline.GRACE", 0.001)
     deadline, rang = Deadline(1e-9), []
     monkeypatch.setattr(deadline, "check", lambda: rang.append(list(deadline._extra)))
-    with enforced(deadline), deadline.finishing():
+    with deadline.finishing(), enforced(deadline):
         while not rang:
             time.sleep(0.001)
     assert rang[0]
@@ -98,7 +98,7 @@ def test_what_is_finished_may_have_an_end_too(monkeypatch: pytest.MonkeyPatch) -
     monkeypatch.setattr("model_check.kernel.deadline.GRACE", 0.001)
     monkeypatch.setattr("model_check.kernel.deadline.RECHECK", 0.001)
     short = Deadline(1e-9)
-    with enforced(short), short.finishing(0.01), pytest.raises(OutOfTime):
+    with pytest.raises(OutOfTime), short.finishing(0.01), enforced(short):
         time.sleep(600)
 
 
@@ -379,13 +379,14 @@ def test_a_signal_that_is_lost_in_a_destructor_is_repeated_without_a_traceback(m
             raise ValueError
 
     def work():
-        Interrupted()
         Faulty()
+        Interrupted()
         time.sleep(60)
 
     printed = []
     monkeypatch.setattr("sys.unraisablehook", lambda lost: printed.append(lost.exc_type))
     monkeypatch.setattr("model_check.kernel.deadline.REPEAT", 0.5)
+    monkeypatch.setattr("model_check.kernel.deadline.GRACE", 600)
     with pytest.raises(OutOfTime), enforced(Deadline(1e-9)):
         work()
     assert printed == [ValueError]

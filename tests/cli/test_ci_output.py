@@ -70,6 +70,7 @@ def test_an_error_in_junit_has_its_details_as_text(tmp_path):
     assert "stderr       100% broken" in error.text
 
 
+@pytest.mark.usefixtures("counted_budgets")
 def test_every_outcome_of_a_ladder_in_junit_has_text(tmp_path):
     path = tmp_path / "junit.xml"
     assert run(["check", "--budget", "0.001", "--junit", str(path)]) == 4

@@ -156,6 +156,7 @@ def test_a_property_that_could_have_been_broken_is_not_warned_about(
         ),
     ],
 )
+@pytest.mark.usefixtures("counted_budgets")
 def test_a_budget_that_runs_out_is_inconclusive(
     budget: list[str], stopped_by: str, capsys: pytest.CaptureFixture[str]
 ) -> None:

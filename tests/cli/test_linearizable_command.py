@@ -132,6 +132,7 @@ def test_not_linearizable(tmp_path: Path, capsys: pytest.CaptureFixture[str]) ->
 
 
 @pytest.mark.parametrize("option", [("--max-states", "100"), ("--budget", "0.05")])
+@pytest.mark.usefixtures("counted_budgets")
 def test_undecided(
     option: tuple[str, str], tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

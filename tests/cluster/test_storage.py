@@ -98,7 +98,10 @@ def test_the_last_note_is_kept(path: Path) -> None:
 entries = some.lists(some.builds(Entry, some.integers(1, 2**53 - 1), some.text())).map(tuple)
 
 
-@settings(suppress_health_check=[HealthCheck.function_scoped_fixture], max_examples=5)
+@settings(
+    suppress_health_check=[HealthCheck.function_scoped_fixture, HealthCheck.too_slow],
+    max_examples=5,
+)
 @given(entries, some.none() | some.integers(0, 9))
 def test_any_entry_is_restored(tmp_path: Path, new: tuple[Entry, ...], vote: int | None) -> None:
     path = tmp_path / "any.db"

@@ -168,6 +168,23 @@ def test_work_that_has_noticed_the_deadline_gets_time_to_collect_its_results(mon
             signal.raise_signal(signal.SIGALRM)
 
 
+def test_the_results_of_work_that_had_to_be_finished_get_time_too(monkeypatch):
+    def is_interrupted():
+        try:
+            signal.raise_signal(signal.SIGALRM)
+        except OutOfTime:
+            return True
+        return False
+
+    monkeypatch.setattr(signal, "setitimer", lambda *_: None)
+    with enforced(limit := Deadline(0)):
+        limit.interrupted(OutOfTime("the budget"))
+        assert not is_interrupted()
+        with limit.finishing():
+            assert [is_interrupted(), is_interrupted()] == [False, False]
+        assert [is_interrupted(), is_interrupted()] == [False, True]
+
+
 def test_another_thread_leaves_the_signals_alone():
     seen = []
 

@@ -354,6 +354,7 @@ def test_the_core_holds_with_what_was_reached(
     assert (suite.get("tests"), suite.get("failures"), suite.get("errors")) == ("4", "0", "0")
 
 
+@pytest.mark.usefixtures("counted_budgets")
 def test_a_budget_that_is_too_short_gives_no_verdict(only: Callable[..., None]) -> None:
     only(restarts=COMMIT, steps=10**7)
     assert run(["check", *FILES, "--budget", "0.5s", "--depth", "quick"]) == 4

@@ -53,6 +53,7 @@ def report(capsys: Captured, line: str, *adapter: str) -> tuple[int, dict[str, A
         ("liveness dead-ends --max-edges 5", 4),
     ],
 )
+@pytest.mark.usefixtures("counted_budgets")
 def test_a_verdict_has_its_code_and_its_assumptions(capsys: Captured, line: str, code: int) -> None:
     assert report(capsys, line)[0] == run(line.split()) == code
     shown = capsys.readouterr().out

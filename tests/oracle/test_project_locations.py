@@ -8,6 +8,7 @@ import time
 from functools import partial
 from pathlib import Path
 
+import click
 import pytest
 
 from model_check.cli import locations, schedule
@@ -95,11 +96,21 @@ def test_without_probes_the_verdict_stands_and_coverage_is_refused(keys, reason,
     assert (code, reason in printed) == (2, True)
 
 
-def test_a_long_build_shows_progress_and_the_verdict_comes_before_probes(raft_ref, monkeypatch):
+def test_a_long_build_shows_progress_and_the_verdict_comes_before_probes(
+    raft_ref, monkeypatch, tmp_path_factory
+):
+    def echo_and_note(text=None, *arguments, **options):
+        echo(text, *arguments, **options)
+        if "s] building the adapter" in str(text):
+            shown.touch()
+
+    echo, shown = click.echo, tmp_path_factory.mktemp("progress") / "shown"
+    wait = f"for _ in $(seq 1200); do [ -e {shown} ] && break; sleep 0.05; done"
+    monkeypatch.setattr(click, "echo", echo_and_note)
     monkeypatch.setattr("model_check.cli.output.STATUS_SECONDS", 0.01)
     write({"adapter.py": VOTES_TWICE, "run.txt": projects.TWO_VOTES})
     write({".gitignore": "vendor", "vendor/json": ""})
-    write(project_file(adapter=COMMAND, build="cat vendor/json; sleep 0.2", language="java"))
+    write(project_file(adapter=COMMAND, build=f"cat vendor/json; {wait}", language="java"))
     _, printed = raft_ref("conform", "replay", "run.txt", "--verbose")
     assert re.search(r"s\] building the adapter .*violates: .*building a copy", printed)
     assert "does not build" not in printed

@@ -347,6 +347,7 @@ def test_necessary_fails_where_something_else_is_known(
     assert validated(capsys.readouterr().out)["rules"][0]["as_known"] is False
 
 
+@pytest.mark.usefixtures("counted_budgets")
 def test_a_budget_that_runs_out_is_inconclusive(capsys: pytest.CaptureFixture[str]) -> None:
     limit = ["--budget", "0.01", "--json", "-"]
     assert run(["rules", "necessary", "--id", "COMMIT-QUORUM", *limit]) == 4

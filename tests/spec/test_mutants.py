@@ -284,6 +284,7 @@ def test_the_list_as_json(tmp_path: Path, capsys: pytest.CaptureFixture[str]) ->
         valid(path.read_text().replace('"rule"', '"role"'))
 
 
+@pytest.mark.usefixtures("counted_budgets")
 def test_a_budget_that_runs_out_is_inconclusive(capsys: pytest.CaptureFixture[str]) -> None:
     arguments = ["mutants", "--id", "commit-old-term-by-counting", "--budget", "0.01"]
     assert run([*arguments, "--json", "-"]) == 4

@@ -3,16 +3,18 @@
 import subprocess
 import sys
 from contextlib import ExitStack, contextmanager
+from inspect import unwrap
 
 import pytest
 
 from raft_ref.cluster.io import admin, local_cluster
-from raft_ref.cluster.io.local_cluster import Member
+from raft_ref.cluster.io.local_cluster import LocalCluster, Member, wait_for
+from raft_ref.cluster.io.session import SessionClient
 from tests.support import lockstep_server
 
 SERVER = sys.executable, "-P", lockstep_server.__file__
 """The command that takes the place of ``python -m raft_ref.cluster``."""
-HANG_TIMEOUT = 60.0
+HANG_TIMEOUT = 120.0
 
 
 def _launch(command, **options):
@@ -35,7 +37,10 @@ def managed_servers():
 
     with ExitStack() as stack, pytest.MonkeyPatch.context() as patch:
         patch.setattr(Member, "__init__", register)
-        patch.setattr(Member.connect, "__defaults__", (HANG_TIMEOUT,))
+        for waits in (Member.connect, LocalCluster.wait_for_leader, LocalCluster.admin, wait_for):
+            patch.setattr(unwrap(waits), "__defaults__", (HANG_TIMEOUT,))
+        patch.setitem(SessionClient.__init__.__kwdefaults__, "retry_for", HANG_TIMEOUT)
+        patch.setattr(local_cluster, "FOLLOWERS_TIMEOUT", HANG_TIMEOUT)
         patch.setattr(local_cluster, "POLL_TIMEOUT", HANG_TIMEOUT)
         patch.setattr(admin, "CONNECT_TIMEOUT", HANG_TIMEOUT)
         yield

@@ -92,9 +92,11 @@ def install():
             return runner.run(coroutine)
 
     # Imported only now, so that the other servers wait during the imports too.
+    from raft_ref.cluster.io import open_requests, storage_thread
     from raft_ref.cluster.io.sqlite import SqliteStorage
 
     asyncio.run = run
+    open_requests.perf_counter = storage_thread.perf_counter = clock.now
     SqliteStorage.save_now = clock.stopped_during(SqliteStorage.save_now)
     SqliteStorage.update_record = clock.stopped_during(SqliteStorage.update_record)
 

@@ -186,6 +186,8 @@ class StoreNode:
         elif self.role == "leader":
             self.log.append({"term": self.term, "op": op})
             self.waiting[len(self.log)] = source, body
+            if self.bug == "commits-alone":  # unlike the `BUGS`, it shows in every run
+                self.apply(len(self.log))
             self.replicate()
             self.advance()
         elif self.leader and source not in self.peers:

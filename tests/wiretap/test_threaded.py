@@ -183,6 +183,7 @@ def test_a_key_of_a_deleted_check_accepts_only_its_successor(checked):
     checked(1, given(finding("PREVOTE-UP-TO-DATE", "precandidate-last-entry")), options=options)
 
 
+@pytest.mark.usefixtures("counted_budgets")
 def test_a_run_that_is_not_judged_in_full_is_no_pass(checked):
     report = checked(4, given(("cut", "it has reached the limit")))
     assert report["reason"].endswith("with seed 0, it has reached the limit")

@@ -8,15 +8,29 @@ import sys
 import pytest
 
 from model_check.cli.main import run
+from model_check.wiretap.maelstrom.cluster import MaelstromCluster
 from tests.support import maelstrom_node
 
 INIT_OK = """read line; echo '{"src":"n","dest":"c0","body":{"type":"init_ok","in_reply_to":1}}';"""
 
 
-def test_a_planted_bug_is_found(tmp_path, capsys):
-    node = sys.executable, "-SI", maelstrom_node.__file__, "truncates"
-    assert run(["maelstrom", "--time-limit=3", "--runs=6", f"--keep={tmp_path}", "--", *node]) == 1
-    assert "FOLLOWER-SPLICE-CONFLICT" in capsys.readouterr().out
+def test_a_planted_bug_is_found(tmp_path, capsys, monkeypatch):
+    """The run ends after a number of writes. The simulated runs have the bugs that need luck."""
+
+    def run_briefly(cluster, faults, seconds, _):
+        def on_tick():
+            if cluster.clients.writes_done >= 30:
+                raise KeyboardInterrupt
+
+        run_cluster(cluster, faults, seconds, on_tick)
+
+    run_cluster = MaelstromCluster.run
+    monkeypatch.setattr(MaelstromCluster, "run", run_briefly)
+    node = sys.executable, "-SI", maelstrom_node.__file__, "commits-alone"
+    assert (
+        run(["maelstrom", "--time-limit=5m", "--no-faults", f"--keep={tmp_path}", "--", *node]) == 1
+    )
+    assert "COMMIT-QUORUM" in capsys.readouterr().out
 
 
 @pytest.mark.parametrize(

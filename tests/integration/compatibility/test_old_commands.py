@@ -80,11 +80,13 @@ CASES = [
 
 
 @pytest.mark.parametrize(("line", "code", "fields"), CASES, ids=[each[0][:40] for each in CASES])
+@pytest.mark.usefixtures("counted_budgets")
 def test_an_old_form_gives_its_result(old, line, code, fields):
     found, report = old(line)
     assert (found, {name: report[name] for name in fields}) == (code, fields)
 
 
+@pytest.mark.usefixtures("counted_budgets")
 def test_the_limit_of_a_proof_leaves_a_report(old, monkeypatch):
     for theory in (prove.Theory, prove.ExtendedTheory):
         first = next(theory().obligations())
@@ -111,12 +113,14 @@ def test_the_refuted_profile_tolerates_nothing_and_a_schedule_is_json(old, monke
     assert (code, report["command"], report["verdict"]) == (1, "conform --replay", "violates")
 
 
+@pytest.mark.usefixtures("counted_budgets")
 def test_the_limit_of_mutants_is_for_each(old):
     slow = "candidate-takes-its-votes-along"
     code, report = old(f"mutants --max-seconds 0.05 --id {slow} --id {slow}")
     assert (code, [each["verdict"] for each in report["mutants"]]) == (4, ["inconclusive"] * 2)
 
 
+@pytest.mark.usefixtures("counted_budgets")
 def test_the_limit_of_sufficiency_is_for_each_search(old, monkeypatch):
     monkeypatch.setattr(rules, "SUFFICIENT", rules.SUFFICIENT[:2])
     code, report = old("rules --sufficient --max-seconds 0.05")

@@ -94,6 +94,7 @@ final class Faults implements Protocol.Server {
       case "crash" -> throw new IllegalStateException("cannot truncate");
       case "exit" -> System.exit(7);
       case "hang" -> {
+        System.err.println("sleeping");
         while (true) LockSupport.park();
       }
     }

@@ -39,11 +39,17 @@ func main() {
 	Serve(start)
 }
 
+// hang first tells the test, which then lets the timeout pass.
+func hang() {
+	fmt.Fprintln(os.Stderr, "sleeping")
+	time.Sleep(time.Hour)
+}
+
 // disturb delays or ends a request, through no fault of a server.
 func disturb(d *dispatcher, isTraced bool) {
 	switch fault := options["fault"]; {
 	case fault == "late reply" && !isTraced, fault == "endless trace" && !isTraced:
-		time.Sleep(time.Hour)
+		hang()
 	case fault == "endless trace":
 		for {
 			d.emit([]byte("null"))
@@ -163,7 +169,7 @@ func (s *faulty) strike(fault string, out *Outputs) {
 	case fault == "exit", fault == "exit in simulations" && isSimulating:
 		os.Exit(7)
 	case fault == "hang":
-		time.Sleep(time.Hour)
+		hang()
 	case fault == "silence in simulations" && isSimulating:
 		out.Messages = nil
 	}

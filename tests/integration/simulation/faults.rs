@@ -110,7 +110,10 @@ impl Faulty {
             "wrong sender" => out.messages[0].from = 77,
             "crash" => panic!("cannot truncate"),
             "exit" => std::process::exit(7),
-            "hang" => std::thread::sleep(std::time::Duration::from_secs(3600)),
+            "hang" => {
+                eprintln!("sleeping");
+                std::thread::sleep(std::time::Duration::from_secs(3600));
+            }
             _ => {}
         }
     }

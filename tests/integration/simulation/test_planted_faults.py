@@ -9,7 +9,8 @@ from model_check.drive.failures import has_hung
 from model_check.oracle.adapter.cluster import Cluster
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.simulation.search import SimulationSearch
-from tests.integration.simulation.test_simulation import TIMEOUT, searched, setup_of
+from tests.integration.simulation.test_simulation import searched, setup_of
+from tests.oracle.test_conform import skip_waiting
 
 
 @pytest.fixture
@@ -90,13 +91,9 @@ def test_a_fault_is_a_finding(faulty, fault, violated):
     assert violated in " ".join(search.witnesses)
 
 
-@pytest.fixture
-def hang_timeout():
-    return TIMEOUT
-
-
-def test_the_run_to_a_hang_is_recovered_even_without_steps_for_replays(faulty, hang_timeout):
-    setup = setup_of(faulty, fault="hang", timeout=hang_timeout)
+def test_the_run_to_a_hang_is_recovered_even_without_steps_for_replays(faulty, monkeypatch):
+    skip_waiting(monkeypatch, is_alive=False)
+    setup = setup_of(faulty, fault="hang")
     assert [*map(has_hung, searched(setup, simulated=30_000, steps=0).witnesses)] == [True]
 
 

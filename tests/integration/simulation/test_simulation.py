@@ -3,6 +3,7 @@
 import json
 import os
 import re
+import signal
 from contextlib import closing
 from dataclasses import replace
 from itertools import count
@@ -28,18 +29,18 @@ from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.guided.adapter import AdapterServers
 from model_check.oracle.setup import ForeignSetup
 from model_check.oracle.simulation import requests
-from model_check.oracle.simulation.search import REQUEST_STEPS, SimulationSearch
+from model_check.oracle.simulation.search import REQUEST_STEPS, TRIAL_STEPS, SimulationSearch
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from tests.integration.packaging.shell import succeed
 from tests.integration.simulation.skeletons import write_skeleton
 from tests.ladder.test_surveys import guided
+from tests.oracle.test_conform import skip_waiting
+from tests.support.deadlines import out_of_time_when, use_deadline
 from tests.support.libraries import report_on, require_tools
 from tests.support.paths import ROOT
 
 RUNG = replace(next(simulations()), bounds=Bounds(), steps=500, simulation_seconds=0.6)
-TIMEOUT = 1.5
-"""Seconds after which the tests of hangs give a step up."""
 
 
 @pytest.fixture(autouse=True)
@@ -48,6 +49,9 @@ def _small_searches(monkeypatch, tmp_path):
     monkeypatch.setattr("model_check.oracle.self_test.checks.RANDOM_RUNS", 0)
     monkeypatch.setattr("model_check.ladder.execution.missed_situations", lambda *_: ())
     monkeypatch.setattr("model_check.ladder.costs.STEPS", {"standard": 20})
+    # On a slow machine, the self-test would send more requests, and meet the fault of the third.
+    clock = count(step=0.01).__next__
+    monkeypatch.setattr("model_check.oracle.self_test.simulation.perf_counter", clock)
     monkeypatch.setenv("RAFT_REF_VERBOSE", "0")
     monkeypatch.chdir(tmp_path)
 
@@ -200,8 +204,18 @@ def test_a_request_that_only_times_out_changes_no_run(faulty, exchanges, monkeyp
             asked.seed: (reply.steps, reply.returned) for _, asked, reply in exchanges
         }
 
+    def with_short_timeout(cluster, request, on_trace):
+        if on_trace is None and request.steps > TRIAL_STEPS:
+            cluster._timeout = 0.01  # far less than the sum of the sleeps
+        return simulate(cluster, request, on_trace)
+
     monkeypatch.setattr("model_check.oracle.simulation.search.REQUEST_STEPS", 1500)
-    assert runs() == runs(fault=fault, timeout=TIMEOUT)
+    expected, simulate = runs(), Cluster.simulate
+    if fault == "slow":
+        monkeypatch.setattr(Cluster, "simulate", with_short_timeout)
+    else:
+        skip_waiting(monkeypatch, is_alive=False)
+    assert runs(fault=fault) == expected
     assert len(exchanges) > len({asked.seed for _, asked, _ in exchanges})
 
 
@@ -212,7 +226,17 @@ def test_old_requests_are_forgotten(faulty, exchanges, monkeypatch):
     assert len(search._requests._history) == 1
 
 
-def test_the_budget_ends_a_request(conform):
+def test_the_budget_ends_a_request(conform, monkeypatch):
+    def serve(cluster, pipe):
+        is_open = serve_pipe(cluster, pipe)
+        if "sleeping" in cluster._last_lines():
+            with deadline.phase("sleeping"):
+                assert signal.setitimer(signal.ITIMER_REAL, 0.001)[0], "the alarm was set"
+        return is_open
+
+    deadline, serve_pipe = out_of_time_when("sleeping"), Cluster._serve_pipe
+    use_deadline(monkeypatch, deadline)
+    monkeypatch.setattr(Cluster, "_serve_pipe", serve)
     code, _, report = conform("--option=fault=late reply", "--budget=3", "--step-timeout=600")
     assert (code, report["plan"]["left"]) == (4, [RUNG.name])
     assert "budget" in report["stopped_by"]
@@ -333,9 +357,9 @@ def test_a_wrongly_suspected_stall_is_no_finding(faulty, down):
 )
 def test_what_does_not_repeat_fails_the_adapter(faulty, monkeypatch, fault, reason):
     monkeypatch.setattr(requests, "MOST_EXTRA_LINES", 5000)
-    timeout = TIMEOUT if fault == "endless trace" else 60
+    skip_waiting(monkeypatch, is_alive=False)
     with pytest.raises(AdapterFailed, match=reason):
-        searched(setup_of(faulty, fault=fault, timeout=timeout), simulated=30_000, steps=30_000)
+        searched(setup_of(faulty, fault=fault), simulated=30_000, steps=30_000)
 
 
 def test_both_commands_name_the_differing_step(conform, faulty, capsys):

@@ -12,8 +12,3 @@ from tests.integration.simulation.test_planted_faults import *  # noqa: E402, F4
 @pytest.fixture(scope="module", params=[faulty_rust, faulty_java], ids=["rust", "java"])
 def faulty(request, tmp_path_factory):
     return request.param(tmp_path_factory.mktemp("skeleton"))
-
-
-@pytest.fixture
-def hang_timeout():
-    return 10  # a JVM must start within it
