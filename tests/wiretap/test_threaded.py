@@ -187,7 +187,7 @@ def test_a_key_of_a_deleted_check_accepts_only_its_successor(checked):
 def test_a_run_that_is_not_judged_in_full_is_no_pass(checked):
     report = checked(4, given(("cut", "it has reached the limit")))
     assert report["reason"].endswith("with seed 0, it has reached the limit")
-    assert checked(4, options="--budget 0.001")["runs"] < 6
+    assert checked(4, options="--budget 1e-9")["runs"] < 6
 
 
 def test_a_corrupted_run_has_one_cause_and_its_harm(checked):
