@@ -34,7 +34,8 @@ from raft_ref import (
 from spec.extensions.disk.evidence import disk_of, from_durable_state
 from spec.monitor.run import MonitoredStep
 from spec.observation.events import UnknownMessage
-from spec.properties.figure_3 import LeaderCompleteness, RaftStep, newly_committed
+from spec.properties import LeaderCompleteness
+from spec.properties.figure_3 import RaftStep, newly_committed
 
 
 class LesserHarm(NamedTuple):

@@ -14,9 +14,9 @@ MOVED: dict[str, Homes] = {
     "spec.judge": "spec.monitor.checker: * Judge=RuleChecker single_steps=atomic_steps",
     "spec.profiles": "spec.monitor.profiles",
     "spec.properties": (
-        "spec.properties.figure_3: RaftStep Leadership ElectionSafety LeaderAppendOnly LogMatching "
-        "CommittedEntry Elected=ElectedLeader Reign=CommitHistory LeaderCompleteness Applied "
-        "StateMachineSafety",
+        "spec.properties.figure_3: RaftStep Leadership ElectionSafety LeaderAppendOnly "
+        "CommittedEntry Elected=ElectedLeader Reign=CommitHistory Applied",
+        "spec.properties.figure_3_fast: LogMatching LeaderCompleteness StateMachineSafety",
         "spec.compat.signatures: rename_entry rename_log",
         "spec.properties.auxiliary: MonotonicTerm VoteOncePerTerm CommitStability",
     ),

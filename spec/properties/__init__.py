@@ -23,14 +23,8 @@ from spec.properties.auxiliary import (
     StateMachineOrder,
     VoteOncePerTerm,
 )
-from spec.properties.figure_3 import (
-    ElectionSafety,
-    LeaderAppendOnly,
-    LeaderCompleteness,
-    LogMatching,
-    RaftStep,
-    StateMachineSafety,
-)
+from spec.properties.figure_3 import ElectionSafety, LeaderAppendOnly, RaftStep
+from spec.properties.figure_3_fast import LeaderCompleteness, LogMatching, StateMachineSafety
 from spec.properties.reads import LinearizableReads
 from spec.properties.snapshots import LogTermOrder, SnapshotsAreCommitted
 from spec.property_forms import Property

@@ -1,12 +1,13 @@
-"""The five properties of Figure 3: what Raft guarantees at all times."""
+"""The five properties of Figure 3: what Raft guarantees at all times.
+
+These are the definitions. For three of them, checks run the equivalent forms in `figure_3_fast`,
+which `spec.properties` exports.
+"""
 
 from __future__ import annotations
 
-from bisect import bisect_left, bisect_right
-from collections.abc import Iterator, Sequence, Set
+from collections.abc import Iterator, Set
 from dataclasses import dataclass, field
-from itertools import compress
-from operator import attrgetter, eq, itemgetter
 from typing import TypeAlias
 
 from raft_ref.events import Apply, Event, Output
@@ -14,12 +15,7 @@ from raft_ref.types import Entry, Index, Leader, Log, NodeId, NodeState, Term
 from spec.describe import entry_in_log, entry_text, indexed_entry, servers_text
 from spec.extensions.snapshots.compaction import before_compaction
 from spec.observation.observed_step import leads_within, stays_leader
-from spec.observation.sequences import (
-    common_length,
-    term_of,
-)
 from spec.observation.shared_log import differences
-from spec.properties.sorted_sets import SetKey
 from spec.property_forms import HistoryProperty, PairProperty, Renaming, Step, StepProperty
 from spec.renaming import rename
 
@@ -48,7 +44,7 @@ class ElectionSafety(
         return memory | {fact}
 
     def violation(self, memory: frozenset[Leadership]) -> str | None:
-        if len(dict(memory)) == len(memory):
+        if len(dict(memory)) == len(memory):  # no term occurs twice
             return None
         for term in sorted({term for term, _ in memory}):
             leaders = sorted(leader for led, leader in memory if led == term)
@@ -91,24 +87,16 @@ class LogMatching(PairProperty[NodeState, Log]):
         return state.log
 
     def violation(self, node: NodeId, log: Log, other: NodeId, other_log: Log) -> str | None:
-        # Of an entry that the later snapshot ends with, the term is known; of earlier ones,
-        # nothing.
         base = max(log.snapshot_index, other_log.snapshot_index)
-        last = min(log.last_index, other_log.last_index)
-        if last <= base:
-            return None
-        is_same_base = log.term_at(base) == other_log.term_at(base)
-        earlier = next(differences(log, other_log, last), None) if is_same_base else base
-        if earlier is None:
-            return None
-        tails = (each.between(max(earlier - 1, base), last) for each in (log, other_log))
-        own, others = (map(term_of, reversed(each)) for each in tails)
-        for index in compress(range(last, base, -1), map(eq, own, others)):
-            return (
-                f"S{node} and S{other} both have an entry of term {log.term_at(index)} at "
-                f"index {index}, but S{node} has {entry_in_log(log, earlier)} "
-                f"and S{other} has {entry_in_log(other_log, earlier)}"
-            )
+        for index in range(min(log.last_index, other_log.last_index), base, -1):
+            if log.term_at(index) == other_log.term_at(index):
+                for earlier in range(base, index + 1):
+                    if not _are_identical_at(earlier, log, other_log):
+                        return (
+                            f"S{node} and S{other} both have an entry of term {log.term_at(index)} "
+                            f"at index {index}, but S{node} has {entry_in_log(log, earlier)} "
+                            f"and S{other} has {entry_in_log(other_log, earlier)}"
+                        )
         return None
 
 
@@ -140,10 +128,7 @@ class CommitHistory:
     committed: Set[CommittedEntry] = frozenset()
     elected: frozenset[ElectedLeader] = frozenset()
     is_checked: bool = field(default=False, compare=False, repr=False)
-    """Whether the property is known to hold of it, so that only additions need a check."""
-
-
-_COMMITTED = SetKey[CommittedEntry](attrgetter("index"))
+    """Whether the fast form has found that the property holds. The definition ignores this."""
 
 
 class LeaderCompleteness(HistoryProperty[NodeState, Event, Output, CommitHistory, CommitHistory]):
@@ -172,25 +157,15 @@ class LeaderCompleteness(HistoryProperty[NodeState, Event, Output, CommitHistory
         return CommitHistory(committed, frozenset(elected)) if committed or elected else None
 
     def remember(self, memory: CommitHistory, fact: CommitHistory) -> CommitHistory:
-        added, removed = _news(memory.committed, fact.committed)
-        if not (added or fact.elected):
-            return memory
-        committed = _COMMITTED.updated(memory.committed, added, removed)
-        ordered = _COMMITTED.in_order(committed)
-        earliest = min(map(term_of, added), default=None)
-        later = [it for it in memory.elected if it.term > earliest] if earliest is not None else ()
-        unchecked = fact.elected if memory.is_checked else memory.elected | fact.elected
-        holds = all(_has_all(each, added) for each in later) and all(
-            _has_all(each, ordered) for each in unchecked
-        )
-        return CommitHistory(committed, memory.elected | fact.elected, holds)
+        earliest: dict[tuple[Index, Entry], CommittedEntry] = {}
+        for committed in sorted(memory.committed | fact.committed):
+            earliest.setdefault((committed.index, committed.entry), committed)
+        return CommitHistory(frozenset(earliest.values()), memory.elected | fact.elected)
 
     def violation(self, memory: CommitHistory) -> str | None:
-        if memory.is_checked:
-            return None
         for committed in sorted(memory.committed):
             for elected in sorted(memory.elected):
-                if elected.term > committed.term and _lacks(elected.log, committed):
+                if elected.term > committed.term and lacks(elected.log, committed):
                     return (
                         f"{indexed_entry(committed.index, committed.entry)} was committed in term "
                         f"{committed.term}, but the leader of term {elected.term} was elected "
@@ -205,7 +180,6 @@ class LeaderCompleteness(HistoryProperty[NodeState, Event, Output, CommitHistory
 
 Applied: TypeAlias = Set[tuple[Index, Entry]]
 """The entries that any server has applied, with their indexes."""
-_APPLIED = SetKey[tuple[Index, Entry]](itemgetter(0))
 
 
 class StateMachineSafety(HistoryProperty[NodeState, Event, Output, Applied, Applied]):
@@ -229,12 +203,9 @@ class StateMachineSafety(HistoryProperty[NodeState, Event, Output, Applied, Appl
         return frozenset(applied) or None
 
     def remember(self, memory: Applied, fact: Applied) -> Applied:
-        new = [each for each in fact if each not in _APPLIED.at(memory, each[0])]
-        return _APPLIED.updated(memory, new)
+        return memory | fact
 
     def violation(self, memory: Applied) -> str | None:
-        if _APPLIED.is_unique(memory):
-            return None
         applied: dict[Index, Entry] = {}
         for index, entry in sorted(memory):
             if applied.setdefault(index, entry) != entry:
@@ -266,38 +237,14 @@ def newly_committed(step: RaftStep) -> Iterator[tuple[Index, Entry]]:
     return enumerate(log.between(first, after.commit_index), start=first + 1)
 
 
-def _news(
-    known: Set[CommittedEntry], committed: Set[CommittedEntry]
-) -> tuple[list[CommittedEntry], list[CommittedEntry]]:
-    """The items to add to ``known``, by index, and those to remove: only the earliest term of an
-    entry is kept."""
-    added, removed = [], []
-    for new in _COMMITTED.in_order(committed):
-        same = [each for each in _COMMITTED.at(known, new.index) if each.entry == new.entry]
-        if not same or new.term < same[0].term:
-            added.append(new)
-            removed += same
-    return added, removed
+def _are_identical_at(index: Index, log: Log, other: Log) -> bool:
+    """Whether two logs have the same entry. A snapshot keeps only the term of its last entry."""
+    if index in (log.snapshot_index, other.snapshot_index):
+        return log.term_at(index) == other.term_at(index)
+    return log.entry_at(index) == other.entry_at(index)
 
 
-def _has_all(leader: ElectedLeader, committed: Sequence[CommittedEntry]) -> bool:
-    """Whether a leader has the entries of earlier terms among these, which ascend by index."""
-    log, index_of = leader.log, _COMMITTED.key
-    due = tuple(compress(committed, map(leader.term.__gt__, map(term_of, committed))))
-    entries = tuple(map(attrgetter("entry"), due))
-    base = bisect_left(due, log.snapshot_index, key=index_of)
-    if base and max(map(term_of, entries[:base])) > log.snapshot_term:
-        return False
-    first = bisect_right(due, log.snapshot_index, key=index_of)
-    indexes = tuple(range(log.snapshot_index + 1, log.last_index + 1))
-    held = min(
-        common_length(tuple(map(index_of, due[first:])), indexes),
-        common_length(entries[first:], log.entries),
-    )
-    return not any(_lacks(log, each) for each in due[base:first] + due[first + held :])
-
-
-def _lacks(log: Log, committed: CommittedEntry) -> bool:
+def lacks(log: Log, committed: CommittedEntry) -> bool:
     """Whether ``log`` lacks the entry. A snapshot that reaches beyond it must end with no earlier
     term; `spec.properties.snapshots` shows that it then contains the entry."""
     if committed.index == log.snapshot_index:

@@ -28,7 +28,7 @@ from spec.observation.sequences import without_ids
 from spec.observation.shared_log import differences
 from spec.observation.variables import log_contains
 from spec.observation.writes import is_waiting, new_stages, no_longer_waiting, stages
-from spec.properties import LeaderCompleteness, LogMatching
+from spec.properties import LeaderCompleteness, LogMatching, StateMachineSafety, figure_3
 from spec.properties.figure_3 import CommitHistory, CommittedEntry, ElectedLeader
 from spec.properties.sorted_sets import SetKey, SortedSet
 from spec.rules.message import _is_long_and_well_formed
@@ -65,7 +65,8 @@ def test_two_logs(dice):
         assert [*differences(one, other)] == unequal
         first = min(unequal, default=60) if one.term_at(base) == other.term_at(base) else base + 1
         is_wrong = any(one.term_at(it) == (other.term_at(it) or -1) for it in range(first, 60))
-        assert bool(LogMatching().violation(1, one, 2, other)) == is_wrong
+        defined = figure_3.LogMatching().violation(1, one, 2, other)
+        assert (LogMatching().violation(1, one, 2, other), bool(defined)) == (defined, is_wrong)
         seen.add(is_wrong)
     assert seen == {True, False}
 
@@ -125,9 +126,9 @@ def test_a_sorted_set(dice):
 
 
 def test_leader_completeness_step_by_step(dice):
-    item, seen = LeaderCompleteness(), set()
+    item, definition, seen = LeaderCompleteness(), figure_3.LeaderCompleteness(), set()
     for _ in range(60):
-        memory, earliest = item.initial(), {}
+        memory, plain, earliest = item.initial(), definition.initial(), {}
         for _ in range(4):
             log, term = some_log(dice), dice.randint(1, 4)
             held = [*enumerate(log.entries[:24], log.snapshot_index + 1)] * dice.randrange(2)
@@ -136,9 +137,34 @@ def test_leader_completeness_step_by_step(dice):
             elected = frozenset(() if held else [ElectedLeader(term, log)])
             memory = item.remember(memory, CommitHistory(committed, elected))
             assert {(it.index, it.entry): it.term for it in memory.committed} == earliest
-            assert memory.is_checked == (not item.violation(replace(memory, is_checked=False)))
+            plain = definition.remember(plain, CommitHistory(committed, elected))
+            defined = definition.violation(plain)
+            assert (memory, item.violation(memory)) == (plain, defined)
+            assert memory.is_checked == (not defined)
             seen.add(memory.is_checked)
     assert seen == {True, False}
+
+
+def test_state_machine_safety_step_by_step(dice):
+    item, definition, seen = StateMachineSafety(), figure_3.StateMachineSafety(), set()
+    for _ in range(40):
+        memory = plain = definition.initial()
+        for log in (some_log(dice) for _ in range(3)):
+            fact = frozenset(enumerate(log.entries, log.snapshot_index + 1))
+            memory, plain = item.remember(memory, fact), definition.remember(plain, fact)
+            defined = definition.violation(plain)
+            assert (memory, item.violation(memory)) == (plain, defined)
+            seen.add((type(memory), bool(defined)))
+    assert seen >= {(SortedSet, True), (SortedSet, False)}
+
+
+def test_all_short_logs():
+    entries = Entry(1, "a"), Entry(1, "b"), Entry(2, "a")
+    whole = [Log(each) for length in range(4) for each in product(entries, repeat=length)]
+    logs = {log.compacted(index) for log in whole for index in range(log.last_index + 1)}
+    item, definition = LogMatching(), figure_3.LogMatching()
+    for one, other in product(logs, repeat=2):
+        assert item.violation(1, one, 2, other) == definition.violation(1, one, 2, other)
 
 
 def test_waiting_reads(dice):
