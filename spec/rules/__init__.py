@@ -12,23 +12,7 @@ A rule is a predicate over an `ObservedStep`, a step as an outside monitor obser
 of the rule: one sentence, shown to users. Each rule cites the paper ("Fig. 2" is the box on page
 4), and names the function of `raft_ref` that implements it.
 
-To add a rule:
-
-1. Write a predicate with ``@rule`` here, or with its ``features`` in ``spec/extensions/``. It is
-   checked only on steps with the aspects (`spec.observation.aspects`) in its ``concerns``. Facts
-   about earlier messages go into `spec.observation.evidence`. Give each `Mismatch` a ``key``, and
-   list the key in ``tests/findings/pinned_keys.txt``.
-2. Add a step that breaks it to ``tests/support/observed_steps.py``, or for a feature to its
-   ``tests/spec/test_*_rules.py``.
-3. Unless it ``serves_liveness``, add its formula to ``GUARDS`` in ``spec/proof/guards/``, or a
-   reason to ``WITHOUT_GUARD``. Guards on disks or members go into ``spec/proof/extended/guards/``,
-   and into the ``rules`` of their actions.
-4. Say in ``model_check/rules/necessity.py`` where ``raft-ref rules necessary`` should search.
-5. Add a mutant that breaks it, and run ``pytest tests/spec``.
-6. Two checkers see no steps, and have their own form of some rules: `model_check.wiretap.checks`
-   and the harness of a library with threads. Add the rule there if they can observe it.
-
-Register a new group in `spec.rule_forms`, and a new module here.
+``CONTRIBUTING.md`` says how to add a rule.
 """
 
 from __future__ import annotations
