@@ -90,13 +90,13 @@ class LogMatching(PairProperty[NodeState, Log]):
         base = max(log.snapshot_index, other_log.snapshot_index)
         for index in range(min(log.last_index, other_log.last_index), base, -1):
             if log.term_at(index) == other_log.term_at(index):
-                for earlier in range(base, index + 1):
-                    if not _are_identical_at(earlier, log, other_log):
-                        return (
-                            f"S{node} and S{other} both have an entry of term {log.term_at(index)} "
-                            f"at index {index}, but S{node} has {entry_in_log(log, earlier)} "
-                            f"and S{other} has {entry_in_log(other_log, earlier)}"
-                        )
+                earlier = _first_difference(log, other_log, until=index)
+                if earlier is not None:
+                    return (
+                        f"S{node} and S{other} both have an entry of term {log.term_at(index)} "
+                        f"at index {index}, but S{node} has {entry_in_log(log, earlier)} "
+                        f"and S{other} has {entry_in_log(other_log, earlier)}"
+                    )
         return None
 
 
@@ -237,11 +237,12 @@ def newly_committed(step: RaftStep) -> Iterator[tuple[Index, Entry]]:
     return enumerate(log.between(first, after.commit_index), start=first + 1)
 
 
-def _are_identical_at(index: Index, log: Log, other: Log) -> bool:
-    """Whether two logs have the same entry. A snapshot keeps only the term of its last entry."""
-    if index in (log.snapshot_index, other.snapshot_index):
-        return log.term_at(index) == other.term_at(index)
-    return log.entry_at(index) == other.entry_at(index)
+def _first_difference(log: Log, other: Log, until: Index) -> Index | None:
+    """The first index at which two logs differ. A snapshot shows only its last entry's term."""
+    base = max(log.snapshot_index, other.snapshot_index)
+    if log.term_at(base) != other.term_at(base):
+        return base
+    return next(differences(log, other, until), None)
 
 
 def lacks(log: Log, committed: CommittedEntry) -> bool:
