@@ -1,6 +1,7 @@
 """The answers of the plan of ``conform``: first lines, omissions, sizes, files and progress."""
 
 import json
+import re
 import sys
 from dataclasses import replace
 from types import SimpleNamespace
@@ -99,6 +100,17 @@ def test_tolerated_findings_begin_with_the_word_of_the_exit_code(
     text = answer(code, f"{TWO_VOTES} --fail-on safety", *TOY)
     assert text.startswith(f"{word}: no finding is bad enough for --fail-on safety")
     assert details_in(text).startswith(f"{word}: ")
+
+
+def test_ci_output_is_inconclusive_beside_tolerated_findings(monkeypatch, capsys, tmp_path):
+    monkeypatch.setattr("model_check.findings.cost.Cost.fails", False)
+    monkeypatch.setattr(PlanResult, "why_worse_may_be_missed", "x")
+    files = [f"--{kind}={tmp_path / kind}" for kind in ("junit", "html")]
+    assert run([*TWO_VOTES.split(), "--fail-on=safety", "--github", *files, *map(str, TOY)]) == 4
+    titles = re.findall(r"(?m)^::(\w+) title=raft-ref (\w+)::", capsys.readouterr().out)
+    assert titles[:2] == [("error", "inconclusive"), ("warning", "tolerated")]
+    assert '<error message="inconclusive: x"' in (tmp_path / "junit").read_text("utf-8")
+    assert ">inconclusive</span></h1>" in (tmp_path / "html").read_text("utf-8")
 
 
 def test_a_failure_of_the_adapter_is_shown_beside_findings(answer, monkeypatch):
