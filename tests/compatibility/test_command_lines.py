@@ -42,7 +42,7 @@ def directory(tmp_path_factory):
     (made / "FILE").touch()
     for each in documented():
         for word in each.values[0].split():
-            if word.endswith(".ndjson") or word in ("PATH", "DIRECTORY"):
+            if word.endswith(".ndjson") or word in ("PATH", "DIRECTORY", "run.txt"):
                 (made / word).parent.mkdir(parents=True, exist_ok=True)
                 (made / word).touch()
     return made

@@ -1,4 +1,4 @@
-"""A baseline, a saved run and a Go adapter with its own simulator, all written by 0.5.0."""
+"""A baseline, a saved run, and adapters in Python and Go, all written by 0.5.0."""
 
 import sys
 
@@ -20,6 +20,10 @@ def test_the_baseline_accepts_its_bug():
 def test_the_saved_run_shows_its_violation():
     done = run_on("etcd-raft@3.7.0", "conform", "replay", STORED / "etcd-raft.txt")
     assert (done.returncode, "LogMatching" in done.stdout.splitlines()[0]) == (1, True)
+
+
+def test_the_python_adapter_passes():
+    assert run(["adapter", "test", "--", sys.executable, f"{STORED}/python-adapter.py.txt"]) == 0
 
 
 def test_the_go_adapter_passes_and_simulates(tmp_path):
