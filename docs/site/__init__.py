@@ -1,6 +1,7 @@
 """The Sphinx extension that makes a site of the repository's pages. ``docs/build-site`` runs it.
 
 `transforms`    changes the Markdown pages: links to sources, rules and mutants; diagrams
+`api`           the docstrings of the public names
 `browser`       the explorer, with a Python that runs in the reader's browser
 `source_pages`  a page for each file and directory that is linked to
 `redirects`     the root, and the old addresses of moved pages
@@ -16,6 +17,7 @@ from sphinx.application import Sphinx
 from sphinx.util.logging import getLogger
 
 from docs.site import transforms
+from docs.site.api import add_public_names
 from docs.site.browser import write_explorer
 from docs.site.links import broken_links
 from docs.site.redirects import write_redirects
@@ -59,5 +61,6 @@ def setup(app: Sphinx) -> dict[str, bool]:
     app.add_directive("scenarios", transforms.ScenarioList)
     app.add_directive("run", transforms.RunFigure)
     app.add_lexer("mermaid", TextLexer)
+    app.connect("source-read", add_public_names)
     app.connect("build-finished", _finish)
     return {"parallel_read_safe": True}

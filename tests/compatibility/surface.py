@@ -4,8 +4,8 @@ To record a release, run this file with a Python in which that release is instal
 
     python -P tests/compatibility/surface.py --record > tests/compatibility/releases/ID/surface.txt
 
-Without ``--record``, it also prints the lines of earlier releases that are true only through
-``compat``. Old modules and names are listed nowhere, so it tries those that a release has recorded.
+A release records only its version and the lines that no earlier one has. Without ``--record``, this
+prints all lines that hold, even if only through ``compat``.
 
 ==============================  ==================================================================
 ``version V``
@@ -14,7 +14,7 @@ Without ``--record``, it also prints the lines of earlier releases that are true
 ``default C OPTION = V``        also of pytest's options
 ``exit C VERDICT N``
 ``id KIND ID``                  of rules, properties, milestones, profiles and mutants
-``module M``                    every module imports, public or not
+``module M``                    a public module; up to 0.5.0, any module
 ``name M:N``                    a public name; ``M:N.A`` is an attribute of a class
 ``position M:N(P) I``           of a parameter; ``default M:N(P) = V`` is its default
 ``call M:N(P, Q)``              a call needs no other arguments
@@ -43,75 +43,13 @@ PACKAGES = ("raft_ref", "spec", "model_check")
 SOURCES = Path(raft_ref.__file__).parents[1]
 RELEASES = Path(__file__).parent / "releases"
 
-PUBLIC = [
-    "raft_ref",
-    "raft_ref.adapter",
-    "raft_ref.aio",
-    "raft_ref.testing",
-    "raft_ref.codec",
-    "raft_ref.config",
-    "raft_ref.disk",
-    "raft_ref.events",
-    "raft_ref.messages",
-    "raft_ref.types",
-    "raft_ref.commit",
-    "raft_ref.election",
-    "raft_ref.node",
-    "raft_ref.replication",
-    "raft_ref.wellformed",
-    "raft_ref.cluster.simulation",
-    "raft_ref.cluster.io.client:Client,ClientError",
-    "raft_ref.cluster.io.admin:Admin,AdminError",
-    "raft_ref.cluster.io.session:SessionClient",
-    "raft_ref.cluster.io.local_cluster:LocalCluster,Member",
-    "spec.properties",
-    "spec.property_forms",
-    "spec.rules",
-    "spec.formats",
-    "spec.proof.actions",
-    "spec.proof.guards",
-    "spec.proof.invariants",
-    "spec.proof.extended.actions",
-    "spec.proof.extended.guards",
-    "spec.proof.extended.invariants",
-    "model_check",
-    "model_check.kernel.actions",
-    "model_check.kernel.node",
-    "model_check.kernel.counterexample:replay,Replay,Moment",
-    "model_check.proof.core.replay:first_breach",
-    "model_check.kernel.explore:explore,Budget,Beam,Exploration",
-    "model_check.kernel.engine.explorer:explore",
-    "model_check.kernel.network:Network",
-    "model_check.linearizability.check",
-    "model_check.linearizability.history",
-    "model_check.linearizability.models",
-    "model_check.raft.check:Setup,CheckResult",
-    "model_check.raft.system:Bounds",
-    "model_check.raft.mutants",
-    "model_check.raft.strategies",
-]
-"""Modules that are public as a whole, or with these names."""
-FORMERLY_PUBLIC = [
-    "raft_ref.cluster.client:Client,ClientError",
-    "raft_ref.cluster.processes",
-    "spec.forms",
-    "model_check.check",
-    "model_check.counterexample",
-    "model_check.explore",
-    "model_check.network",
-    "model_check.system",
-    "model_check.watch",
-    "model_check.mutants",
-    "model_check.strategies",
-    "model_check.engine.explorer:explore,Options",
-    "model_check.raft:Bounds",
-]
-"""The same in d06e224."""
+API = tomllib.loads((Path(__file__).parents[2] / "public-api.toml").read_text("utf-8"))
+PUBLIC = {module: names for topic in API["names"].values() for module, names in topic.items()}
 
 
 @cache
 def recorded():
-    """By release, the lines of its surface."""
+    """By release, the lines that it added to the surface."""
     files = sorted(RELEASES.glob("*/surface.txt"))
     return {file.parent.name: file.read_text("utf-8").splitlines() for file in files}
 
@@ -255,8 +193,8 @@ def _files():
 
 def module_lines(earlier=()):
     with warnings.catch_warnings(action="ignore", category=DeprecationWarning):
-        old = [name for name in _after("module", earlier) - _files().keys() if _is_found(name)]
-    return [f"module {name}" for name in (*_files(), *old)]
+        promised = {*PUBLIC, *API["replaceable"], *_after("module", earlier)}
+        return [f"module {name}" for name in promised if name in _files() or _is_found(name)]
 
 
 def _is_found(module):
@@ -281,26 +219,21 @@ def _defined(module):
                 yield name
 
 
-def _public_names():
-    for entry in (*PUBLIC, *FORMERLY_PUBLIC):
-        module, _, listed = entry.partition(":")
-        if module in _files():
-            names = vars(import_module(module))
-            chosen = [name for name in listed.split(",") if name in names]
-            for name in chosen if listed else names.get("__all__") or _defined(module):
-                yield f"{module}:{name}"
+def places(modules):
+    """The names in a table of the list, each as ``module:name``."""
+    return {f"{module}:{name}" for module, names in modules.items() for name in names}
 
 
 def python_lines(earlier=()):
     old = {place for place in _after("name", earlier) if "." not in place.partition(":")[2]}
-    for place in {*_public_names(), *old}:
+    for place in places(PUBLIC) | old:
         for value in _found(place) or ():
             yield from _value_lines(place, value)
     yield from (f"call {each}" for each in _after("call", earlier) if _can_call(each))
     yield from (f"subclass {each}" for each in _after("subclass", earlier) if _can_subclass(each))
     for functions in _found("model_check.raft.own_core:CORE_FUNCTIONS") or ():
         for name, function in functions.items():
-            if name[0] != "_":
+            if name in API["replaceable"].get(function.__module__, ()):
                 parameters = ", ".join(inspect.signature(function).parameters)
                 yield f"replaceable {function.__module__}:{name}({parameters})"
 
@@ -393,7 +326,5 @@ def _shown(value):
 
 
 if __name__ == "__main__":
-    lines = (
-        [] if "--record" in sys.argv else [line for each in recorded().values() for line in each]
-    )
-    print(*sorted(surface(lines)), sep="\n")
+    earlier = {line for each in recorded().values() for line in each}
+    print(*sorted(surface() - earlier if "--record" in sys.argv else surface(earlier)), sep="\n")

@@ -1,7 +1,6 @@
-"""``docs/reference/compatibility.md`` lists the public names, the releases and the formats."""
+"""``docs/reference/compatibility.md`` lists the releases and the formats."""
 
 import re
-from importlib import import_module
 
 from model_check.kernel import checkpoints
 from model_check.oracle.adapter.requests import PROTOCOL_VERSION
@@ -19,28 +18,6 @@ def rows(heading):
     """The cells of the table whose first row begins so."""
     table = PAGE[PAGE.index(f"| {heading} |") :].partition("\n\n")[0]
     return [[cell.strip() for cell in row.split("|")[1:-1]] for row in table.splitlines()[2:]]
-
-
-def quoted(cell):
-    return re.findall(r"`(.*?)`", cell)
-
-
-def test_the_public_names_are_those_of_the_surface_and_each_imports():
-    listed = {
-        module: quoted(names) for _, modules, names in rows("for") for module in quoted(modules)
-    }
-    for module, names in listed.items():
-        imported = import_module(module)
-        assert [name for name in names if not hasattr(imported, name)] == []
-    entries = {f"{module}:{','.join(names)}".rstrip(":") for module, names in listed.items()}
-    assert entries == set(surface.PUBLIC)
-
-
-def test_every_package_that_exports_names_is_public():
-    packages = {name for name, path in surface._files().items() if path.name == "__init__.py"}
-    exporting = {name for name in packages if hasattr(import_module(name), "__all__")}
-    defining = {name for name in packages if name.startswith("spec") and [*surface._defined(name)]}
-    assert {"raft_ref", "spec.rules"} <= exporting | defining <= set(surface.PUBLIC)
 
 
 def test_every_release_is_listed_with_its_version():

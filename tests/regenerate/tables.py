@@ -26,6 +26,7 @@ from model_check.rules.necessity import NECESSITY
 from spec.properties import ALL_PROPERTIES
 from spec.rule_forms import Rule
 from spec.rules import FEATURE_RULES, SAFETY_RULES, TIMER_RULES
+from tests.compatibility.surface import API
 from tests.detection import consequences
 from tests.regenerate import Files
 from tests.support.markdown import DOCS
@@ -151,8 +152,15 @@ def commands() -> Rows:
             yield f"`{name}`", entry.summary, _code(below)
 
 
+def public_modules() -> Rows:
+    yield "topic", "modules"
+    for topic, modules in API["names"].items():
+        yield topic, ", ".join(f"`{module}`" for module in modules)
+
+
 TABLES: Mapping[str, Callable[[], Rows]] = {
     "commands": commands,
+    "public modules": public_modules,
     "properties": properties,
     **{f"rules of {it}": partial(safety_rules, it) for it in map(_kind_of_rule, SAFETY_RULES)},
     "rules of liveness": liveness_rules,

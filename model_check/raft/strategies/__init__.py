@@ -1,6 +1,6 @@
 """Hypothesis strategies for all public types of `raft_ref`, to property-test your own Raft.
 
-They need the extra ``strategies``. Most strategies take the `Config` of a server:
+They need the extra ``strategies``. Most strategies take the `Config` of a server::
 
     @given(st.data())
     def test_my_raft(data):
