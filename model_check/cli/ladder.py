@@ -37,7 +37,7 @@ from model_check.ladder.detection import KNOWN_BUGS, MatrixCell
 from model_check.ladder.execution import Workers, run_plan
 from model_check.ladder.features import ALL_FEATURES
 from model_check.ladder.measure import CellKey, measure_cell, measure_matrix
-from model_check.ladder.plan import ladder
+from model_check.ladder.plan import ladder, likeliest_first
 from model_check.ladder.plan_table import rungs_table
 from model_check.ladder.results import CounterexampleT
 from model_check.ladder.rungs import DEPTHS, Depth, Rung, SubjectKind
@@ -125,10 +125,11 @@ def run_ladder(
     ``where`` has the engine and the workers, and ``profile`` is that of ``--profile``.
     """
     subject.fallbacks = fallbacks_for(profile)
+    rungs = subject.plan(options.depth)
     run = partial(
         run_plan,
         subject,
-        subject.plan(options.depth),
+        likeliest_first(rungs) if options.stop_at_first else rungs,
         deadline,
         depth=options.depth,
         stop_at_first=options.stop_at_first,

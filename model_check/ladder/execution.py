@@ -117,7 +117,7 @@ def _may_stop_early(so_far: PlanResult[CounterexampleT]) -> bool:
     since = itertools.dropwhile(lambda result: not result.findings, so_far.results)
     rungs = [result.rung for result in since if result.rung.steps]
     is_searched = len(rungs) >= RUNGS_AFTER_HARMLESS or any(
-        rung.simulation_seconds and rung.bounds.servers > 2 for rung in rungs
+        rung.simulates_quorums for rung in rungs
     )
     return is_searched or not all(finding.may_precede_worse for finding in so_far.rung_findings)
 

@@ -32,9 +32,11 @@ from model_check.kernel.monitor import TOTALITY
 from model_check.kernel.node import ExternalFailure
 from model_check.ladder.foreign_results import rung_finding
 from model_check.ladder.foreign_searches import AdapterSearches
+from model_check.ladder.plan import for_library
 from model_check.ladder.results import RungFinding, RungResult
-from model_check.ladder.rungs import Rung
+from model_check.ladder.rungs import Depth, Rung
 from model_check.ladder.subject import NONDETERMINISM, ObservedRun, Subject
+from model_check.libraries.catalogue import choice_of
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.replies import InitOk
 from model_check.oracle.adapter.reuse import end_idle_processes, start_reusable
@@ -109,6 +111,13 @@ class ForeignSubject(Subject[Finding]):
                 f"nothing was searched, since in the self-test {NO_MESSAGE}, and its reply must "
                 "list the vote requests in messages"
             )
+
+    def plan(self, depth: Depth) -> tuple[Rung, ...]:
+        """Return the rungs of its check at ``depth``; for a shipped library, fewer."""
+        rungs, choice = super().plan(depth), choice_of(self.given.adapter)
+        if choice is None or not self.simulates:
+            return rungs
+        return for_library(rungs, depth, choice.library.quick_share)
 
     def refuse_undeclared_size(self) -> None:
         """Search nothing if the Raft ignores the size of its cluster: findings would be false."""

@@ -214,15 +214,24 @@ class AdapterSearches:
         plan = Plan(
             kinds=runs.kinds, walks=runs.walks, workers=1, seed=runs.seed + self.subject.seed
         )
-        play = self._play_past_violations if goes_on or self.subject.base else _play_to_violation
+        past_violations = partial(self._play_past_violations, goes_on=goes_on)
+        play = past_violations if goes_on or self.subject.base else _play_to_violation
         search = partial(play, rung, plan, setup, deadline)
         may_cache = plan.kinds == ("mutants",) and self.tested.failure is None
         return with_shortcuts(search) if may_cache else search(shortcuts=False)
 
     def _play_past_violations(
-        self, rung: Rung, plan: Plan, setup: ForeignSetup, deadline: Deadline, *, shortcuts: bool
+        self,
+        rung: Rung,
+        plan: Plan,
+        setup: ForeignSetup,
+        deadline: Deadline,
+        *,
+        goes_on: bool,
+        shortcuts: bool,
     ) -> RungResult[Finding]:
-        """Play all schedules and collect all findings. With ``shortcuts``, steps are cached."""
+        """Play the schedules past old violations, and if it ``goes_on``, past new findings too.
+        With ``shortcuts``, steps are cached."""
         finding_of = partial(_confirmed_finding, setup)
         with closing(player_for(setup, CachingServers if shortcuts else AdapterServers)) as player:
             # A PlayedSearch checks only steps, so it would miss a violation in the initial state.
@@ -232,7 +241,7 @@ class AdapterSearches:
                 self.subject, rung, player.servers, finding_of, deadline, self.confirmed
             )
             search = PlayedSearch(player, plan, deadline, runs.before_each)
-            found = runs.result_of(search, goes_on=True)
+            found = runs.result_of(search, goes_on=goes_on)
         result = played_result(rung, search.campaign())
         # Violations or an early stop explain low coverage, so the rung does not count as skipped.
         if search.witnesses or found.incomplete:
@@ -242,7 +251,7 @@ class AdapterSearches:
             findings=found.findings,
             deferred=found.deferred,
             known=found.known,
-            has_gone_on=True,
+            has_gone_on=found.has_gone_on,
         )
 
     def _explore(self, rung: Rung, setup: ForeignSetup, deadline: Deadline) -> RungResult[Finding]:

@@ -110,6 +110,7 @@ class GuidedRung(Generic[CounterexampleT, MessageT]):
         """Take the runs of ``search``. Stop and return True if a violation proves to be a harmless
         deviation that the subject allows from now on, since that changes the rules for all runs."""
         subject, deadline = self._subject, self._deadline
+        search.ends_runs_at_witness = not goes_on
         for labels in search.discoveries(self._rung.steps, self._rung.strata):
             witnesses = (search.witnesses[label] for label in labels if subject.may_clear(label))
             for run in (*witnesses, *self._old_deviations()):

@@ -26,6 +26,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from functools import cache
+from math import ceil, sqrt
 from typing import get_args
 
 from model_check.ladder.detection import matrix
@@ -43,6 +44,7 @@ from model_check.ladder.runs import (
     LASTING,
     PLAYS,
     guided,
+    is_plain_guided,
     is_replaced_by_simulations,
     simulations,
 )
@@ -100,6 +102,8 @@ _MOST_ADAPTER_STEPS_BESIDE_SIMULATIONS = 20_000
 certainty, so the time is better spent on simulation."""
 _MOST_WALKS_BESIDE_SIMULATIONS = 100
 """The limit on the played random runs of each kind in one rung, for an adapter that simulates."""
+_GUIDED_SHARE = 0.15
+"""The share of its guided steps that ``quick`` takes on a shipped library."""
 
 
 def _limited(rung: Rung) -> Rung:
@@ -201,6 +205,38 @@ def with_servers(rungs: Sequence[Rung], servers: int) -> tuple[Rung, ...]:
         for rung in rungs
         if rung.bounds.servers == servers or can_resize(rung)
     )
+
+
+def for_library(rungs: Sequence[Rung], depth: Depth, quick_share: float) -> tuple[Rung, ...]:
+    """Return the plan for a shipped library, trimmed by what each search finds of its real bugs.
+
+    Its adapter checks the library's promises in each simulated step, so most bugs show early.
+    ``quick`` therefore takes only ``quick_share`` of the simulated steps, and few guided steps.
+    ``deep`` explores only single servers: larger clusters have too many states to finish.
+    """
+
+    def reduced(rung: Rung) -> Rung:
+        if rung.simulation_seconds:
+            # Most new kinds of steps come early, so the replays shrink less.
+            seconds, steps = rung.simulation_seconds * quick_share, rung.steps * sqrt(quick_share)
+            return replace(rung, simulation_seconds=seconds, steps=ceil(steps))
+        if is_plain_guided(rung):
+            return replace(rung, steps=ceil(rung.steps * _GUIDED_SHARE), is_resized=True)
+        return rung
+
+    if depth == "quick":
+        return tuple(map(reduced, rungs))
+    return tuple(rung for rung in rungs if not rung.max_adapter_steps or rung.bounds.servers == 1)
+
+
+def likeliest_first(rungs: Sequence[Rung]) -> tuple[Rung, ...]:
+    """Return ``rungs`` in the order for a check that ends at its first finding.
+
+    It begins with a simulation of three or more servers, which shows most bugs within seconds. A
+    whole check begins with the searches whose runs are the cheapest to shorten.
+    """
+    first = next((rung for rung in rungs if rung.simulates_quorums), None)
+    return tuple(sorted(rungs, key=lambda rung: rung is not first))
 
 
 def estimated_seconds(kind: SubjectKind, rungs: Iterable[Rung]) -> float:

@@ -68,7 +68,7 @@ class Rung:
     """The number of an adapter's steps, including repeated ones, after which an exploration learns
     no more, and counts as done."""
     is_resized: bool = False
-    """Whether it has another number of servers than when its detection of bugs was measured."""
+    """Whether it has other servers or fewer steps than when its detection of bugs was measured."""
     has_lasting_faults: bool = False
     """Whether its steps check progress while links stay cut, or a disk or a clock is faulty."""
 
@@ -76,6 +76,11 @@ class Rung:
     def is_exploration(self) -> bool:
         """Whether it is an exhaustive search of the states within its bounds."""
         return self.plan is None and not self.steps
+
+    @property
+    def simulates_quorums(self) -> bool:
+        """Whether it simulates a cluster in which a majority can act without some server."""
+        return bool(self.simulation_seconds) and self.bounds.servers > 2
 
     def seed_from(self, seed: int) -> str:
         """Return the seed of its random runs in a check with this ``seed``."""

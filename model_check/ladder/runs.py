@@ -173,10 +173,15 @@ _GUIDED_BESIDE_SIMULATIONS = 1, 3, 5, 7, 8, 9, 10, 12, 16, 17, 18, 20
 bursts of repeated actions, and keep each size of a cluster in the plan."""
 
 
+def is_plain_guided(rung: Rung) -> bool:
+    """Return whether ``rung`` is among those of `guided`."""
+    return rung.name.startswith("random-")
+
+
 def is_replaced_by_simulations(rung: Rung) -> bool:
     """Return whether ``rung`` only adds random steps, which a simulating adapter takes faster."""
-    series, _, number = rung.name.rpartition("-")
-    is_guided = series == "random" and int(number) not in _GUIDED_BESIDE_SIMULATIONS
+    number = rung.name.rpartition("-")[2]
+    is_guided = is_plain_guided(rung) and int(number) not in _GUIDED_BESIDE_SIMULATIONS
     return is_guided or rung.name.startswith("more-walks")
 
 

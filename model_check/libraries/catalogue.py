@@ -11,7 +11,7 @@ import re
 from dataclasses import dataclass
 from fnmatch import fnmatchcase
 from pathlib import Path
-from typing import Literal
+from typing import Annotated, Literal
 
 import msgspec
 
@@ -74,6 +74,9 @@ class Library(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=T
     further deviations safe."""
     network: NetworkName = "once"
     """The weakest network that the library's documentation allows."""
+    quick_share: Annotated[float, msgspec.Meta(gt=0, le=1)] = 1
+    """The share of the usual simulated steps that ``--depth quick`` takes. Lower it only as far as
+    ``raft-ref bench bugs`` still finds the library's real bugs early."""
     options: dict[str, str] = {}
     """The options of the adapter, each with its values."""
     conditions: dict[str, str] = {}

@@ -130,6 +130,9 @@ class ContinuingSearch(GuidedSearch[MessageT]):
         """The simplest run for each label, in the order in which the labels were found."""
         self._complexities: dict[str, tuple[int, bool, int]] = {}
         self._is_large = False
+        self.ends_runs_at_witness = False
+        """Whether a run ends once there is a witness. Each later violation would need its own
+        shortening, and the search for consequences leads to harm by a shorter way."""
         self.is_given_up = False
         """Whether the search ended early, since crashed or hung servers wasted too much time."""
         self.on_violation: Callable[[Run[MessageT]], None] = lambda _: None
@@ -184,7 +187,7 @@ class ContinuingSearch(GuidedSearch[MessageT]):
             self._offer_witness(run, checker.earlier)
         for signature in checker.breaches.values():
             self.coverage.variants.add(run, signature, checker.earlier)
-        if checker.is_harmed_by_known:
+        if checker.is_harmed_by_known or (self.ends_runs_at_witness and self.witnesses):
             return False
         run.violated = None
         return True

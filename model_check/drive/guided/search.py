@@ -325,6 +325,20 @@ class GuidedSearch(Generic[MessageT]):
             self.coverage.milestones[milestone.name] = moves
             unreached.remove(milestone)
 
+    def _note_step(self, step: MonitoredStep, key: Detailed) -> bool:
+        """Add the situation and the event of ``step`` to the coverage, and return whether the step
+        changes its server's state."""
+        self.coverage.situations[key[0]] += 1
+        has_changed = step.after is not step.before and step.after != step.before
+        kind, effective = type(step.event), self.coverage.effective
+        if custom := custom_event_in(step.outputs):
+            self.coverage.custom_events[custom.name] += 1
+        elif kind not in effective and (
+            has_changed or any(not isinstance(output, _NO_EFFECT) for output in step.outputs)
+        ):
+            effective.add(kind)
+        return has_changed
+
     def _is_discovery(
         self, step: MonitoredStep, key: Detailed, count: int, last: dict[NodeId, Hashable]
     ) -> bool:
@@ -333,20 +347,12 @@ class GuidedSearch(Generic[MessageT]):
         It does if it changes the server's state, and its situation ``key`` is new (``count`` is 0)
         or has never followed the ``last`` situation of that server.
         """
-        situation = key[0]
-        self.coverage.situations[situation] += 1
+        situation, has_changed = key[0], self._note_step(step, key)
         self._rarity.add(key)
-        has_changed = step.after is not step.before and step.after != step.before
-        if custom := custom_event_in(step.outputs):
+        if custom_event_in(step.outputs):
             # For a library-specific event, only a new situation counts. If new details and pairs
             # counted too, dozens of such events would crowd out the other kept runs.
-            self.coverage.custom_events[custom.name] += 1
             return has_changed and self.coverage.situations[situation] == 1
-        kind, effective = type(step.event), self.coverage.effective
-        if kind not in effective and (
-            has_changed or any(not isinstance(output, _NO_EFFECT) for output in step.outputs)
-        ):
-            effective.add(kind)
         if not has_changed:
             return False
         # The first four fields are the situation without the server's pending work.

@@ -139,7 +139,8 @@ class SourceLocator(ABC):
 
     @cached_property
     def _passing(self) -> list[StepSpectrum]:
-        return passing_spectra(self.setup, self._table)
+        all_are_named = 0 < len(self._changed) <= MOST_FUNCTIONS
+        return passing_spectra(self.setup, self._table, is_brief=all_are_named)
 
     @cached_property
     def _ranking(self) -> FunctionRanking:

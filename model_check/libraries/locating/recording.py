@@ -30,8 +30,9 @@ from raft_ref.entry import CLASS_ADAPTER
 
 PASSING_STEPS = 800
 """The number of random steps with which findings are compared."""
-PASSING_STEPS_OF_A_CLASS = 250
-"""The same in a unit test, where tracing more would take longer than finding the bug."""
+FEW_PASSING_STEPS = 250
+"""The same in a unit test, where tracing more would take longer than finding the bug; and where
+the few changed functions rank first in any case."""
 _WITH_STACKS = 'export RAFT_REF_STACKS=1 RUST_BACKTRACE=1; exec "$@" 2>>"$0"'
 """A shell script that asks the adapter for stacks, and appends its standard error to ``$0``."""
 
@@ -89,10 +90,9 @@ class _PassingSearch(GuidedSearch[ForeignMessage]):
         super().__init__(servers, "passing steps")
         self._probed = servers
 
-    def take_runs(self) -> None:
-        """Take `PASSING_STEPS` steps, but stop once crashes and hangs have cost as much time."""
-        is_class = CLASS_ADAPTER in self._probed.given.adapter.command
-        for run in self._runs(PASSING_STEPS_OF_A_CLASS if is_class else PASSING_STEPS):
+    def take_runs(self, steps: int) -> None:
+        """Take ``steps`` steps, but stop once crashes and hangs have cost `PASSING_STEPS`."""
+        for run in self._runs(steps):
             if run.violated is not None:
                 self._probed.spectra.pop()
             if self._probed.waste > PASSING_STEPS:
@@ -120,8 +120,11 @@ def run_spectra(setup: ForeignSetup, table: ProbeTable, run: ForeignReplay) -> R
         return RunSpectra(servers.spectra, file.read(1 << 20).decode(errors="replace"))
 
 
-def passing_spectra(setup: ForeignSetup, table: ProbeTable) -> list[StepSpectrum]:
+def passing_spectra(
+    setup: ForeignSetup, table: ProbeTable, *, is_brief: bool = False
+) -> list[StepSpectrum]:
     """Return the spectra of random steps that violate nothing. They are the same on each call."""
+    is_brief |= CLASS_ADAPTER in setup.adapter.command
     with _probed(setup, table) as servers:
-        _PassingSearch(servers).take_runs()
+        _PassingSearch(servers).take_runs(FEW_PASSING_STEPS if is_brief else PASSING_STEPS)
         return servers.spectra

@@ -158,7 +158,8 @@ class StepRepeater:
             history = (*shortest[step.node, step.before.fingerprint][0], step.history[-1])
             if history != step.history:
                 self._events = [(step.node, event) for event in history]
-                *_, reply = self._cluster.perform(step.node, history, from_start=True)
+                self._cluster.catch_up([step.node], {step.node: history[:-1]})
+                (reply,) = self._cluster.perform(step.node, history[-1:], from_start=False)
                 if changed := difference(step.result, step_in(reply, step.node, self._cluster)):
                     failed = self._cluster.failed(f"{_INCOMPLETE}. {step.when}: {changed}", reply)
                     raise self._inputs.not_repeated(failed, is_certain=False)

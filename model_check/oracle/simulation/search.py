@@ -18,6 +18,7 @@ from model_check.drive.guided.continuing import ContinuingSearch
 from model_check.drive.guided.extent import extent_of, greatest
 from model_check.drive.guided.large import Stratum
 from model_check.drive.run import Run
+from model_check.drive.situation_observer import SituationObserver
 from model_check.oracle.adapter.replies import InitOk
 from model_check.oracle.adapter.requests import SimulateRequest
 from model_check.oracle.adapter.simulation import ReturnedRun
@@ -172,14 +173,16 @@ class SimulationSearch(ContinuingSearch[ForeignMessage]):
         """Return a simulated run, taken again with all checks. A suspected stall gets a fault-free
         phase."""
         run, coverage = self._begin(servers).resume(), self.coverage
-        milestones = self._unreached_milestones(run)
+        milestones, situations = self._unreached_milestones(run), run.observer(SituationObserver)
         for move in replayed_moves(returned, run):
             self._before_each()
+            situation = situations.of_move(run, move)
             step = run.take(move)
             coverage.steps += 1
             if run.violated is not None and not self._goes_on_after(run):
                 break
             if step is not None:
+                self._note_step(step, situation)
                 self._note_milestones(milestones, step, len(run.moves))
         coverage.runs += 1
         coverage.undecided |= run.checker.rules.undecided
