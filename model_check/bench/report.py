@@ -11,6 +11,7 @@ from msgspec import Meta, field
 from model_check.bench.conform import OracleSpeed
 from model_check.bench.engines import Comparison, Measurement, Size
 from model_check.bench.histories import HistorySpeed
+from model_check.bench.libraries import QuickCheck
 from model_check.bench.on_ray import TimedSearch
 from model_check.bench.profile import ProfiledSearch
 from model_check.bench.real_bugs.measure import BugResult
@@ -48,6 +49,9 @@ class ConformBenchReport(MeasuredReport, frozen=True, kw_only=True):
     searches: SearchComparison | None = None
     """The result if libraries or commits were named. Only then `bugs` and `installations` are
     empty, and `budget` is in processor seconds."""
+    checks: Sequence[QuickCheck] = ()
+    """The result in place of `searches` if libraries were named with `--against`. These checks have
+    no budget."""
 
 
 class BugsBenchReport(MeasuredReport, frozen=True, kw_only=True):
@@ -59,6 +63,8 @@ class BugsBenchReport(MeasuredReport, frozen=True, kw_only=True):
     results: Sequence[BugResult]
     simulation: Sequence[SimulationSpeed] = ()
     """With `--project`: the speeds of the shipped adapter and of the project's adapter."""
+    against: Sequence[BugResult] = ()
+    """With `--against`: the other installation's result for each of the same bugs."""
 
 
 class TraceBenchReport(MeasuredReport, frozen=True, kw_only=True):

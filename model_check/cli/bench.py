@@ -3,35 +3,23 @@ measures."""
 
 from __future__ import annotations
 
-import shlex
-from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager, nullcontext
+from contextlib import nullcontext
 from pathlib import Path
-from tempfile import TemporaryDirectory
 
 import click
 
-from model_check.bench.conform import SLIPS, measure_oracles
 from model_check.bench.engines import SIZES, Size, compare_with_tlc, measure
 from model_check.bench.histories import measure_histories
-from model_check.bench.installations import THIS, BenchFailed
 from model_check.bench.on_ray import compare_with_threads
 from model_check.bench.profile import profile_engine
-from model_check.bench.real_bugs.corpus import select_bugs
-from model_check.bench.real_bugs.measure import measure_bugs
-from model_check.bench.real_bugs.project import OwnAdapter, compare_speeds
-from model_check.bench.real_bugs.text import corpus_table, results_table, speeds_table, totals_table
 from model_check.bench.report import (
     BenchReport,
-    BugsBenchReport,
-    ConformBenchReport,
     HistoryBenchReport,
     RayBenchReport,
     TraceBenchReport,
     WireBenchReport,
 )
 from model_check.bench.text import (
-    conform_table,
     engines_table,
     histories_table,
     profiles_table,
@@ -43,32 +31,21 @@ from model_check.bench.text import (
 from model_check.bench.tlc import TlcMissing, require_tlc
 from model_check.bench.traces import measure_traces
 from model_check.bench.wires import measure_wires
-from model_check.cli.bench_searches import bench_searches
+from model_check.cli.bench_conform import bugs_command, conform_command
 from model_check.cli.cluster.errors import complaining
-from model_check.cli.exit_codes import EXIT_INCONCLUSIVE
+from model_check.cli.options.bench import against_option, installations, measuring
 from model_check.cli.options.common import json_option
-from model_check.cli.options.usage import given, refuse
 from model_check.cli.options.values import POSITIVE
 from model_check.cli.output import (
     STARTING,
     live_progress,
-    live_status,
     prepare_explorer,
     require_writable,
-    usable,
     write_json,
 )
 from model_check.cli.subcommands import subcommand_follows
-from model_check.ladder.rungs import DEPTHS, Depth
-from model_check.libraries.catalogue import LibraryError
 from model_check.present.text.tables import show_table
 from raft_ref.entry.systems import require
-
-against_option = click.option(
-    "--against",
-    metavar="COMMAND",
-    help="Also measure another installation, such as old-venv/bin/raft-ref.",
-)
 
 
 @click.group("bench", invoke_without_command=True, subcommand_metavar="[COMMAND]")
@@ -168,160 +145,8 @@ def cluster_command(
     return 0
 
 
-@bench_command.command("conform")
-@click.argument("names", nargs=-1, metavar="[LIBRARY[@VERSION]|COMMIT]...")
-@against_option
-@click.option(
-    "--bugs",
-    type=click.IntRange(1, len(SLIPS)),
-    default=len(SLIPS),
-    help="Without names: the number of one-line bugs to try.",
-)
-@click.option(
-    "--seconds",
-    type=POSITIVE,
-    default=30.0,
-    help="The budget of each run of conform. With names, it is in processor time.",
-)
-@click.option(
-    "--seed",
-    "seeds",
-    type=click.IntRange(0),
-    multiple=True,
-    default=(0, 1, 2, 3, 4),
-    help="With names: a seed to measure on; may be given several times.",
-)
-@click.option(
-    "--subject",
-    metavar="ARGUMENTS",
-    multiple=True,
-    help="Also measure conform with these arguments, such as '--library raft-rs'. Give it a second "
-    "time if the other installation needs other ones.",
-)
-@json_option
-def conform_command(
-    *,
-    names: tuple[str, ...],
-    against: str | None,
-    bugs: int,
-    seconds: float,
-    seeds: tuple[int, ...],
-    subject: tuple[str, ...],
-    json_path: Path | None,
-) -> int:
-    """Measure how fast conform judges steps, and how soon it finds a bug.
-
-    It runs on the core behind its adapter, with the features of a library in production:
-    unchanged, and then with each of a few bugs of one line. Then check runs on the core in process.
-
-    With names as arguments, it times the random searches on a library's bugs instead, with and
-    without simulation in the adapter. LIBRARY@VERSION names the known findings of a release, COMMIT
-    a bug of bench bugs --list, and LIBRARY both kinds. Each release or commit takes a build, and up
-    to twice --seconds for each seed.
-
-    Exit codes: 0 measured; 2 usage, or it could not be measured; 4 interrupted, or an adapter
-    failed during a search.
-    """
-    require("adapters")
-    require_writable(json_path)
-    if names:
-        refuse(given("against", "bugs", "subject"), "does not apply to a library or a commit")
-        return bench_searches(names, sorted({*seeds}), seconds, json_path)
-    refuse(given("seeds"), "needs a library or a commit")
-    with _measuring() as on_progress:
-        commands = _installations(against)
-        subjects = _subjects(subject, len(commands))
-        speeds = measure_oracles(commands, SLIPS[:bugs], seconds, on_progress, subjects)
-    functions = [slip.function for slip in SLIPS[:bugs]]
-    report = ConformBenchReport(budget=seconds, bugs=functions, installations=speeds)
-    if write_json(report, json_path):
-        show_table(conform_table(speeds))
-    return 0
-
-
-def _subjects(texts: Sequence[str], count: int) -> list[list[str]]:
-    """The arguments for each of ``count`` installations."""
-    try:
-        subjects = [*map(shlex.split, texts)]
-    except ValueError as error:
-        raise click.BadParameter(str(error), param_hint="--subject") from None
-    if len(subjects) > count or not all(subjects):
-        raise click.BadParameter(
-            "give arguments of conform, at most once for each installation", param_hint="--subject"
-        )
-    return (subjects * count)[:count]
-
-
-@bench_command.command("bugs")
-@click.argument("names", nargs=-1, metavar="[LIBRARY|COMMIT]...")
-@click.option("--list", "only_lists", is_flag=True, help="List the bugs, and check nothing.")
-@click.option(
-    "--depth", type=click.Choice(DEPTHS), default="quick", help="The depth of each check."
-)
-@click.option("--seed", type=click.IntRange(0), default=0, help="The seed of each check.")
-@click.option(
-    "--keep",
-    type=click.Path(file_okay=False, path_type=Path),
-    help="Keep the edited sources, the reports and the runs in this new directory.",
-)
-@click.option("--workers", type=click.IntRange(1), help="The processes of each check.")
-@click.option(
-    "--project",
-    type=click.Path(exists=True, file_okay=False, path_type=Path),
-    help="Use the raft-ref.toml and the adapter in this directory, and compare the adapter's speed "
-    "with the shipped adapter's.",
-)
-@json_option
-def bugs_command(
-    *,
-    names: tuple[str, ...],
-    only_lists: bool,
-    depth: Depth,
-    seed: int,
-    keep: Path | None,
-    workers: int | None,
-    project: Path | None = None,
-    json_path: Path | None,
-) -> int:
-    """Measure how many of the libraries' real bugs conform finds.
-
-    Each bug is an upstream fix that is undone in a copy of a release. It is found if conform fails
-    --against that release. Each bug takes a build, and a check up to its first new finding; name
-    libraries or commits to try only some.
-
-    Exit codes: 0 measured; 2 usage; 4 a check was inconclusive, or a build failed.
-    """
-    try:
-        bugs, own = select_bugs(names), OwnAdapter(project) if project else None
-    except LibraryError as error:
-        raise click.ClickException(str(error)) from None
-    if only_lists:
-        refuse(
-            given("depth", "seed", "keep", "workers", "project", "json_path"),
-            "does not apply to --list",
-        )
-        show_table(corpus_table(bugs))
-        return 0
-    require("adapters")
-    require_writable(json_path)
-    if own and len({library for library, _ in bugs}) > 1:
-        raise click.UsageError("an adapter fits one library: with --project, name that library")
-    if keep is not None and keep.exists():  # its old reports would count
-        raise click.BadParameter(f"{keep} exists: name a new directory", param_hint="--keep")
-    with TemporaryDirectory() as temporary, _measuring() as on_progress:
-        work, options = keep or Path(temporary), [f"--depth={depth}", f"--seed={seed}"]
-        options += [f"--workers={workers}"] if workers else []
-        with usable(work):
-            speeds = compare_speeds(own, bugs, work) if own else []
-            results = list(measure_bugs(bugs, options, work, on_progress, own))
-    report = BugsBenchReport(depth=depth, seed=seed, results=results, simulation=speeds)
-    if write_json(report, json_path):
-        show_table(results_table(results))
-        show_table(totals_table(results))
-        if speeds:
-            show_table(speeds_table(speeds))
-    is_decided = all(result.outcome in ("found", "missed") for result in results)
-    return 0 if is_decided else EXIT_INCONCLUSIVE
+bench_command.add_command(conform_command)
+bench_command.add_command(bugs_command)
 
 
 @bench_command.command("trace")
@@ -339,8 +164,8 @@ def traces_command(*, against: str | None, lines: int, json_path: Path | None) -
     Exit codes: 0 measured; 2 usage, or it could not be measured.
     """
     require_writable(json_path)
-    with _measuring() as on_progress:
-        speeds = list(measure_traces(_installations(against), lines, on_progress))
+    with measuring() as on_progress:
+        speeds = list(measure_traces(installations(against), lines, on_progress))
     if write_json(TraceBenchReport(traces=speeds), json_path):
         show_table(traces_table(speeds))
     return 0
@@ -362,8 +187,8 @@ def wires_command(*, against: str | None, lines: int, json_path: Path | None) ->
     Exit codes: 0 measured; 2 usage, or it could not be measured.
     """
     require_writable(json_path)
-    with _measuring() as on_progress:
-        speeds = list(measure_wires(_installations(against), lines, on_progress))
+    with measuring() as on_progress:
+        speeds = list(measure_wires(installations(against), lines, on_progress))
     if write_json(WireBenchReport(wires=speeds), json_path):
         show_table(wires_table(speeds))
     return 0
@@ -390,8 +215,8 @@ def linearizable_command(
     Exit codes: 0 measured; 2 usage, or it could not be measured.
     """
     require_writable(json_path)
-    commands = _installations(against)
-    with _measuring() as on_progress:
+    commands = installations(against)
+    with measuring() as on_progress:
         speeds = measure_histories(commands, operations, seconds, on_progress)
     if write_json(HistoryBenchReport(installations=commands, histories=speeds), json_path):
         show_table(histories_table(speeds))
@@ -422,24 +247,6 @@ def ray_command(*, size: Size, json_path: Path | None) -> int:
     if write_json(RayBenchReport(searches=searches), json_path):
         show_table(ray_table(searches))
     return 0
-
-
-def _installations(against: str | None) -> list[Sequence[str]]:
-    """The command of this installation, and that of ``--against`` if it was given."""
-    try:
-        return [THIS, *filter(None, [shlex.split(against or "")])]
-    except ValueError as error:
-        raise click.BadParameter(str(error), param_hint="--against") from None
-
-
-@contextmanager
-def _measuring() -> Iterator[Callable[[str], None]]:
-    """Show what is being measured, and report an installation that fails."""
-    try:
-        with live_status(STARTING) as on_progress:
-            yield on_progress
-    except BenchFailed as failed:
-        raise click.ClickException(str(failed)) from None
 
 
 def _require_tlc() -> None:

@@ -7,6 +7,7 @@ import re
 from itertools import pairwise
 from pathlib import Path
 
+import msgspec
 import pytest
 
 from model_check.bench.installations import TimedProcess
@@ -166,3 +167,26 @@ def test_a_project_needs_its_file_and_one_library(tmp_path, capsys):
     (tmp_path / "raft-ref.toml").write_text('[conform]\nadapter = "true"')
     assert run(["bench", "bugs", "--project", str(tmp_path)]) == 2
     assert "name that library" in capsys.readouterr().err
+
+
+@pytest.mark.usefixtures("reports")
+def test_only_bugs_that_both_installations_find_are_timed(monkeypatch, capsys):
+    conform = measure.timed
+
+    def timed(words):
+        if words[0] != "old":
+            return conform(words)
+        ((library, bug),) = select_bugs([words[3]])
+        outcome, seconds = ("found", 28) if bug.is_grave else ("missed", 200)
+        result = measure.BugResult(
+            library=library, bug=bug, outcome=outcome, details=[], processor_seconds=seconds
+        )
+        return TimedProcess(0, msgspec.json.encode({"results": [result]}), "", 999, 999)
+
+    monkeypatch.setattr(measure, "timed", timed)
+    assert run(["bench", "bugs", GRAVE, MINOR, "--against=old"]) == 0
+    words = re.sub(r"[^\w.]+", " ", capsys.readouterr().out)
+    assert "grave 1 1 7.0 28.0 0.25 all 2 1 7.0 28.0 0.25" in words
+    monkeypatch.setattr(measure, "timed", lambda _: TimedProcess(2, b"", "no such command", 1, 1))
+    assert run(["bench", "bugs", GRAVE, "--against=old"]) == 2
+    assert "no such command" in capsys.readouterr().err

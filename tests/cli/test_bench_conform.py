@@ -17,8 +17,8 @@ from model_check.bench import conform
 from model_check.bench.adapter import for_any_release
 from model_check.bench.conform import SLIPS, OracleSpeed
 from model_check.bench.installations import timed
-from model_check.cli import bench
 from model_check.cli.main import run
+from model_check.cli.options import bench
 from model_check.oracle.adapter.core import CoreHost
 from model_check.raft.own_core import mutant_named
 from spec import formats

@@ -10,8 +10,8 @@ import pytest
 from jsonschema import Draft202012Validator
 
 from model_check.bench.histories import SHAPES, served
-from model_check.cli import bench
 from model_check.cli.main import run
+from model_check.cli.options import bench
 from model_check.linearizability.stores.check import OrderedLines, RefutedLines, check_lines
 from spec import formats
 from tests.support.recorded_histories import decoded

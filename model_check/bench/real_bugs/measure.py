@@ -13,6 +13,8 @@ from functools import partial
 from pathlib import Path
 from typing import Any, Literal, TypeAlias
 
+import msgspec
+
 from model_check.bench.installations import THIS, BenchFailed, timed
 from model_check.bench.real_bugs.corpus import RealBug, files_with_bug
 from model_check.bench.real_bugs.project import OwnAdapter
@@ -66,6 +68,22 @@ def measure_bugs(
         except (LibraryError, BenchFailed) as error:
             outcome: BugOutcome = "not built" if isinstance(error, LibraryError) else "inconclusive"
             yield BugResult(library=library, bug=bug, outcome=outcome, details=[str(error)])
+
+
+def measured_by(command: Sequence[str], bug: RealBug, options: Sequence[str]) -> BugResult:
+    """Return the result of ``bug`` in the ``bench bugs`` of another installation.
+
+    Raises:
+        BenchFailed: if it gives no such result.
+    """
+    done = timed([*command, "bench", "bugs", bug.commit, *options, "--json=-"])
+    try:
+        return msgspec.convert(json.loads(done.output)["results"][0], BugResult)
+    except (ValueError, LookupError, TypeError, msgspec.ValidationError):
+        raise BenchFailed(
+            f"{' '.join(command)} gave no result for {bug.commit} (exit code {done.exit_code}: "
+            f"{done.complaint}); give the raft-ref program of release 0.5.0 or later"
+        ) from None
 
 
 def _check_bug(

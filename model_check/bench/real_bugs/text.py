@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Sequence
+from statistics import median
 from typing import get_args
 
 from rich.table import Table
@@ -48,6 +49,21 @@ def totals_table(results: Sequence[BugResult]) -> Table:
         located = [result.is_located for result in group if result.is_located is not None]
         cells = (str(counts[outcome]) for outcome in outcomes)
         table.add_row(name, str(len(group)), *cells, f"{sum(located)} of {len(located)}")
+    return table
+
+
+def comparison_table(results: Sequence[BugResult], others: Sequence[BugResult]) -> Table:
+    """Return a table that compares two installations. The times are the median processor seconds
+    for the bugs that both have found."""
+    table = Table("bugs", "found", "by the other", "median seconds", "the other's", "ratio")
+    pairs = [*zip(results, others, strict=True)]
+    grave = [pair for pair in pairs if pair[0].bug.is_grave]
+    for name, group in (("grave", grave), ("all", pairs)):
+        cells = [str(sum(pair[side].outcome == "found" for pair in group)) for side in (0, 1)]
+        if both := [pair for pair in group if pair[0].outcome == pair[1].outcome == "found"]:
+            own, other = (median(pair[side].processor_seconds for pair in both) for side in (0, 1))
+            cells += f"{own:.1f}", f"{other:.1f}", f"{own / other:.2f}" if other else ""
+        table.add_row(name, *cells)
     return table
 
 

@@ -1,0 +1,82 @@
+"""Times a whole ``conform --depth quick`` of a library, beside another installation of raft-ref."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor, wait
+from contextlib import suppress
+from itertools import product
+
+import psutil
+from rich.table import Table
+
+from model_check.bench.installations import BenchFailed, timed
+from model_check.present.json.report import Duration, ReportPart
+
+POLL = 0.5
+"""The seconds between two measurements of the memory."""
+
+
+class QuickCheck(ReportPart, frozen=True, kw_only=True):
+    """The cost of checking one library on one seed: for this installation, then for the other."""
+
+    library: str
+    seed: int
+    processor_seconds: Sequence[Duration]
+    """The time of all processes, without builds."""
+    memory_bytes: Sequence[int]
+    """The peak of the resident memory of all processes together."""
+
+
+def measure_libraries(
+    commands: Sequence[Sequence[str]],
+    libraries: Sequence[str],
+    seeds: Sequence[int],
+    on_progress: Callable[[str], None],
+) -> Iterator[QuickCheck]:
+    """Yield the cost of each library and seed. The installations take turns, so that a change in
+    the machine's speed affects all alike.
+
+    Raises:
+        BenchFailed: if a check ends without a verdict.
+    """
+    for library, seed in product(libraries, seeds):
+        on_progress(f"{library}, seed {seed}")
+        options = "conform", f"--library={library}", "--depth=quick", f"--seed={seed}"
+        seconds, memory = zip(*(_cost([*command, *options]) for command in commands), strict=True)
+        yield QuickCheck(library=library, seed=seed, processor_seconds=seconds, memory_bytes=memory)
+
+
+def _cost(words: Sequence[str]) -> tuple[float, int]:
+    """Return the processor seconds and the peak memory of a check."""
+    timed([*words, "--budget=0.1s"])  # only builds: a budget does not end a build
+    with ThreadPoolExecutor(1) as pool:
+        check, peak = pool.submit(timed, words), 0
+        while not wait([check], POLL).done:
+            peak = max(peak, _memory_of_children())
+    done = check.result()
+    # An uncaught exception has the exit code of a finding, but prints no answer.
+    if done.exit_code not in (0, 1) or not done.output:
+        raise BenchFailed(
+            f"{' '.join(words)} gave no verdict (exit code {done.exit_code}: {done.complaint}); "
+            "run it alone to see why"
+        )
+    return round(done.processor_seconds, 1), peak
+
+
+def _memory_of_children() -> int:
+    total = 0
+    for child in psutil.Process().children(recursive=True):
+        with suppress(psutil.NoSuchProcess):
+            total += child.memory_info().rss
+    return total
+
+
+def checks_table(checks: Sequence[QuickCheck]) -> Table:
+    """Return a table of the checks, with the ratio of this installation's time to the other's."""
+    table = Table("library", "seed", "processor seconds", "the other's", "ratio", "memory")
+    for check in checks:
+        own, other = check.processor_seconds
+        times = f"{own:.0f}", f"{other:.0f}", f"{own / other:.2f}" if other else ""
+        table.add_row(check.library, str(check.seed), *times, f"{check.memory_bytes[0] >> 20} MiB")
+    return table

@@ -1,0 +1,35 @@
+"""The plan for a shipped library, and the order of a check that stops at its first finding."""
+
+from model_check.ladder.features import ALL_FEATURES
+from model_check.ladder.plan import for_library, ladder, likeliest_first, with_servers
+
+
+def usual(depth, *, simulates=True):
+    return ladder("adapter", depth, ALL_FEATURES, simulates=simulates)
+
+
+def test_quick_keeps_every_search_and_claims_no_detection_for_the_shortened():
+    for whole, rung in zip(usual("quick"), for_library(usual("quick"), "quick", 0.25), strict=True):
+        assert (rung.seed_from(1), rung.bounds) == (whole.seed_from(1), whole.bounds)
+        assert rung.simulation_seconds == whole.simulation_seconds / 4
+        assert rung.is_exploration == whole.is_exploration
+        if rung.plan or rung.strata or rung.has_lasting_faults:
+            assert rung == whole
+        elif not rung.simulation_seconds:
+            assert rung.is_resized
+
+
+def test_greater_depths_lose_only_explorations_that_cannot_finish():
+    assert for_library(usual("standard"), "standard", 0.25) == usual("standard")
+    deep = for_library(usual("deep"), "deep", 0.25)
+    dropped = [rung for rung in usual("deep") if rung not in deep]
+    assert dropped
+    assert all(it.is_exploration and it.depth == "deep" and it.bounds.servers > 1 for it in dropped)
+
+
+def test_stopping_early_moves_one_simulation_to_the_front():
+    first, *others = likeliest_first(usual("standard"))
+    assert (first.bounds.servers, first.simulation_seconds > 0) == (3, True)
+    assert others == [rung for rung in usual("standard") if rung != first]
+    for plan in usual("quick", simulates=False), with_servers(usual("quick"), 2), ():
+        assert likeliest_first(plan) == plan
