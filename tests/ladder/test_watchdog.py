@@ -1,5 +1,6 @@
 """A step of a user's core that never returns ends the command, which names the loop."""
 
+import gc
 import signal
 import time
 
@@ -24,6 +25,9 @@ def helper():
 @pytest.fixture(autouse=True)
 def _short_limit(monkeypatch):
     monkeypatch.setattr(watchdog, "STEP_SECONDS", 0.1)
+    gc.disable()  # one collection may take longer
+    yield
+    gc.enable()
 
 
 @pytest.mark.parametrize("options", [["--workers", "1"], ["--engine", "reference"]])

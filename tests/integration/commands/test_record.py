@@ -16,7 +16,7 @@ import pytest
 from model_check.cli.main import run
 from model_check.wiretap.files import check_wire_file
 from raft_ref.cluster.io.local_cluster import HOST, free_ports, wait_for
-from tests.support.etcd_cluster import FIRST, RecordedEtcd
+from tests.support.etcd_cluster import FIRST, FLAGS, RecordedEtcd
 from tests.support.etcd_runs import lose_writes
 
 needs_etcd = pytest.mark.skipif(shutil.which("etcd") is None, reason="etcd is not installed")
@@ -100,13 +100,16 @@ def recorded_as_running(wire):
 
 
 @pytest.fixture
-def cluster(tmp_path, wire):
+def cluster(tmp_path, wire, monkeypatch):
     """Its kills wait for the proxy, which would miss a quick restart."""
 
     def kill(*names):
         RecordedEtcd.kill(cluster, *names)
         wait_for(lambda: recorded_as_running(wire).isdisjoint(names), "the record of a kill", 60)
 
+    # With short timeouts, a proxy that gets little processor time causes endless elections.
+    timing = "--heartbeat-interval=200", "--election-timeout=2000"
+    monkeypatch.setattr("tests.support.etcd_cluster.FLAGS", (*FLAGS, *timing))
     with RecordedEtcd(["etcd"], tmp_path) as cluster:
         cluster.record(wire)
         cluster.start(*FIRST)
