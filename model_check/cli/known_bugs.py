@@ -18,6 +18,7 @@ from collections.abc import Callable, Collection, Sequence
 from contextlib import closing
 from dataclasses import replace
 from functools import partial
+from statistics import mode
 from typing import TypeAlias
 
 import click
@@ -150,22 +151,30 @@ class BugNames:
         checked = self._checked
         if not isinstance(checked, ProjectAdapter):
             return library_command(LibraryChoice(name=checked.name, version=version))
-        with building(version):
-            base = choose_project_base(version, checked.project)
-            return built_base(base, partial(answers_init, checked), tell, "known").command
+        return _built_revision(checked, version)
+
+
+def _built_revision(checked: ProjectAdapter, revision: str) -> tuple[str, ...]:
+    with building(revision):
+        base = choose_project_base(revision, checked.project)
+        return built_base(base, partial(answers_init, checked), tell, "known").command
 
 
 def bugs_to_pass_over(
     setup: ForeignSetup, options: LadderOptions, *, uses_stored_runs: bool
 ) -> BugsOfRelease | None:
-    """Return the known bugs on which a quick check of a library spends less time; None if the exit
-    code depends on their consequences. For a checkout, this builds the newest tested release."""
-    checked = choice_of(setup.adapter)
-    if checked is None or setup.base or (options.depth, options.fail_on) != ("quick", "any"):
+    """Return the known bugs on which a quick check spends less time; None if the exit code depends
+    on their consequences. For a checkout, this builds the newest tested release."""
+    if setup.base or (options.depth, options.fail_on) != ("quick", "any"):
+        return None
+    may_need_no_release = options.stop_at_first or bool(setup.baseline)
+    if isinstance(setup.adapter, ProjectAdapter):
+        return None if may_need_no_release else _bugs_of_project(setup.adapter, uses_stored_runs)
+    if (checked := choice_of(setup.adapter)) is None:
         return None
     library, version, release = checked.library, checked.version, tuple[str, ...]()
     if version not in library.versions:
-        if options.stop_at_first or setup.baseline:  # the release may not be needed at all
+        if may_need_no_release:
             return None
         version = library.versions[0]
         try:
@@ -174,6 +183,20 @@ def bugs_to_pass_over(
             return None
     bugs = [bug for bug in known_bugs_of(library) if version in bug.versions]
     return BugsOfRelease(library, bugs, release, uses_stored_runs)
+
+
+def _bugs_of_project(checked: ProjectAdapter, uses_stored_runs: bool) -> BugsOfRelease | None:
+    """Return the known bugs whose harm is on record, in the revision that has most of them."""
+    recorded = [bug for bug in known_bugs_of(checked.project) if bug.harm and bug.versions]
+    if not recorded:
+        return None
+    revision = mode(version for bug in recorded for version in bug.versions)
+    try:
+        release = _built_revision(checked, revision)
+    except click.ClickException:  # `with_names` warns of that
+        return None
+    bugs = [bug for bug in recorded if revision in bug.versions]
+    return BugsOfRelease(checked.project, bugs, release, uses_stored_runs)
 
 
 def with_names(

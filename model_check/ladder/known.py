@@ -9,7 +9,7 @@ release shows it in the same run, or in a variation of it.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from contextlib import closing, suppress
 from dataclasses import dataclass, field, replace
 from typing import Any
@@ -31,6 +31,7 @@ from model_check.libraries.known_bugs import (
     shipped_schedules,
     without_consequences,
 )
+from model_check.libraries.projects.file import Project
 from model_check.oracle.adapter.observed import settings_of
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.settings import BASE, options_for
@@ -38,7 +39,7 @@ from model_check.oracle.foreign.finding import Finding
 from model_check.oracle.guided.adapter import AdapterServers
 from model_check.oracle.guided.against import comparison_with
 from model_check.oracle.schedules.interpreter import play_once
-from model_check.oracle.schedules.parser import parse_text_schedule
+from model_check.oracle.schedules.parser import ScheduleError, parse_text_schedule
 from model_check.oracle.schedules.steps import TextSchedule
 from model_check.oracle.wire.messages import ForeignMessage
 from model_check.raft.bounds import Bounds
@@ -57,9 +58,9 @@ def signatures_to_explain(
 
 @dataclass
 class BugsOfRelease(KnownBugs):
-    """The ``bugs`` of one release of a ``library``."""
+    """The ``bugs`` of one release of a ``library``, or of one revision of a project."""
 
-    library: Library
+    library: Library | Project
     bugs: Sequence[KnownBug]
     release: tuple[str, ...] = ()
     """The command of that release's adapter; empty if the release itself is checked."""
@@ -116,19 +117,16 @@ class BugsOfRelease(KnownBugs):
     ) -> RungFinding[Finding] | None:
         """Return the first finding in the stored runs of ``bug`` that has the violation and key of
         ``found``, with which the run ``like`` ends."""
-        for name, schedule in self._schedules(bug):
-            with suppress(AdapterFailed):  # a checkout need not support the schedule's settings
+        paths = shipped_schedules(self.library)
+        for name in filter(paths.__contains__, (bug.name, *bug.more_schedules)):
+            # If a schedule is damaged, or no longer fits a checkout, the found run is shown.
+            with suppress(AdapterFailed, ScheduleError, OSError, UnicodeError):
+                schedule = parse_text_schedule(paths[name].read_text(encoding="utf-8-sig"))
                 if finding := _finding_in(schedule, like, subject, deadline):
                     (own, *_) = subject.with_signatures(finding).signatures.of_finding
                     if (own.violates, own.key) == (found.violates, found.key):
                         return replace(finding, stored_run=name)
         return None
-
-    def _schedules(self, bug: KnownBug) -> Iterator[tuple[str, TextSchedule]]:
-        paths = shipped_schedules(self.library)
-        for name in (bug.name, *bug.more_schedules):
-            if name in paths:
-                yield name, parse_text_schedule(paths[name].read_text(encoding="utf-8"))
 
 
 def _last_signature(run: Run[ForeignMessage]) -> Signature | None:

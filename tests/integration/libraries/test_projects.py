@@ -34,7 +34,7 @@ def _small_plan(repository, monkeypatch):
         "model_check.ladder.subject.Subject.plan", lambda *_: [guided("adapter", 400)]
     )
     monkeypatch.setattr("model_check.ladder.execution.missed_situations", lambda *_: ())
-    monkeypatch.setattr("model_check.ladder.costs.STEPS", {"standard": 20})
+    monkeypatch.setattr("model_check.ladder.costs.STEPS", {"quick": 20, "standard": 20})
     monkeypatch.setattr(nearby, "MOST_TRIES", 12)
     monkeypatch.setenv("RAFT_REF_VERBOSE", "0")
 
@@ -72,3 +72,17 @@ def test_a_known_bug_is_confirmed_on_its_revision(raft_ref, is_confirmed):
     code, output = raft_ref("conform", "--stop-at-first")
     assert (code, "known bug amnesia" in output) == (1, True), output
     assert ("unconfirmed" not in output) == is_confirmed
+
+
+@pytest.mark.parametrize(
+    ("revision", "harm", "is_skipped"),
+    [(FORGETFUL, "votes twice", True), (FORGETFUL, "", False), (TOY, "votes twice", False)],
+    ids=["confirmed", "nothing on record", "new"],
+)
+def test_quick_shows_the_recorded_harm_of_a_confirmed_bug(raft_ref, revision, harm, is_skipped):
+    commit({"adapter.py": revision} | project_file(**KEYS))
+    git("tag", "v1")
+    write({"adapter.py": FORGETFUL, "known.toml": f'{KNOWN}harm = "{harm}"\n'})
+    write(project_file(**KEYS, known_bugs="known.toml") | {"amnesia.txt": "a damaged schedule"})
+    code, output = raft_ref("conform", "--depth=quick", "--verbose")
+    assert (code, "on record" in output) == (1, is_skipped), output
