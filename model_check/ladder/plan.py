@@ -217,8 +217,10 @@ def for_library(rungs: Sequence[Rung], depth: Depth, quick_share: float) -> tupl
 
     def reduced(rung: Rung) -> Rung:
         if rung.simulation_seconds:
+            # Runs of many servers are long, and so the costliest to replay and to shorten.
+            share = quick_share / 2 if rung.bounds.servers > 3 else quick_share
             # Most new kinds of steps come early, so the replays shrink less.
-            seconds, steps = rung.simulation_seconds * quick_share, rung.steps * sqrt(quick_share)
+            seconds, steps = rung.simulation_seconds * share, rung.steps * sqrt(share)
             return replace(rung, simulation_seconds=seconds, steps=ceil(steps))
         if is_plain_guided(rung):
             return replace(rung, steps=ceil(rung.steps * _GUIDED_SHARE), is_resized=True)

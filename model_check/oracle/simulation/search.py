@@ -91,7 +91,7 @@ def _share(surprise: float, progress: float) -> float:
     steps is spent. Frequent old bugs must leave steps for a new bug.
     """
     if surprise > SUSPECT:
-        return inf if surprise == TRACED else 5
+        return inf if surprise == TRACED else 10
     return 2 if surprise > VERY_SURPRISING else progress**2
 
 
