@@ -10,7 +10,7 @@ import click
 import pytest
 
 from model_check.cli import against as command
-from model_check.drive.against import comparison
+from model_check.drive.against import similar
 from model_check.drive.run import Run
 from model_check.drive.stabilize import stabilize
 from model_check.kernel.deadline import Deadline
@@ -52,9 +52,9 @@ def subject_of(tmp_path, monkeypatch):
         tested.failure = None
         return ForeignSubject(replace(setup, base=base), servers.reader.init, tested, None)
 
-    monkeypatch.setattr(comparison, "NEARBY_STEPS", 1)
-    monkeypatch.setattr(comparison, "FIRST_STEPS", 1)
-    monkeypatch.setattr(comparison, "shortened_within", lambda run, _: (run, False))
+    monkeypatch.setattr(similar, "NEARBY_STEPS", 1)
+    monkeypatch.setattr(similar, "FIRST_STEPS", 1)
+    monkeypatch.setattr(similar, "shortened_within", lambda run, _: (run, False))
     with ExitStack() as stack:
         yield subject
 
