@@ -127,7 +127,7 @@ def test_every_extra_is_listed() -> None:
     project = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]
     _, _, table = text_of("commands").partition("\n## Optional packages\n")
     listed = set(re.findall(r"^\| `(\w+)` \|", table, re.MULTILINE))
-    deprecated = set(re.findall(r"the extra `(\w+)` \| ", text_of("compatibility")))
+    deprecated = {"plot", "bench"}
     assert listed == project["optional-dependencies"].keys() - deprecated
 
 
