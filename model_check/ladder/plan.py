@@ -26,7 +26,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from functools import cache
-from math import ceil, sqrt
+from math import ceil
 from typing import get_args
 
 from model_check.ladder.detection import matrix
@@ -218,10 +218,7 @@ def for_library(rungs: Sequence[Rung], depth: Depth, quick_share: float) -> tupl
     def reduced(rung: Rung) -> Rung:
         if rung.simulation_seconds:
             # Runs of many servers are long, and so the costliest to replay and to shorten.
-            share = quick_share / 2 if rung.bounds.servers > 3 else quick_share
-            # Most new kinds of steps come early, so the replays shrink less.
-            seconds, steps = rung.simulation_seconds * share, rung.steps * sqrt(share)
-            return replace(rung, simulation_seconds=seconds, steps=ceil(steps))
+            return rung.simulating(quick_share / 2 if rung.bounds.servers > 3 else quick_share)
         if is_plain_guided(rung):
             return replace(rung, steps=ceil(rung.steps * _GUIDED_SHARE), is_resized=True)
         return rung

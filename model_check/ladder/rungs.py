@@ -7,7 +7,8 @@ A rung plays prepared schedules (if it has a ``plan``), takes coverage-guided ra
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from math import ceil, sqrt
 from typing import TYPE_CHECKING, Literal, TypeAlias, get_args
 
 from model_check.drive.guided.large import Stratum
@@ -81,6 +82,12 @@ class Rung:
     def simulates_quorums(self) -> bool:
         """Whether it simulates a cluster in which a majority can act without some server."""
         return bool(self.simulation_seconds) and self.bounds.servers > 2
+
+    def simulating(self, share: float) -> Rung:
+        """Return this simulation with a ``share`` of its steps. The replays shrink less, since most
+        new kinds of steps come early."""
+        seconds, steps = self.simulation_seconds * share, ceil(self.steps * sqrt(share))
+        return replace(self, simulation_seconds=seconds, steps=steps)
 
     def seed_from(self, seed: int) -> str:
         """Return the seed of its random runs in a check with this ``seed``."""

@@ -51,6 +51,9 @@ from spec.monitor.run import MonitoredStep, rule_violations
 
 NONDETERMINISM = "nondeterminism"
 """The reason why a check has ended early, as in "stopped by ..."."""
+SHARE_AFTER_HARMLESS = 0.25
+"""The share of a simulation in which ``stop_at_first`` looks for a worse finding, after a finding
+that risks no data. The check then ends, so no pass rests on the shorter search."""
 
 
 class ObservedRun(NamedTuple):
@@ -317,7 +320,7 @@ class Subject(ABC, Generic[CounterexampleT]):
         A search that ends at a finding is `run` again with that finding ignored, so that it hides
         no other. An interrupt or the deadline gives an incomplete result.
         """
-        started = time.monotonic()
+        started, planned = time.monotonic(), rung
         last: RungResult[CounterexampleT] = RungResult(rung=rung)
         findings: list[RungFinding[CounterexampleT]] = []
         try:
@@ -339,6 +342,8 @@ class Subject(ABC, Generic[CounterexampleT]):
                     if is_found or last.has_gone_on or not new:
                         break
                     deadline.check()
+                    if stop_at_first and rung.simulates_quorums and not all(map(self.accepts, new)):
+                        rung = planned.simulating(SHARE_AFTER_HARMLESS)
                 if not rung.steps:
                     findings = [self.shortest(finding, deadline) for finding in findings]
         except KeyboardInterrupt as interrupt:
