@@ -26,6 +26,7 @@ from model_check.findings.settings import SettingValue
 from model_check.findings.signature import Signature
 from model_check.kernel.monitor import TOTALITY
 from raft_ref import ClientRequest
+from spec.monitor.run import MonitoredStep
 
 MOST_VALUES = 16
 """The number of values that are tried for one setting."""
@@ -52,7 +53,7 @@ class _CrashReplay(TolerantReplay):
 
     def take(self, position: int, move: RunMove[Any] | None) -> list[Signature]:
         run, further = self.run, self._further if position == self._last_command else 0
-        run.steps = steps = []
+        run.steps = steps = list[MonitoredStep]()
         node = self.occurrence.moves[position].node
         found = super().take(position, None if further < 0 else move)
         for _ in range(further):
