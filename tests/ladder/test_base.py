@@ -168,3 +168,11 @@ def test_an_interrupt_while_the_servers_are_closed_loses_no_finding(subject_of, 
     result = subject.complete(rung, frozenset(), Deadline(), stop_at_first=False)
     assert [finding.names for finding in result.findings] == [("Totality",)]
     assert result.incomplete.startswith("stopped by")
+
+
+def test_played_runs_end_at_the_first_new_violation(subject_of):
+    subject, rung = subject_of([], [FORGETS]), rung_named("adapter", "known-runs")
+    result = subject.complete(rung, frozenset(), Deadline(), stop_at_first=True)
+    assert result.incomplete == "stopped at the first finding"
+    assert "RESTART-VOTE" in result.violated
+    assert "ElectionSafety" not in result.violated

@@ -1,7 +1,13 @@
 """The plan for a shipped library, and the order of a check that stops at its first finding."""
 
+import pytest
+
+from model_check.kernel.deadline import Deadline
+from model_check.ladder.execution import run_plan
 from model_check.ladder.features import ALL_FEATURES
 from model_check.ladder.plan import for_library, ladder, likeliest_first, with_servers
+from model_check.ladder.results import RungFinding
+from tests.ladder.test_ladder import Prepared
 
 
 def usual(depth, *, simulates=True):
@@ -35,3 +41,11 @@ def test_stopping_early_moves_one_simulation_to_the_front():
     assert others == [rung for rung in usual("standard") if rung != first]
     for plan in usual("quick", simulates=False), with_servers(usual("quick"), 2), ():
         assert likeliest_first(plan) == plan
+
+
+@pytest.mark.parametrize("is_old", [False, True])
+def test_only_a_new_finding_shortens_the_simulation(is_old):
+    subject = Prepared({"findings": (RungFinding(("REJOIN",), 4, "", is_old=is_old),)})
+    rungs = likeliest_first(usual("quick"))[:2]
+    first, *later = run_plan(subject, rungs, Deadline(), stop_at_first=True).results
+    assert (first.rung == rungs[0], bool(later), not first.findings) == (is_old,) * 3

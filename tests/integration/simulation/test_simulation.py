@@ -256,6 +256,12 @@ def test_a_rare_fault_is_a_finding_with_a_saved_run(conform, faulty, fault, viol
     assert run(["conform", "replay", "run.txt", option, "--", str(faulty)]) == 1
 
 
+def test_replayed_steps_count_as_coverage(faulty):
+    coverage = searched(setup_of(faulty)).coverage
+    assert 0 < coverage.situations.total() <= coverage.steps
+    assert "ElectionTimeout" in {kind.__name__ for kind in coverage.effective}
+
+
 def test_suspect_runs_that_were_not_replayed_prevent_a_pass(conform, monkeypatch):
     monkeypatch.setattr("model_check.oracle.simulation.search.SUSPECT", 0)
     code, _, report = conform(plan=[replace(RUNG, steps=1)])
