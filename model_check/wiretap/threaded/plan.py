@@ -43,6 +43,8 @@ RUNS = {"quick": 500, "standard": 4_000, "deep": 40_000}
 """The number of runs, by the value of ``--depth``."""
 REDUCING_RUNS = 100, 50, 25, 6
 """The most runs for reducing the settings of the first cause, the second, and so on."""
+REDUCING_RUNS_IF_KNOWN = 2
+"""The same at ``quick`` for a known bug, unless it is the first cause, which is shown in full."""
 DIRECTED = 1 << 62
 """The seeds above this one give *directed* runs, each of which aims at one kind of fault."""
 _DIRECTED_ONE_IN = 3
@@ -256,8 +258,11 @@ def _reduce_settings(
         return any(accepts(bug, found, plan.unusual) for bug in plan.known)
 
     limits = chain(REDUCING_RUNS, repeat(REDUCING_RUNS[-1]))
-    for place in sorted(range(len(causes)), key=is_known):
-        for simpler in simpler_examples(causes[place], plan.options, make_run, next(limits)):
+    for rank, place in enumerate(sorted(range(len(causes)), key=is_known)):
+        limit = next(limits)
+        if rank and plan.runs <= RUNS["quick"] and is_known(place):
+            limit = min(limit, REDUCING_RUNS_IF_KNOWN)
+        for simpler in simpler_examples(causes[place], plan.options, make_run, limit):
             causes[place] = simpler
 
 
