@@ -157,6 +157,7 @@ def conform_command(options: _ConformOptions, /) -> int:
     show_late_failure(failure, setup)
     if options.github:
         annotate(text, err=sinks.reserves_stdout)
+    setup = replace(setup, profile=subject.profile)  # the check may have allowed more deviations
     save_findings(setup, text.findings, options.schedule_path, text.costs)
     save_limits(setup, text.availability_limits, options.schedule_path)
     is_broken = failure is not None and result.is_tolerated

@@ -134,7 +134,7 @@ def check_and_report(
     if options.github:
         annotate(text, err=sinks.reserves_stdout)
     unconfirmed = () if result.unconfirmed is None else (result.unconfirmed,)
-    save_findings(setup, result.findings or unconfirmed, options.schedule_path)
+    save_findings(text.setup, result.findings or unconfirmed, options.schedule_path)
     return EXIT_CODES[result.verdict]
 
 

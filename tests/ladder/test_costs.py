@@ -268,6 +268,22 @@ def test_a_cause_has_one_annotation_that_replays_the_artifact(only, steps, monke
     assert (len(saved), without_saved_runs(saved | own)) == (2, own)
 
 
+def test_saved_runs_are_replayed_with_the_profile_that_the_check_chose(only, steps, capsys):
+    steps(50)
+    only("known-runs")
+    assert run(["adapter", "new", "--lang", "python"]) == 0
+    adapter = Path("raft-check/adapter.py")
+    keeps_vote = adapter.read_text().replace('m["term"], None,', 'm["term"], self.vote,')
+    adapter.write_text(keeps_vote.replace("self.vote in (None, source) and ", ""))
+    options = "--github --save-schedule out/ --workers 1"
+    assert run(["conform", *options.split(), "--", sys.executable, str(adapter)]) == 1
+    out, err = capsys.readouterr()
+    error = next(line for line in out.splitlines() if line.startswith("::error"))
+    replay = error.rpartition(" raft-ref ")[2]
+    assert "--profile harmless" in replay
+    assert f"saved: raft-ref {replay}" in err.splitlines()
+
+
 @pytest.mark.parametrize(
     ("options", "code"),
     [([], 1), (["--fail-on", "safety"], 0), (["--fail-on", "progress", "--stop-at-first"], 4)],
