@@ -3,7 +3,8 @@
 import pytest
 from click.testing import CliRunner
 
-from tests.regenerate import schemas
+from model_check.raft.runs.stored import kept_actions
+from tests.regenerate import kept_runs, schemas
 from tests.regenerate.__main__ import main
 
 
@@ -21,6 +22,16 @@ def test_stale_and_missing_files_are_named_and_then_written(tmp_path, monkeypatc
     assert (stale.read_text(), missing.exists()) == ("old", False)
     assert regenerate() == (0, [stale, missing])
     assert regenerate("--check") == (0, [])
+
+
+@pytest.mark.parametrize("added", [0, 1])
+def test_a_search_is_announced_and_so_is_a_run_of_another_length(added, monkeypatch):
+    actions = [*kept_actions("VOTE-SELF")]
+    monkeypatch.setattr(kept_runs, "stale", lambda: ["VOTE-SELF"])
+    monkeypatch.setattr(kept_runs, "search", lambda _: actions + actions[:added])
+    done = CliRunner().invoke(main, "--check kept-runs")
+    assert "for runs of VOTE-SELF" in done.output
+    assert (f"now has {len(actions) + added} steps" in done.output) == bool(added)
 
 
 @pytest.mark.parametrize("kind", ["", "tables", "locks", "kept-runs", "known-answers", "findings"])

@@ -85,7 +85,11 @@ def search(name: str) -> list[KeptAction]:
         else find_need(RULES_BY_ID[name]).explored[-1].run
     )
     if run is None:
-        sys.exit(f"{name} violates nothing")
+        sys.exit(
+            f"{name} violates nothing"
+            if name in MUTANTS
+            else f"nothing breaks without {name}: in NECESSITY, widen its scope or drop its claim"
+        )
     return [cast("KeptAction", moment.action) for moment in run.moments]
 
 
@@ -94,11 +98,16 @@ def files(*names: str) -> Files:
     require_known(names, [*MUTANTS, *RULES_BY_ID])
     path = Path(stored.__file__).with_name(stored.RUNS)
     runs = json.loads(path.read_text("utf-8"))
-    for name in names or list(stale()):
+    names = names or tuple(stale())
+    if names:
+        print(f"searching, perhaps for minutes, for runs of {', '.join(names)}", file=sys.stderr)
+    for name in names:
         runs[name] = [*map(encode_kept, search(name))]
         if name in FIXED_RUNS:
             runs[stored.fixed_name(name)] = [*map(encode_kept, with_fix(name))]
         yield path, _as_json(runs)  # after each search, so that a failure loses no earlier one
+        if name in NECESSITY and (steps := len(runs[name])) != NECESSITY[name].steps:
+            sys.exit(f"the run without {name} now has {steps} steps: correct that in NECESSITY")
 
 
 def _as_json(runs: Mapping[str, list[object]]) -> str:
