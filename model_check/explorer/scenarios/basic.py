@@ -150,7 +150,7 @@ def _figure_8(story: Story) -> None:
     story.do("restart", 1)
     story.elect(5, 5, "23")
     story.repair(5, "1234")
-    story.say("(d)", "S5 has overwritten entry 2 everywhere. It was right not to commit it.")
+    story.say("(d)", "S5 has overwritten entry 2 everywhere. S1 was right not to commit it.")
     other.exchange(1, "23")
     other.elect(5, 5, "234")
     other.say(
