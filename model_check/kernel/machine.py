@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import sys
+from functools import cache
 from pathlib import Path
 
 import psutil
@@ -47,8 +48,14 @@ def describe_memory_limit(limit: int) -> str:
 
 def memory_used() -> int:
     """Bytes of memory that this process uses."""
-    used: int = psutil.Process().memory_info().rss
+    used: int = _process(os.getpid()).memory_info().rss
     return used
+
+
+@cache
+def _process(pid: int) -> psutil.Process:
+    """The process with this id. Looking it up takes longer than a small step of a search."""
+    return psutil.Process(pid)
 
 
 def memory_available() -> int:

@@ -10,6 +10,7 @@ from __future__ import annotations
 import re
 from dataclasses import dataclass
 from fnmatch import fnmatchcase
+from functools import cache
 from pathlib import Path
 from typing import Annotated, Literal
 
@@ -105,8 +106,13 @@ class Library(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=T
 def libraries() -> dict[str, Library]:
     """Return the manifests of all libraries, by name."""
     paths = sorted(SHIPPED.glob(f"*/{MANIFEST}"))
-    found = (msgspec.toml.decode(path.read_bytes(), type=Library) for path in paths)
+    found = (_manifest(path.read_bytes()) for path in paths)
     return {library.name: library for library in found}
+
+
+@cache
+def _manifest(text: bytes) -> Library:
+    return msgspec.toml.decode(text, type=Library)
 
 
 def copied_library(folder: str) -> Library:

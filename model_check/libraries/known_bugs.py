@@ -65,7 +65,9 @@ class KnownBug(msgspec.Struct, kw_only=True, forbid_unknown_fields=True, dict=Tr
     @cached_property
     def signatures(self) -> list[Signature]:
         """The entries of `finding`."""
-        conditions = harness_conditions()
+        return self._signatures_with(harness_conditions())
+
+    def _signatures_with(self, conditions: dict[str, set[str]]) -> list[Signature]:
         return [
             signature_in({"step": {}, "needs": [], **table}, conditions) for table in self.finding
         ]
@@ -90,12 +92,13 @@ def known_bugs_of(owner: Library | Project) -> list[KnownBug]:
     path, bugs, place = owner.known_bugs_file, [], ""
     if path is None or not path.exists():
         return []
+    conditions = harness_conditions()
     try:
         for number, table in enumerate(msgspec.convert(read_toml(path), _KnownBugsFile).bug, 1):
             place = f", bug {table.get('name', number)!r}"
             bug = msgspec.convert(table, KnownBug)
-            if bug.signatures:  # reading them validates the entries; the list is never empty
-                bugs.append(bug)
+            bug.signatures = bug._signatures_with(conditions)  # which validates the entries
+            bugs.append(bug)
     except InputError as error:
         raise LibraryError(f"{path}{place}: {error}" if place else str(error)) from None
     except (msgspec.DecodeError, ValueError) as error:

@@ -4,9 +4,12 @@ from __future__ import annotations
 
 import inspect
 import re
+from collections import defaultdict
 from functools import cache
+from types import CodeType
 
 from jinja2 import ChoiceLoader, Environment, PackageLoader, StrictUndefined
+from jinja2.bccache import Bucket, BytecodeCache
 from markupsafe import Markup, escape
 from pygments import highlight
 from pygments.formatters import HtmlFormatter
@@ -26,6 +29,23 @@ _CONTROLS = re.compile("[\x00-\x08\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069\u
 _ISSUE = re.compile(r"\b([\w.-]+/[\w.-]+)#(\d+)")
 
 
+class _CompiledTemplates(BytecodeCache):
+    """Keeps templates for later environments: compiling one takes far longer than rendering it."""
+
+    def __init__(self) -> None:
+        self._code: dict[tuple[str, str], CodeType | None] = {}
+
+    def load_bytecode(self, bucket: Bucket) -> None:
+        bucket.code = self._code.get((bucket.key, bucket.checksum))
+
+    def dump_bytecode(self, bucket: Bucket) -> None:
+        self._code[bucket.key, bucket.checksum] = bucket.code
+
+
+_COMPILED = defaultdict[object, _CompiledTemplates](_CompiledTemplates)
+"""By the arguments of `environment`, since the compiler applies its filters to constants."""
+
+
 def environment(*packages: str, site: str | None = None) -> Environment:
     """The environment for all templates, here and in ``packages``. Everything shown is escaped.
 
@@ -40,6 +60,7 @@ def environment(*packages: str, site: str | None = None) -> Environment:
         trim_blocks=True,
         lstrip_blocks=True,
         auto_reload=False,
+        bytecode_cache=_COMPILED[packages, site],
     )
     environment.globals |= {"site": site, "rules_by_id": RULES_BY_ID, "state_view": state_view}
     environment.globals |= {"log_table": log_table, "timeline": timeline}

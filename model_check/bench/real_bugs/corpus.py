@@ -7,6 +7,7 @@ fix in a copy of a release, or else an older release that lacks the fix.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import cache
 from typing import Annotated, Literal
 
 import msgspec
@@ -59,6 +60,11 @@ class _CorpusFile(msgspec.Struct, forbid_unknown_fields=True):
     bug: list[RealBug]
 
 
+@cache
+def _corpus(text: bytes) -> _CorpusFile:
+    return msgspec.toml.decode(text, type=_CorpusFile)
+
+
 def bugs_of(library: Library) -> list[RealBug]:
     """Return the library's bugs, if it has a corpus.
 
@@ -67,7 +73,7 @@ def bugs_of(library: Library) -> list[RealBug]:
     """
     path = library.directory / "history" / "bugs.toml"
     try:
-        return msgspec.toml.decode(path.read_bytes(), type=_CorpusFile).bug if path.exists() else []
+        return [*_corpus(path.read_bytes()).bug] if path.exists() else []
     except msgspec.DecodeError as error:
         raise LibraryError(f"{path}: {error}; correct it") from None
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import hashlib
 import os
 import shutil
+import sys
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import lru_cache
@@ -119,7 +120,7 @@ class Adapter:
         """The identity of the implementation and its setup: what was learnt about it is valid only
         as long as none of this changes. Files that the command names count with their contents."""
         files = filter(os.path.isfile, self.named_files)
-        digests = [hashlib.sha256(path.read_bytes()).hexdigest() for path in files]
+        digests = [_python_digest() if str(it) == sys.executable else _digest(it) for it in files]
         return {
             "adapter": init.name,
             "command": " ".join(self.command),
@@ -129,6 +130,16 @@ class Adapter:
             "options": " ".join(map("=".join, sorted(self.all_options.items()))),
             **({"age": str(self.age)} if self.age else {}),
         }
+
+
+def _digest(path: Path) -> str:
+    return hashlib.sha256(path.read_bytes()).hexdigest()
+
+
+@lru_cache
+def _python_digest() -> str:
+    """The digest of the running interpreter, whose file may have dozens of megabytes."""
+    return _digest(Path(sys.executable))
 
 
 LOCAL_COMMANDS: dict[tuple[str, ...], Callable[[], tuple[str, ...]]] = {}

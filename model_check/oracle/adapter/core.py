@@ -64,6 +64,7 @@ from spec.observation.observed_step import ShutDown
 COMMAND = (sys.executable, "-m", "raft_ref.entry.core_adapter")
 
 _Part = dict[str, Any]
+_type_hints = lru_cache(get_type_hints)
 _LONG_FINGERPRINT = 4096
 """Characters. A longer one counts as several in the memory of steps."""
 
@@ -82,7 +83,7 @@ def configured(
         if name not in of_core:
             raise ValueError(f"the core has no option {name!r}; it has {', '.join(of_core)}")
         try:
-            kind = get_type_hints(Bounds)[name]
+            kind = _type_hints(Bounds)[name]
             of_core[name] = msgspec.convert(options[name], kind, strict=False)
         except msgspec.ValidationError as error:
             raise ValueError(f"option {name}: {error}") from None

@@ -7,6 +7,8 @@ Python does.
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
+from functools import lru_cache
+from types import CodeType
 from typing import TypeAlias
 
 from spec.proof.logic.formulas import Expr, Sort, is_number
@@ -17,11 +19,16 @@ Interpretation: TypeAlias = Mapping[str, object]
 _INFIX = {"and": " and ", "or": " or ", "=": " == ", "<=": " <= ", "<": " < ", "+": " + "}
 
 
+@lru_cache(maxsize=1 << 12)
+def _code(expression: str) -> CodeType:
+    return compile(expression, "<formula>", "eval")
+
+
 def compiled(
     formula: Expr, domains: Mapping[Sort, Sequence[object]]
 ) -> Callable[[Interpretation], object]:
     """A formula as a function of an interpretation; quantifiers range over ``domains``."""
-    code = compile(_python(formula), "<formula>", "eval")
+    code = _code(_python(formula))
     values = {f"{sort}_": tuple(domain) for sort, domain in domains.items()}
 
     def evaluate(interpretation: Interpretation) -> object:
