@@ -104,6 +104,25 @@ def counted_budgets(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("model_check.kernel.deadline.GRACE", 600)
 
 
+@pytest.fixture(scope="module", autouse=True)
+def _frozen_caches() -> Iterator[None]:
+    """Spare later garbage collections the objects that outlive a module's tests, such as caches."""
+    yield
+    gc.collect()
+    gc.freeze()
+
+
+@pytest.fixture(scope="module", autouse=True)
+def _one_worker_by_default(request: pytest.FixtureRequest) -> Iterator[None]:
+    """In a small search that does not test the engine, a second thread would only cost time."""
+    with pytest.MonkeyPatch.context() as patch:
+        if not request.node.nodeid.startswith(
+            ("tests/integration/", "tests/kernel/", "tests/slow/")
+        ):
+            patch.setattr("model_check.kernel.engine.search.cores", lambda: 1)
+        yield
+
+
 def pytest_collection_finish() -> None:
     """Import the commands, and spare each garbage collection what lives to the end anyway."""
     from model_check.cli.main import cli

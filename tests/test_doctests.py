@@ -1,6 +1,7 @@
 """The examples in the docstrings of the source are true."""
 
 import doctest
+import linecache
 from importlib import import_module
 
 import pytest
@@ -22,6 +23,7 @@ def test_the_packages_have_examples():
 
 @pytest.mark.parametrize("name", WITH_EXAMPLES)
 def test_the_examples_of_a_module(name):
+    linecache.clearcache()  # or each docstring would check all files that earlier tests have read
     failed, attempted = doctest.testmod(import_module(name), optionflags=doctest.ELLIPSIS)
     assert attempted
     assert not failed

@@ -12,12 +12,10 @@ from raft_ref.entry.cli import EXIT_INTERNAL, main
 
 def end_of(arguments: list[str], monkeypatch: pytest.MonkeyPatch) -> object:
     monkeypatch.setattr(sys, "argv", ["raft-ref", *arguments])
-    try:
-        with pytest.raises(SystemExit) as ended:
-            main()
-        return ended.value.code
-    finally:
-        gc.unfreeze()  # what ends a process does not end this one
+    monkeypatch.setattr(gc, "freeze", lambda: None)  # this process goes on
+    with pytest.raises(SystemExit) as ended:
+        main()
+    return ended.value.code
 
 
 def fail(*_: object, **__: object) -> None:

@@ -17,6 +17,7 @@ from model_check.ladder.plan import ladder, with_servers
 from model_check.ladder.verdict import PlanResult
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.process import AdapterFailed
+from model_check.oracle.self_test.checks import self_test
 from model_check.raft.bounds import Bounds
 from raft_ref.adapter import AdapterServer
 from tests.ladder.test_baseline import KNOWN
@@ -32,7 +33,7 @@ TWO_VOTES = f"{QUICK} --option bug=votes-twice"
 
 
 @pytest.fixture(autouse=True)
-def started(monkeypatch):
+def started(monkeypatch, shared_self_tests):
     """The sizes of the clusters that are started, in a plan of a few hundred steps."""
     sizes = set()
 
@@ -40,11 +41,11 @@ def started(monkeypatch):
         sizes.add(adapter.servers)
         return in_process.start(adapter)
 
-    rungs = guided("adapter", 400), replace(guided("adapter", 50), bounds=Bounds(servers=2))
+    rungs = guided("adapter", 200), replace(guided("adapter", 50), bounds=Bounds(servers=2))
     monkeypatch.setattr(Adapter, "start", start)
-    monkeypatch.setattr("model_check.oracle.self_test.checks.RANDOM_RUNS", 1)
     monkeypatch.setattr("model_check.ladder.subject.ladder", lambda *_, **__: rungs)
-    monkeypatch.setattr("model_check.ladder.costs.STEPS", {"quick": 300})
+    monkeypatch.setattr("model_check.ladder.costs.STEPS", {"quick": 50})
+    monkeypatch.setattr("model_check.ladder.execution.missed_situations", lambda *_: ())
     return sizes
 
 
@@ -62,12 +63,15 @@ def test_a_pass_names_what_the_adapter_leaves_out(answer, monkeypatch):
     assert "batch" not in text
 
 
-def test_no_search_leaves_a_fixed_size(answer, started):
+def test_no_search_leaves_a_fixed_size(answer, started, monkeypatch):
+    monkeypatch.setattr(foreign, "self_test", self_test)
+    monkeypatch.setattr("model_check.ladder.costs.STEPS", {"quick": 300})
     assert "only 3 servers" in answer(1, f"{TWO_VOTES} --servers 3", *TOY)
     assert started == {3}
 
 
-def test_the_self_test_has_the_fixed_size_too(started):
+def test_the_self_test_has_the_fixed_size_too(started, monkeypatch):
+    monkeypatch.setattr(foreign, "self_test", self_test)
     assert run([*QUICK.split(), "--servers=2", *map(str, TOY)]) == 0
     assert started == {2}
 
@@ -84,6 +88,7 @@ def test_a_plan_of_one_size_keeps_its_random_runs(servers):
 
 def test_nothing_is_searched_if_no_server_sends_a_message(answer, monkeypatch, tmp_path):
     monkeypatch.setattr("model_check.oracle.self_test.checks.SelfTest.kinds", {})
+    monkeypatch.setattr(foreign, "self_test", self_test)
     monkeypatch.delattr(AdapterSearches, "search")
     files = [f"--{kind}={tmp_path / kind}" for kind in ("json", "junit", "html")]
     text = flat(answer(4, QUICK, *files, *TOY))

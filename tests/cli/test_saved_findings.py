@@ -8,8 +8,10 @@ import shlex
 import pytest
 
 from model_check.cli.main import run
+from model_check.oracle.adapter.cluster import Adapter
 from tests.oracle.small import escalating
 from tests.oracle.test_conform import TOY
+from tests.support import in_process
 
 TWO_LEADERS = """\
 option bug=votes-twice
@@ -22,6 +24,11 @@ deliver newest RequestVoteReply 2 -> 3
 """
 CRASH = TWO_LEADERS + "heartbeat 1\ndeliver newest AppendEntries 1 -> 3\n"
 FORGETS_TWICE = "option bug=forgets-vote\ntimeout 1\ncrash 1\ntimeout 2\ncrash 2\n"
+
+
+@pytest.fixture(autouse=True)
+def _without_processes(monkeypatch):
+    monkeypatch.setattr(Adapter, "start", in_process.start)
 
 
 @pytest.fixture

@@ -24,6 +24,7 @@ HEARTBEAT = AppendEntries(
     leader_commit=4,
 )
 ENTRIES = tuple(Entry(3, str(number)) for number in range(5))
+QUARTER, QUARTER_BYTES = "x" * (MAX_QUEUED // 4), bytes(MAX_QUEUED // 4)
 
 
 def request(number: int, length: int = 10) -> Frame:
@@ -59,21 +60,11 @@ def test_raft_messages_overtake_requests() -> None:
 @pytest.mark.parametrize(
     "frames",
     [
-        [request(number, MAX_QUEUED // 4) for number in range(10)],
+        [Forward(ForwardId(1, number), 1, QUARTER) for number in range(10)],
+        [ForwardedReply(ForwardId(1, number), Value(QUARTER_BYTES)) for number in range(10)],
+        [ForwardedReply(ForwardId(1, number), Failed("ERR", QUARTER)) for number in range(10)],
         [
-            ForwardedReply(ForwardId(1, number), Value(bytes(MAX_QUEUED // 4)))
-            for number in range(10)
-        ],
-        [
-            ForwardedReply(ForwardId(1, number), Failed("ERR", "x" * (MAX_QUEUED // 4)))
-            for number in range(10)
-        ],
-        [
-            RaftFrame(
-                replace(
-                    HEARTBEAT, prev_log_index=number, entries=(Entry(3, "x" * (MAX_QUEUED // 4)),)
-                )
-            )
+            RaftFrame(replace(HEARTBEAT, prev_log_index=number, entries=(Entry(3, QUARTER),)))
             for number in range(1, 11)
         ],
     ],

@@ -26,6 +26,7 @@ from raft_ref.cluster.server.storage import (
     StoredBase,
     changed,
 )
+from tests.support.sizes import sized
 
 OWN = Identity(1, "one", (1, 2, 3))
 
@@ -188,7 +189,7 @@ def flip(path: Path, place: int) -> None:
     path.write_bytes(content)
 
 
-@pytest.mark.parametrize("part", range(3))
+@pytest.mark.parametrize("part", range(sized(1, full=3)))
 def test_a_flipped_bit_is_detected_or_harmless(path: Path, tmp_path: Path, part: int) -> None:
     kept = save(path, *CHANGES, Change(4, 1, 3, tuple(Entry(4, f"{n}" * 50) for n in range(99))))
     original, noticed = path.read_bytes(), 0

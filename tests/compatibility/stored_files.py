@@ -53,10 +53,13 @@ def opening(release, word):
     return found
 
 
-def enter_copy(release, directory, monkeypatch):
-    """Make a copy of the files of a release the current directory."""
+def enter_copy(release, directory, monkeypatch, command=None):
+    """Make a copy of the files of a release the current directory. With a ``command``, only the
+    archives that it names are unpacked."""
     shutil.copytree(RELEASES / release / "files", directory, dirs_exist_ok=True)
     for archive in directory.glob("*.tar.xz"):
+        if command and archive.name.removesuffix(".tar.xz") not in command:
+            continue
         with tarfile.open(archive) as members:
             members.extraction_filter = getattr(tarfile, "data_filter", None)  # since 3.11.4
             members.extractall(directory)  # noqa: S202

@@ -11,6 +11,7 @@ from model_check.linearizability.search import Exhausted
 from model_check.linearizability.stores import search
 from model_check.linearizability.stores.check import OrderedLines, RefutedLines, check_lines
 from tests.support.recorded_histories import MODELS, decoded, is_linearizable, random_history
+from tests.support.sizes import sized
 
 
 def compare(model, seeds, most, monkeypatch):
@@ -34,7 +35,7 @@ def compare(model, seeds, most, monkeypatch):
 
 @pytest.mark.parametrize("model", MODELS)
 def test_the_verdict_and_the_first_wrong_answer_are_those_of_the_definition(model, monkeypatch):
-    assert 0.01 < compare(model, range(200), 10, monkeypatch) < 0.6
+    assert 0.01 < compare(model, range(sized(100, full=200)), 10, monkeypatch) < 0.6
 
 
 def accept(model, seeds, most, monkeypatch):

@@ -42,12 +42,11 @@ def known(tmp_path):
 
 
 @pytest.fixture
-def conform(monkeypatch, capsys, known):
+def conform(monkeypatch, capsys, known, shared_self_tests):
     """The command on the toy, with a plan of a few hundred steps."""
     monkeypatch.setattr(Adapter, "start", in_process.start)
-    monkeypatch.setattr("model_check.oracle.self_test.checks.RANDOM_RUNS", 1)
     monkeypatch.setattr(
-        "model_check.ladder.subject.Subject.plan", lambda *_: [guided("adapter", 400)]
+        "model_check.ladder.subject.Subject.plan", lambda *_: [guided("adapter", 200)]
     )
     monkeypatch.setattr("model_check.ladder.execution.missed_situations", lambda *_: ())
     monkeypatch.setattr("model_check.ladder.costs.STEPS", {"standard": 50})

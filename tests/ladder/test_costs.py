@@ -238,7 +238,6 @@ def test_workers_take_over_the_fruitless_searches_and_change_no_cost(two_broken_
 def test_the_consequence_is_in_every_report_and_can_be_replayed(only, steps, monkeypatch, capsys):
     steps(2000)
     monkeypatch.setattr(Adapter, "start", in_process.start)
-    monkeypatch.setattr("model_check.oracle.self_test.checks.RANDOM_RUNS", 1)
     only("known-runs")
     options = ["--option", "bug=ignores-logs", "--stop-at-first", "--github", "--html", "page.html"]
     adapter = ["--", sys.executable, str(TOY)]

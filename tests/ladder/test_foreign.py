@@ -27,6 +27,7 @@ from tests.support.paths import PEERS
 
 
 @pytest.mark.parametrize("options", [(), (("bug", "ignores-logs"),)], ids=["correct", "wrong"])
+@pytest.mark.usefixtures("shared_self_tests")
 def test_shortcuts_that_lead_elsewhere_change_no_result(options, monkeypatch):
     def result():
         found = subject.search(rung, frozenset(), Deadline())
@@ -66,6 +67,7 @@ def test_a_failure_that_shortcuts_do_not_explain_is_reported(failing, monkeypatc
     assert (subject.failure.reason, subject.failure.request) == ("by chance", "a")
 
 
+@pytest.mark.usefixtures("shared_self_tests")
 def test_beyond_quick_three_servers_take_no_shortcuts(monkeypatch):
     monkeypatch.setattr(Adapter, "start", in_process.start)
     monkeypatch.delattr(Shortcuts, "to")
@@ -78,7 +80,7 @@ def test_beyond_quick_three_servers_take_no_shortcuts(monkeypatch):
 
 
 @pytest.fixture
-def toy(monkeypatch):
+def toy(monkeypatch, shared_self_tests):
     monkeypatch.setattr(Adapter, "start", in_process.start)
     command = sys.executable, str(PEERS / "toy/adapter.py")
     adapter = Adapter(command=command, servers=3, step_timeout=60)

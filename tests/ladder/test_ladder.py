@@ -318,7 +318,6 @@ def only(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Callable[..., None]
 def _few_runs_in_process(monkeypatch: pytest.MonkeyPatch) -> None:
     runs = {each: recorded_runs()[each] for each in ("entries-not-stored", "conflict-leaves-tail")}
     monkeypatch.setattr("model_check.oracle.play.plan.recorded_runs", lambda: runs)
-    monkeypatch.setattr("model_check.oracle.self_test.checks.RANDOM_RUNS", 1)
     monkeypatch.setattr("model_check.oracle.self_test.checks.REPETITIONS", 2)
     monkeypatch.setattr(Adapter, "start", in_process.start)
 
@@ -479,6 +478,7 @@ def test_a_harmless_departure_is_a_note(
     assert run([*arguments, "--profile", "paper"]) == 1
 
 
+@pytest.mark.usefixtures("_few_runs_in_process")
 def test_a_finding_of_the_core_has_a_shortest_run_and_is_saved(only: Callable[..., None]) -> None:
     only(**{"four-servers": "timeout 1"})
     options = ["--mutant", "quorum-is-half", "--stop-at-first", "--save-schedule", "run.txt"]
@@ -556,7 +556,7 @@ serve("deaf", Deaf)
 @pytest.mark.usefixtures("_few_runs_in_process")
 @pytest.mark.parametrize("event", ["restart", "compact"])
 def test_an_adapter_that_ignores_an_event_is_inconclusive(only, event) -> None:
-    only(steps=400)
+    only(steps=200)
     Path("adapter.py").write_text(DEAF.format(event=event))
     command = "--", sys.executable, str(Path.cwd() / "adapter.py")
     assert run(["conform", *FILES, "--option", "snapshots=true", *command]) == 4

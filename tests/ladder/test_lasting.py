@@ -14,7 +14,7 @@ from model_check.cli.main import run as run_command
 from model_check.drive.availability.scenarios import directed_scenarios, random_scenario
 from model_check.drive.availability.search import MAJORITY_STALLS, LastingFaultSearch
 from model_check.drive.healing.lasting.clocks import ScheduledTimers
-from model_check.drive.healing.lasting.phase import BRIEF_TIMEOUTS, LONG_TIMEOUTS
+from model_check.drive.healing.lasting.phase import BRIEF_TIMEOUTS, LONG_TIMEOUTS, TIMEOUTS
 from model_check.findings.promises import LibraryPromise
 from model_check.ladder.runs import LASTING
 from model_check.oracle.adapter.cluster import Adapter
@@ -30,6 +30,7 @@ from model_check.raft.custom_events import EventDeclaration
 from tests.support import in_process
 from tests.support.clocked_adapter import COMMAND as CLOCKED
 from tests.support.partial_plans import use_only
+from tests.support.sizes import sized
 
 SCENARIOS = [*directed_scenarios(range(1, 4))]
 DEAF_LEADER, DEAF_FOLLOWER, FAST_CANDIDATE, _, _, FAILING_LEADER, MUTE_LEADER, _ = SCENARIOS
@@ -45,6 +46,8 @@ def _without_processes(monkeypatch):
 @pytest.fixture(autouse=True)
 def _without_long_waits(monkeypatch):
     monkeypatch.setattr("model_check.drive.availability.search.LONG_TIMEOUTS", BRIEF_TIMEOUTS)
+    timeouts = sized(BRIEF_TIMEOUTS + 4, full=TIMEOUTS)
+    monkeypatch.setattr("model_check.drive.availability.search.TIMEOUTS", timeouts)
 
 
 def finished(command, scenarios, base=None, **options):
@@ -144,6 +147,7 @@ def test_every_scenario_leaves_a_majority_and_can_be_saved(servers):
 @pytest.fixture
 def _one_scenario(monkeypatch, tmp_path):
     use_only(monkeypatch, lambda _: [replace(LASTING[0], steps=1)])
+    monkeypatch.setattr("model_check.oracle.self_test.checks.RANDOM_RUNS", 0)
     monkeypatch.chdir(tmp_path)
 
 

@@ -140,7 +140,6 @@ def test_the_witnesses_so_far_are_reported_after_an_interrupt(monkeypatch):
 @contextmanager
 def toy(monkeypatch, *options):
     monkeypatch.setattr(Adapter, "start", in_process.start)
-    monkeypatch.setattr("model_check.oracle.self_test.checks.RANDOM_RUNS", 1)
     runs = {each: recorded_runs()[each] for each in ("vote-not-persisted", "commit-on-append")}
     monkeypatch.setattr("model_check.oracle.play.plan.recorded_runs", lambda: runs)
     command = sys.executable, str(TOY)

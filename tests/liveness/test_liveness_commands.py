@@ -26,10 +26,14 @@ Captured = pytest.CaptureFixture[str]
 
 def report(capsys: Captured, line: str, *adapter: str) -> tuple[int, dict[str, Any]]:
     code = run([*line.split(), "--json", "-", *(("--", *adapter) if adapter else ())])
-    found = json.loads(capsys.readouterr().out)
+    return code, validated(line, capsys.readouterr().out)
+
+
+def validated(line: str, text: str) -> dict[str, Any]:
+    found = json.loads(text)
     schema = formats.schema("claims_report" if line.startswith("rules") else "liveness_report")
     jsonschema.Draft202012Validator(schema).validate(found)
-    return code, found
+    return found
 
 
 @pytest.mark.parametrize(
@@ -54,8 +58,11 @@ def report(capsys: Captured, line: str, *adapter: str) -> tuple[int, dict[str, A
     ],
 )
 @pytest.mark.usefixtures("counted_budgets")
-def test_a_verdict_has_its_code_and_its_assumptions(capsys: Captured, line: str, code: int) -> None:
-    assert report(capsys, line)[0] == run(line.split()) == code
+def test_a_verdict_has_its_code_and_its_assumptions(
+    capsys: Captured, line: str, code: int, tmp_path: Path
+) -> None:
+    assert run([*line.split(), "--json", str(tmp_path / "report")]) == code
+    validated(line, (tmp_path / "report").read_text())
     shown = capsys.readouterr().out
     needed = ("bounds", "edges") if "dead-ends" in line else ("dead", "timing", "fairness")
     assert all(each in shown for each in needed)

@@ -9,9 +9,9 @@ import pytest
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.learn import escalation, exploration
 from model_check.oracle.play import campaign, plan
-from model_check.oracle.self_test import checks
 from model_check.raft.runs.stored import recorded_runs
 from tests.support import in_process
+from tests.support.small_checks import shorten_checks
 
 SAMPLE = (
     "vote-not-persisted",
@@ -27,14 +27,12 @@ SAMPLE = (
 def small_oracle():
     """Adapters in Python run in this process, and ``--schedules mutants`` plays only `SAMPLE`.
 
-    Explorations and self-tests make one random run. No broken rule is escalated; see `escalating`.
+    It includes `shorten_checks`. No broken rule is escalated; see `escalating`.
     """
-    random_runs = exploration._random_runs
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(Adapter, "start", in_process.start)
         patch.setattr(plan, "recorded_runs", lambda: {n: recorded_runs()[n] for n in SAMPLE})
-        patch.setattr(exploration, "_random_runs", lambda system, n: random_runs(system, min(n, 1)))
-        patch.setattr(checks, "RANDOM_RUNS", 1)
+        shorten_checks(patch)
         for module in (campaign, exploration):
             patch.setattr(module, "escalation", lambda *_: None)
         yield

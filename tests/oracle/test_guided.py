@@ -59,6 +59,7 @@ from tests.support.observed_steps import (
     vote,
 )
 from tests.support.paths import PEERS
+from tests.support.sizes import sized
 
 A, B = Entry(1, "a"), Entry(2, "b")
 
@@ -122,7 +123,7 @@ def test_a_situation_includes_one_with_less_that_is_pending():
 
 @pytest.mark.parametrize("network", ["replayable", "once", "fifo"])
 @pytest.mark.parametrize(("servers", "voters"), [(1, None), (3, None), (4, 2)])
-@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.parametrize("seed", range(sized(1, full=3)))
 def test_every_run_is_one_of_the_kernels_system(network, servers, voters, seed):
     run = random_run(core(servers=servers, voters=voters, network=network), f"{network}{seed}")
     again = replay(run.servers.setup.system(), [each.action for each in run.moves])
@@ -130,7 +131,7 @@ def test_every_run_is_one_of_the_kernels_system(network, servers, voters, seed):
     assert [each.persistent for each in again.last] == [each.persistent for each in run.states]
 
 
-@pytest.mark.parametrize("seed", range(4))
+@pytest.mark.parametrize("seed", range(sized(2, full=4)))
 def test_no_server_times_out_before_a_lease_that_depends_on_it_has_expired(seed):
     run = random_run(core({"lease_reads"}, required=True), seed, moves=200)
     again = replay(run.servers.setup.system(), [each.action for each in run.moves])

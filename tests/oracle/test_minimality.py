@@ -46,16 +46,16 @@ def needless(setup, finding):
 
 
 @pytest.mark.parametrize("network", ["replayable", "once", "fifo"])
-@pytest.mark.parametrize("is_hasty", [False, True])
-def test_a_guided_run(network, is_hasty, monkeypatch):
+def test_a_guided_run(network, monkeypatch):
     monkeypatch.setattr(shortening, "COSTLY_LENGTH", 5)
     setup = setup_of("toy bug=commits-alone", network=network)
     with closing(AdapterServers(setup)) as servers:
         run = GuidedSearch(servers, "0").violating_run(2000)
-        shortest, is_minimal = shortened_within(run, Deadline(), is_hasty=is_hasty)
+        results = [shortened_within(run, Deadline(), is_hasty=each) for each in (False, True)]
     assert next(needless(setup, confirmed(setup, run)), None) is not None
-    assert (is_minimal, shortest.label) == (True, run.label)
-    assert [*needless(setup, confirmed(setup, shortest))] == []
+    for shortest, is_minimal in results:
+        assert (is_minimal, shortest.label) == (True, run.label)
+        assert [*needless(setup, confirmed(setup, shortest))] == []
 
 
 @pytest.mark.parametrize(

@@ -12,8 +12,8 @@ import click
 import pytest
 
 from model_check.cli import locations, schedule
-from model_check.libraries.locating import recording
 from tests.support import projects
+from tests.support.partial_plans import use_only
 from tests.support.planted import compared_report, line_of, plant, replayed_report
 from tests.support.projects import COMMAND, RAFT, VOTES_TWICE, commit, project_file, write
 
@@ -21,12 +21,10 @@ repository, raft_ref = projects.repository, projects.raft_ref
 pytestmark = pytest.mark.usefixtures("repository")
 
 
-@pytest.fixture(autouse=True)
-def _few_passing_steps(monkeypatch):
-    monkeypatch.setattr(recording, "PASSING_STEPS", 50)
-
-
-def test_a_changed_function_comes_first_and_coverage_is_written():
+def test_a_changed_function_comes_first_and_coverage_is_written(monkeypatch):
+    use_only(monkeypatch, lambda plan: [rung for rung in plan if rung.name == "known-runs"])
+    monkeypatch.setattr("model_check.ladder.costs.STEPS", {"quick": 0})
+    monkeypatch.setattr("model_check.oracle.self_test.checks.RANDOM_RUNS", 0)
     file = "src/myraft.py"
     keys = project_file(adapter=f"PYTHONPATH=src:$PYTHONPATH {COMMAND}", adapter_files=["*ter.py"])
     commit({file: RAFT, "src/unused.py": RAFT, "adapter.py": projects.ADAPTER, **keys})

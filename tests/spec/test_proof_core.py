@@ -6,6 +6,7 @@ from __future__ import annotations
 import json
 import runpy
 from dataclasses import replace
+from functools import cache
 
 import pytest
 from jsonschema import Draft202012Validator
@@ -324,6 +325,11 @@ def test_the_whole_proof_stops_at_a_violation_by_a_core_of_ones_own(tmp_path, ca
     assert (report["verdict"], report["obligations"]) == ("violated", [])
 
 
+@cache
+def refuted_proof():
+    return prove_core(ProofSubject("stale-vote-counted"), frozenset(), jobs=1)
+
+
 @pytest.mark.parametrize(
     ("core", "has_noop", "is_advised"),
     [("raft_ref:step", True, True), ("raft_ref:step", False, False), (None, True, False)],
@@ -331,7 +337,7 @@ def test_the_whole_proof_stops_at_a_violation_by_a_core_of_ones_own(tmp_path, ca
 def test_only_a_core_that_may_lack_a_feature_is_told_to_leave_it_out(
     core, has_noop, is_advised, monkeypatch
 ):
-    proof = prove_core(ProofSubject("stale-vote-counted"), frozenset(), jobs=1)
+    proof = refuted_proof()
     breach = replace(proof.breach, config=replace(proof.breach.config, noop=has_noop))
     monkeypatch.setattr(type(proof), "breach", breach)
     proof = replace(proof, subject=ProofSubject(core=core))

@@ -43,12 +43,11 @@ def follows(obligation: Obligation, goal: Expr, context: z3.Context, attempts=AT
     return False
 
 
-@pytest.mark.parametrize("half", [0, 1])
 @pytest.mark.parametrize("action", ["", *(each.name for each in ACTIONS)])
-def test_every_obligation_is_proved(action: str, half: int) -> None:
+def test_every_obligation_is_proved(action: str) -> None:
     context = z3.Context()
     assert obligations_of(action)
-    for obligation in obligations_of(action)[half::2]:
+    for obligation in obligations_of(action):
         assert follows(obligation, obligation.goal, context), obligation.name
 
 

@@ -1,4 +1,4 @@
-"""Adapters in Python, run on a thread of this process.
+"""Adapters in Python, run in this process.
 
 Starting Python takes longer than most tests of the oracle. The program of the adapter is run as it
 is, with globals of its own, and every request and reply is encoded and decoded as usual. Only the
@@ -8,7 +8,6 @@ process and its pipes are missing.
 from __future__ import annotations
 
 import builtins
-import json
 import sys
 import threading
 from collections import deque
@@ -16,8 +15,9 @@ from functools import cache
 from importlib import import_module
 from importlib.util import find_spec
 from pathlib import Path
-from queue import SimpleQueue
 from types import SimpleNamespace
+
+import msgspec
 
 import raft_ref.adapter
 from model_check.oracle.adapter import core as mutant_adapter
@@ -29,6 +29,7 @@ PROGRAMS = {
     *(
         "membership_adapter.py",
         "core.py",
+        "own_read_kinds.py",
         "pulling_adapter.py",
         "retrying_adapter.py",
         "settings_adapter.py",
@@ -38,7 +39,8 @@ PROGRAMS = {
         "timer_adapter.py",
     ),
 }
-"""The adapters that need no process: they print one reply to each line that they read."""
+"""The adapters that need no process. Each calls `serve`, or has a function ``main`` that prints one
+reply to each line of its input, and goes on with the same servers if it is called again."""
 
 _ONE_AT_A_TIME = threading.Lock()
 """A mutant replaces functions of the core while it takes a step."""
@@ -47,7 +49,7 @@ _ONE_AT_A_TIME = threading.Lock()
 def start(adapter: Adapter) -> Cluster:
     """A replacement for `Adapter.start`. Other commands than `PROGRAMS` still get a process."""
     path, _ = _program(adapter.command)
-    return _ThreadCluster(adapter) if path.name in PROGRAMS else Cluster(adapter)
+    return _LoadedCluster(adapter) if path.name in PROGRAMS else Cluster(adapter)
 
 
 def _program(command):
@@ -68,67 +70,60 @@ def _compiled(text, path):
     return compile(text, path, "exec")
 
 
-class _AdapterThread(AdapterProcess):
+def _loaded(path, arguments):
+    """Run a program without input, and return its function from a request to the reply."""
+    if path == Path(mutant_adapter.__file__):
+        return mutant_adapter.CoreHost().reply
+    stdin, stdout, hosts = [], [], []
+
+    def serve(*given):
+        hosts.append(raft_ref.adapter._AdapterHost(*given))
+
+    def import_(name, *others):
+        if name == "sys":
+            return SimpleNamespace(**vars(sys) | {"argv": [str(path), *arguments], "stdin": stdin})
+        if name == "raft_ref.adapter":
+            return SimpleNamespace(**vars(raft_ref.adapter) | {"serve": serve})
+        if name == "adapter":  # the file beside it
+            return import_module(f"tests.peers.{path.parent.name}.adapter")
+        return builtins.__import__(name, *others)
+
+    def reply(line):
+        if hosts:
+            return hosts[0].reply(msgspec.json.decode(line)).encode()
+        stdin[:] = [line.decode()]
+        names["main"]()
+        return stdout.pop().encode()
+
+    own = {"__import__": import_, "print": lambda line, flush: stdout.append(line)}
+    names = {"__name__": "__main__", "__file__": str(path), "__builtins__": vars(builtins) | own}
+    exec(_compiled(path.read_text("utf-8"), path), names)  # noqa: S102 - our own
+    return reply
+
+
+class _LoadedAdapter(AdapterProcess):
     _on_other_line = None
 
     def __init__(self, command, _step_timeout):
-        self._input, self._output, self._lines = SimpleQueue(), SimpleQueue(), deque()
-        self._stderr_tail = ()
-        self._thread = threading.Thread(target=self._run, args=_program(command), daemon=True)
-        self._thread.start()
-
-    def _run(self, path, arguments):
-        stdin = iter(self._input.get, None)
-
-        def serve(name, start_server):
-            host = raft_ref.adapter._AdapterHost(name, start_server)
-            for line in stdin:
-                self._output.put(host.reply(json.loads(line)))
-
-        def import_(name, *others):
-            if name == "sys":
-                return SimpleNamespace(
-                    **vars(sys) | {"argv": [str(path), *arguments], "stdin": stdin}
-                )
-            if name == "raft_ref.adapter":
-                return SimpleNamespace(**vars(raft_ref.adapter) | {"serve": serve})
-            if name == "adapter":  # the file beside it
-                return import_module(f"tests.peers.{path.parent.name}.adapter")
-            return builtins.__import__(name, *others)
-
-        own = {"__import__": import_, "print": lambda line, flush: self._output.put(line)}
-        names = {
-            "__name__": "__main__",
-            "__file__": str(path),
-            "__builtins__": vars(builtins) | own,
-        }
-        try:
-            exec(_compiled(path.read_text("utf-8"), path), names)  # noqa: S102 - our own
-        finally:
-            self._output.put(None)
+        self._reply, self._lines, self._stderr_tail = _loaded(*_program(command)), deque(), ()
+        self._is_running = True
 
     def _write(self, text):
-        lines = text.splitlines()
-        with _ONE_AT_A_TIME:
-            for line in lines:
-                self._input.put(line)
-            for _ in lines:
-                self._lines.append(reply := self._output.get())
-                if reply is None:
-                    self._output.put(None)  # it stays ended
+        if self._is_running:
+            with _ONE_AT_A_TIME:
+                self._lines += map(self._reply, text.splitlines())
 
     def _read_line(self, position, request):
-        if (line := self._lines.popleft()) is None:
-            raise Unanswered(position, request.decode(), "the thread ended", ())
-        return line.encode()
+        if not self._lines:
+            raise Unanswered(position, request.decode(), "the adapter was ended", ())
+        return self._lines.popleft()
 
     def kill(self):
-        self._input.put(None)
+        self._is_running = False
 
     def close(self):
         self.kill()
-        self._thread.join()
 
 
-class _ThreadCluster(Cluster, _AdapterThread):
+class _LoadedCluster(Cluster, _LoadedAdapter):
     pass

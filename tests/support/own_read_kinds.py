@@ -2,27 +2,21 @@
 
 from __future__ import annotations
 
-import subprocess
 import sys
 
-from model_check.oracle.adapter.core import COMMAND
+from model_check.oracle.adapter.core import CoreHost
 
-OWN = {b'"raft.ReadIndex"': b'"MsgReadIndex"', b'"raft.ReadIndexReply"': b'"MsgReadIndexResp"'}
+OWN = {'"raft.ReadIndex"': '"MsgReadIndex"', '"raft.ReadIndexReply"': '"MsgReadIndexResp"'}
+HOST = CoreHost()
 
 
 def main() -> None:
     """Pass each request on, and rename the kinds in its reply."""
-    with subprocess.Popen(COMMAND, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as core:  # noqa: S603 - our own adapter
-        assert core.stdin is not None
-        assert core.stdout is not None
-        for request in sys.stdin.buffer:
-            core.stdin.write(request)
-            core.stdin.flush()
-            reply = core.stdout.readline()
-            for known, own in OWN.items():
-                reply = reply.replace(known, own)
-            sys.stdout.buffer.write(reply)
-            sys.stdout.buffer.flush()
+    for request in sys.stdin:
+        reply = HOST.reply(request).decode()
+        for known, own in OWN.items():
+            reply = reply.replace(known, own)
+        print(reply, flush=True)
 
 
 if __name__ == "__main__":

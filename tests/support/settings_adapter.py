@@ -64,6 +64,13 @@ class SettingsHost:
         return reply | {"name": "configurable", "settings": settings, "states": states}
 
 
-if __name__ == "__main__":
-    for answer in map(SettingsHost().reply, sys.stdin):
+HOST = SettingsHost()
+
+
+def main():
+    for answer in map(HOST.reply, sys.stdin):
         print(answer.decode(), flush=True)
+
+
+if __name__ == "__main__":
+    main()

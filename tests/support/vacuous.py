@@ -9,6 +9,7 @@ from __future__ import annotations
 import json
 import sys
 from collections.abc import Callable
+from functools import cache
 from pathlib import Path
 from typing import Any
 
@@ -24,6 +25,7 @@ RENAMED: dict[str, Callable[[str], str]] = {
 }
 
 
+@cache
 def toy() -> dict[str, Any]:
     """The toy, without the loop that reads requests."""
     names: dict[str, Any] = {}
@@ -66,10 +68,9 @@ def reply(request: dict[str, Any], names: dict[str, Any]) -> dict[str, Any]:
 
 
 def main() -> None:
-    names = toy()
     for line in sys.stdin:
         request = json.loads(line)
-        answer = reply(request, names)
+        answer = reply(request, toy())
         print(json.dumps(answer | {"in_reply_to": request["msg_id"]}), flush=True)
 
 

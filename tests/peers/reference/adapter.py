@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 from dataclasses import asdict
+from functools import cached_property, lru_cache
 from typing import Any, cast
 
 from raft_ref import (
@@ -48,6 +49,15 @@ from raft_ref.types import Reads
 ELECTION_SWITCHES = ("noop", "pre_vote", "sticky", "check_quorum", "transfer")
 CHANGE_SWITCHES = ("single_server_changes", "joint_consensus", "auto_leave", "members_on_apply")
 SWITCHES = (*ELECTION_SWITCHES, "snapshots", "read_index", "lease_reads", *CHANGE_SWITCHES)
+EVENTS = events_of(SWITCHES)
+
+# A checker repeats histories to return to a state.
+_dumps = lru_cache(maxsize=1 << 12)(dumps)
+
+
+@lru_cache(maxsize=1 << 12)
+def _arrival(payload: str) -> Receive:
+    return Receive(decode_message(parse(payload)))
 
 
 class ReferenceServer(AdapterServer):
@@ -87,7 +97,7 @@ class ReferenceServer(AdapterServer):
         return self._step(ClientRequest(command))
 
     def deliver(self, source: int, payload: str) -> list[Json]:
-        return self._step(Receive(decode_message(parse(payload))))
+        return self._step(_arrival(payload))
 
     def restart(self) -> list[Json]:
         return self._step(Restart())
@@ -120,15 +130,19 @@ class ReferenceServer(AdapterServer):
     def features(self) -> list[str]:
         return features_of(self._config)
 
+    @cached_property
+    def _events(self) -> frozenset[str]:
+        return frozenset(events_of(self.features()))
+
     def provides(self, method: str) -> bool:
         if method == "change":
             return self._config.changes_members
         if method == "compact":
             return self._config.snapshots
-        if method not in events_of(SWITCHES):
+        if method not in EVENTS:
             return super().provides(method)
         is_for_pre_votes = method == "contact_lost" and self._config.pre_vote
-        return is_for_pre_votes or method in events_of(self.features())
+        return is_for_pre_votes or method in self._events
 
     def state(self) -> Json:
         state = self._state
@@ -155,7 +169,7 @@ class ReferenceServer(AdapterServer):
         return shown
 
     def fingerprint(self) -> str:
-        return dumps(self._state)
+        return _dumps(self._state)
 
     def applied(self) -> list[Json]:
         applied, self._applied = self._applied, []
@@ -200,7 +214,7 @@ class ReferenceServer(AdapterServer):
             if isinstance(output, Appended):
                 self._told.append({"outcome": "accepted", **asdict(output)})
             if isinstance(output, Send):
-                messages.append({**message_part(output.message), "payload": dumps(output.message)})
+                messages.append({**message_part(output.message), "payload": _dumps(output.message)})
         return messages
 
 

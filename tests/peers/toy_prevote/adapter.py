@@ -229,14 +229,19 @@ def do(request: Json) -> Json:
     return view(node)
 
 
-for line in sys.stdin:
-    request = json.loads(line)
-    reply = {"type": request["type"] + "_ok", "in_reply_to": request["msg_id"]}
-    if request.get("options", {}).get("bug", BUGS[0]) not in BUGS:
-        reply.update(type="error", code=10, text="bug must be one of " + ", ".join(BUGS))
-    else:
-        try:
-            reply.update(do(request))
-        except Exception as error:  # the implementation failed on this event
-            reply.update(type="error", code=13, text=repr(error))
-    print(json.dumps(reply), flush=True)
+def main() -> None:
+    for line in sys.stdin:
+        request = json.loads(line)
+        reply = {"type": request["type"] + "_ok", "in_reply_to": request["msg_id"]}
+        if request.get("options", {}).get("bug", BUGS[0]) not in BUGS:
+            reply.update(type="error", code=10, text="bug must be one of " + ", ".join(BUGS))
+        else:
+            try:
+                reply.update(do(request))
+            except Exception as error:  # the implementation failed on this event
+                reply.update(type="error", code=13, text=repr(error))
+        print(json.dumps(reply), flush=True)
+
+
+if __name__ == "__main__":
+    main()

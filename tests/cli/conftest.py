@@ -1,0 +1,1 @@
+from tests.support.small_checks import shared_self_tests, small_checks  # noqa: F401

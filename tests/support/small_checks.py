@@ -1,0 +1,45 @@
+"""Fixtures that shorten the parts of a check that a test is not about."""
+
+from __future__ import annotations
+
+from functools import cache
+
+import pytest
+
+from model_check.oracle.learn import exploration
+from model_check.oracle.self_test import checks
+from tests.support import in_process
+from tests.support.paths import PEERS
+
+
+def shorten_checks(patch):
+    """Explorations and self-tests make one random run, and findings are located with few steps."""
+    random_runs = exploration._random_runs
+    patch.setattr(exploration, "_random_runs", lambda system, n: random_runs(system, min(n, 1)))
+    patch.setattr(checks, "RANDOM_RUNS", 1)
+    patch.setattr("model_check.libraries.locating.recording.PASSING_STEPS", 50)
+
+
+@pytest.fixture(scope="module", autouse=True)
+def small_checks():
+    """Applies `shorten_checks` to each module of the folder whose ``conftest.py`` imports this."""
+    with pytest.MonkeyPatch.context() as patch:
+        shorten_checks(patch)
+        yield
+
+
+@cache
+def _self_test(adapter):
+    return checks.self_test(adapter, is_brief=True, start=in_process.start)
+
+
+@pytest.fixture
+def shared_self_tests(monkeypatch):
+    """Plans of ``conform`` on the toy share its self-test. Not for tests that patch a step."""
+
+    def self_test(adapter, *others, **options):
+        if adapter.command[-1] == str(PEERS / "toy/adapter.py"):
+            return _self_test(adapter)
+        return checks.self_test(adapter, *others, **options)
+
+    monkeypatch.setattr("model_check.ladder.foreign.self_test", self_test)
