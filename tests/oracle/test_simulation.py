@@ -122,10 +122,10 @@ def test_an_impossible_event_after_a_breach_does_not_hide_it(adapter):
 
 @pytest.mark.parametrize(
     ("surprise", "replayed", "left"),
-    [(VERY_SURPRISING, 2, 0), (SUSPECT, 4, 0), (2 * SUSPECT, 10, 2)],
+    [(VERY_SURPRISING, 2, 0), (SUSPECT, 4, 0), (2 * SUSPECT, 20, 2)],
 )
 def test_surprising_runs_get_more_steps_and_no_suspect_is_lost(adapter, surprise, replayed, left):
-    adapter.replies = [[], [run_of(CAMPAIGN, surprise=surprise)] * 12]
+    adapter.replies = [[], [run_of(CAMPAIGN, surprise=surprise)] * 22]
     simulation = searched(simulated=SPEED, steps=2)
     assert (simulation.coverage.runs, simulation.unreplayed_suspects) == (replayed, left)
 
@@ -139,7 +139,7 @@ def test_a_search_is_inconclusive_only_if_suspect_runs_are_left(adapter):
 
     rung = replace(next(simulations()), bounds=Bounds(), steps=2, simulation_seconds=1)
     with foreign_subject(setup_of("toy"), Deadline()) as subject:
-        assert (reason(1), reason(12)) == (None, "too many suspect runs to replay")
+        assert (reason(1), reason(22)) == (None, "too many suspect runs to replay")
 
 
 def test_ordinary_runs_leave_steps_for_better_runs(adapter):
