@@ -25,7 +25,6 @@ from tests.support.routine_steps import (
     outcome,
     trace_with,
 )
-from tests.support.sizes import sized
 
 
 def checked_by_rules(monkeypatch, lines, profile=PAPER):
@@ -79,9 +78,7 @@ def test_so_they_are_with_a_file_for_each_server(monkeypatch):
 
 @pytest.mark.parametrize("name", FEATURE_SETS)
 def test_a_step_that_is_routine_obeys_the_rules_and_leads_to_their_belief(name):
-    routine, others = compare_steps(
-        trace_with(FEATURE_SETS[name], sized(40, full=60), seed=1), seed=1
-    )
+    routine, others = compare_steps(trace_with(FEATURE_SETS[name], 60, seed=1), seed=1)
     assert routine > 10
     assert others > 100
 
