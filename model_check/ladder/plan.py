@@ -216,9 +216,13 @@ def for_library(rungs: Sequence[Rung], depth: Depth, quick_share: float) -> tupl
     """
 
     def reduced(rung: Rung) -> Rung:
+        if rung.simulation_seconds and rung.bounds.servers > 3:
+            # Its runs are long, and so the costliest to replay and to shorten. All servers vote,
+            # since a short search would seldom add the spare ones.
+            bounds = replace(rung.bounds, voters=None)
+            return replace(rung.simulating(quick_share / 2), bounds=bounds)
         if rung.simulation_seconds:
-            # Runs of many servers are long, and so the costliest to replay and to shorten.
-            return rung.simulating(quick_share / 2 if rung.bounds.servers > 3 else quick_share)
+            return rung.simulating(quick_share)
         if is_plain_guided(rung):
             return replace(rung, steps=ceil(rung.steps * _GUIDED_SHARE), is_resized=True)
         return rung
