@@ -154,3 +154,9 @@ def test_each_assumption_of_the_proof_has_a_brief_form(features):
 def test_wrong_members_are_not_called_safe():
     names = "MEMBERS-LATEST", "MEMBERS-APPLIED", "TRANSFER-TARGET"
     assert [severity_of([each]) for each in names] == ["BROKEN RULE", "BROKEN RULE", "minor"]
+
+
+def test_unreached_changes_keep_their_row_in_a_crowded_pass():
+    caveats = [*((f"kind {at}", "x") for at in range(9)), ("not run", "raft.go:7")]
+    lines, _ = fitted_answer(ShortAnswer(headline="ok", is_pass=True, checked="x", caveats=caveats))
+    assert lines[2].split() == ["not", "run", "raft.go:7"]

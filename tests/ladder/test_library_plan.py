@@ -16,7 +16,10 @@ def usual(depth, *, simulates=True):
 
 def test_quick_keeps_every_search_and_claims_no_detection_for_the_shortened():
     for whole, rung in zip(usual("quick"), for_library(usual("quick"), "quick", 0.25), strict=True):
-        assert (rung.seed_from(1), rung.bounds.servers) == (whole.seed_from(1), whole.bounds.servers)
+        assert (rung.seed_from(1), rung.bounds.servers) == (
+            whole.seed_from(1),
+            whole.bounds.servers,
+        )
         assert (
             whole.simulation_seconds / 8 <= rung.simulation_seconds <= whole.simulation_seconds / 4
         )

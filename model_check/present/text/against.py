@@ -12,6 +12,7 @@ from itertools import groupby
 
 from model_check.present.json.against import AgainstPart
 from model_check.present.text.answer import AnswerRow, Caveat
+from model_check.present.text.layout import NOT_RUN
 from model_check.present.text.notes import Note
 from model_check.present.text.summary import count, plain_name
 from model_check.present.text.verdict_text import VerdictText
@@ -60,7 +61,7 @@ def unreached_note(lines: Sequence[tuple[str, int]]) -> Note:
     return Note(
         f"no run has reached these changed lines: {', '.join(places)}",
         "warning",
-        caveat=("not run", *(f"{changed}: {listed(places, most)}" for most in (8, 3, 1))),
+        caveat=(NOT_RUN, *(f"{changed}: {listed(places, most)}" for most in (8, 3, 1))),
     )
 
 

@@ -25,6 +25,9 @@ MOST_FURTHER, FEWEST_FURTHER = 6, 2
 """Number of causes after the worst that get their own summary: at first, and when room is short."""
 MOST_STEPS, ENOUGH_STEPS, FEWEST_STEPS = 14, 8, 3
 """Number of steps shown: at first, before other parts are shortened, and at least."""
+NOT_RUN = "not run"
+"""The label of the changed lines that no run has reached. They concern the user's own change, so
+this caveat comes first, and is the last to lose its own row."""
 
 
 class FittedAnswer(NamedTuple):
@@ -92,7 +95,8 @@ class _Page:
         ]
         checked = "checked", answer.checked + answer.effort, answer.checked
         self._checked = [row.cut(3) for row in _row_paragraphs([checked])]
-        self._caveats = [row.reworded(CAVEAT_LINES) for row in _row_paragraphs(answer.caveats)]
+        caveats = sorted(answer.caveats, key=lambda caveat: caveat[0] != NOT_RUN)
+        self._caveats = [row.reworded(CAVEAT_LINES) for row in _row_paragraphs(caveats)]
         self._advice = _row_paragraphs([("next", answer.advice)])
         self._replay, self._details = _verbatim("replay", replay), _verbatim("details", details)
 
