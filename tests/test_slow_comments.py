@@ -90,6 +90,7 @@ PRINTED = {
 @pytest.mark.parametrize("kind", PRINTED)
 def test_the_docstrings_that_the_product_prints_count(kind):
     sources = [dedent(inspect.getsource(owner)) for owner in PRINTED[kind] if owner.__doc__]
+    sources = [each for each in sources if "__doc__ = " not in each]  # these copy another's
     assert len(sources) > 10
     assert [old for old in sources if not differ("a.py", old, old.replace('"""', '"""!', 1))] == []
 

@@ -114,6 +114,7 @@ def test_a_change_touches_the_parts_that_use_it_and_no_others():
         "cluster",
         "attack",
         "clients",
+        "docs",
         "endurance",
         "etcd",
     }
