@@ -104,6 +104,9 @@ class ForeignSubject(Subject[Finding]):
         self._has_disk = "disk" not in self.tested.hidden
         self.features = self.given.features.union([ASYNC_DISK] if self._has_disk else [])
         self.simulates = can_simulate(self.init, self.given.space)
+        self.minor_promises = frozenset(
+            promise.label for promise in self.init.promises if promise.harm == "minor"
+        )
         self.fixed_servers = self.init.fixed_servers
         self.is_unit_test = CLASS_ADAPTER in self.given.adapter.command
         if NO_MESSAGE in self.tested.shortfalls:

@@ -74,6 +74,8 @@ class Subject(ABC, Generic[CounterexampleT]):
     seed: int = 0
     simulates: bool = False
     """Whether its adapter takes random runs by itself; see `model_check.oracle.simulation`."""
+    minor_promises: frozenset[str] = frozenset()
+    """The labels of its library's promises whose breach risks no data."""
     fixed_servers: int | None = None
     """The only number of servers with which it may be started; None for any."""
     is_unit_test: bool = False
@@ -344,6 +346,7 @@ class Subject(ABC, Generic[CounterexampleT]):
                     deadline.check()
                     if stop_at_first and rung.simulates_quorums and not all(map(self.accepts, new)):
                         rung = planned.simulating(SHARE_AFTER_HARMLESS)
+                        known |= self.minor_promises  # only a worse finding is wanted
                 if not rung.steps:
                     findings = [self.shortest(finding, deadline) for finding in findings]
         except KeyboardInterrupt as interrupt:

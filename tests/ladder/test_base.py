@@ -175,4 +175,4 @@ def test_played_runs_end_at_the_first_new_violation(subject_of):
     result = subject.complete(rung, frozenset(), Deadline(), stop_at_first=True)
     assert result.incomplete == "stopped at the first finding"
     assert "RESTART-VOTE" in result.violated
-    assert "ElectionSafety" not in result.violated
+    assert not result.has_gone_on

@@ -1,5 +1,7 @@
 """The plan for a shipped library, and the order of a check that stops at its first finding."""
 
+from unittest.mock import Mock
+
 import pytest
 
 from model_check.kernel.deadline import Deadline
@@ -49,6 +51,8 @@ def test_stopping_early_moves_one_simulation_to_the_front():
 @pytest.mark.parametrize("is_old", [False, True])
 def test_only_a_new_finding_shortens_the_simulation(is_old):
     subject = Prepared({"findings": (RungFinding(("REJOIN",), 4, "", is_old=is_old),)})
+    subject.minor_promises, subject.search = {"MinorPromise: x"}, Mock(wraps=subject.search)
     rungs = likeliest_first(usual("quick"))[:2]
     first, *later = run_plan(subject, rungs, Deadline(), stop_at_first=True).results
     assert (first.rung == rungs[0], bool(later), not first.findings) == (is_old,) * 3
+    assert ("MinorPromise: x" in subject.search.call_args_list[1].args[1]) != is_old

@@ -40,6 +40,8 @@ from model_check.findings.signature import Signature
 from model_check.raft.situations import Detailed
 from raft_ref import NodeState
 from spec.monitor.run import MonitoredStep, RunMonitor
+from spec.properties import PROPERTY_NAMES
+from spec.rules import RULES_BY_ID
 
 KEPT_AFTER_KNOWN = 0.2
 """The probability that a run is still kept for extension after it has met a known bug that other
@@ -131,8 +133,8 @@ class ContinuingSearch(GuidedSearch[MessageT]):
         self._complexities: dict[str, tuple[int, bool, int]] = {}
         self._is_large = False
         self.ends_runs_at_witness = False
-        """Whether a run ends once there is a witness. Each later violation would need its own
-        shortening, and the search for consequences leads to harm by a shorter way."""
+        """Whether a run ends at the first witness that shows harm or breaks only a promise. Each
+        later violation would need its own shortening."""
         self.is_given_up = False
         """Whether the search ended early, since crashed or hung servers wasted too much time."""
         self.on_violation: Callable[[Run[MessageT]], None] = lambda _: None
@@ -187,10 +189,16 @@ class ContinuingSearch(GuidedSearch[MessageT]):
             self._offer_witness(run, checker.earlier)
         for signature in checker.breaches.values():
             self.coverage.variants.add(run, signature, checker.earlier)
-        if checker.is_harmed_by_known or (self.ends_runs_at_witness and self.witnesses):
+        if checker.is_harmed_by_known or (self.ends_runs_at_witness and self._has_shown_enough()):
             return False
         run.violated = None
         return True
+
+    def _has_shown_enough(self) -> bool:
+        """Return whether there are witnesses, unless a broken rule may still lead to harm."""
+        labels = self.witnesses.keys()
+        awaits_harm = labels.isdisjoint(PROPERTY_NAMES) and not labels.isdisjoint(RULES_BY_ID)
+        return bool(labels) and not awaits_harm
 
     def _record_ending(self, run: Run[MessageT]) -> None:
         """Record how a finished run ended: in a crash, a stall, or a wrong answer to a client
