@@ -56,3 +56,8 @@ def test_only_a_new_finding_shortens_the_simulation(is_old):
     first, *later = run_plan(subject, rungs, Deadline(), stop_at_first=True).results
     assert (first.rung == rungs[0], bool(later), not first.findings) == (is_old,) * 3
     assert ("MinorPromise: x" in subject.search.call_args_list[1].args[1]) != is_old
+
+
+def test_quick_simulates_five_voters():
+    simulated = (it for it in for_library(usual("quick"), "quick", 0.25) if it.simulation_seconds)
+    assert 5 in {len(rung.bounds.initial_voters) for rung in simulated}

@@ -73,7 +73,7 @@ def test_a_bug_at_the_end_of_a_batch(edits, size, evidence, monkeypatch):
 
 
 def crashing(limit, when, words="panic"):
-    """Return the edits of a leader that crashes ``when`` it sends so many of so many entries."""
+    """Return the edits of a leader that crashes if ``when(batch size, log length)`` holds."""
 
     def is_bad(step):
         entries = step.after.log.last_index
