@@ -9,7 +9,8 @@ from spec.observation.observed_step import ObservedStep
 
 
 def is_intact(step: ObservedStep) -> Iterator[bool]:
-    """Whether it has stood in this term with the log that it has now, and has not led since."""
+    """Whether it has stood in this term with the log that it has now, and has since sent and
+    committed nothing as leader."""
     ends = {(it.state.log.last_term, it.state.log.last_index) for it in (step.before, step.after)}
     yield step.keeps_term and ends == {step.before.evidence.candidacy}
 

@@ -157,6 +157,8 @@ class Evidence:
     several replies reads them together. None for a step function, which reads each at once."""
     timer: TimerEvidence = IDLE
     """The causes for a reset of its election timer, if it reports that timer."""
+    earlier_candidacies: tuple[elections.EarlierCandidacy, ...] = ()
+    """The `candidacy` of each earlier term to which a crash may return it."""
 
     def only(self, names: frozenset[str]) -> Evidence:
         """The evidence with only these variables, the others as at first. Unknown messages are kept
@@ -204,6 +206,7 @@ class Evidence:
             replaced_log=self.replaced_log,
             confirmed_earlier=self.confirmed_earlier,
             timer=self.timer,
+            earlier_candidacies=self.earlier_candidacies,
             **applied,
             **started,
         )
@@ -237,7 +240,7 @@ class Evidence:
         for name in ("confirmed_earlier", "earlier_leaders", "informed_terms", "unread_terms"):
             if (needed := getattr(other, name)) and not {*(getattr(self, name) or ())} >= {*needed}:
                 return False
-        if self.timer != other.timer:
+        if (self.timer, self.earlier_candidacies) != (other.timer, other.earlier_candidacies):
             return False
         if (self.effective_index, self.begun_reads) != (other.effective_index, other.begun_reads):
             return False
@@ -290,6 +293,8 @@ def _selector(names: frozenset[str]) -> Callable[[tuple[Any, ...]], tuple[Any, .
     evidence, followed by the initial values. Searches call it for every step that they try."""
     kept = names | {"unknown_messages", "replaced_log"} if names & MESSAGE_EVIDENCE else names
     kept |= {"effective_index"}
+    if "candidacy" in names:
+        kept |= {"earlier_candidacies"}
     places = (
         place if name in kept else len(_FIELD_NAMES) + place
         for place, name in enumerate(_FIELD_NAMES)

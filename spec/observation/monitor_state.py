@@ -23,6 +23,7 @@ from raft_ref.messages import (
     Message,
     PreVoteReply,
     ReadIndexReply,
+    RequestVote,
     RequestVoteReply,
     as_append_entries,
 )
@@ -36,7 +37,7 @@ from raft_ref.types import (
     PersistentState,
     Term,
 )
-from spec.extensions.disk.evidence import after_crash, holds_base, last_common_index
+from spec.extensions.disk.evidence import Released, after_crash, holds_base, last_common_index
 from spec.extensions.elections import evidence as elections
 from spec.extensions.pulling.messages import PullResponse
 from spec.extensions.reads.evidence import ReadStep
@@ -157,6 +158,10 @@ class MonitorState:
             held = (last_common_index(each.log, state.log) for each in known)
             confirmed = max([*held, evidence.confirmed_index])
             evidence = replace(evidence, confirmed_index=confirmed, confirmed_earlier=())
+        if evidence.earlier_candidacies:
+            by_term = {it.term: it.last_entry for it in evidence.earlier_candidacies}
+            stood = by_term.get(state.current_term, evidence.candidacy)
+            evidence = replace(evidence, candidacy=stood, earlier_candidacies=())
         return replace(self, state=state, evidence=evidence)
 
     def possible_sources(self, name: str, reported: frozenset[str]) -> frozenset[UnknownMessage]:
@@ -213,9 +218,11 @@ def updated_evidence(
     after: NodeState,
     outputs: tuple[Output, ...] = (),
     disk: AsyncDisk | None = None,
+    released: Released | None = None,
 ) -> Evidence:
     """The evidence after a step: ``event`` has happened, and the server is in the state ``after``
-    and has put out ``outputs``. ``disk`` is its disk then, if that has changed.
+    and has put out ``outputs``. ``disk`` is its disk then, if that has changed. ``released`` are
+    the messages that have left it, if they are observed.
 
     A message by which a server becomes a candidate was sent before the server asked for votes in
     its new term, so it brings no evidence of that term.
@@ -245,9 +252,10 @@ def updated_evidence(
     if isinstance(after.role, Leader) and before.id not in evidence.leaders:
         evidence = changed(evidence, leaders=evidence.leaders | {before.id})
     if before.disk is not None:
+        stored = (disk or before.disk).durable.current_term
         evidence = _with_replaced_log(evidence, before, log)
+        evidence = _with_earlier_candidacies(evidence, before, after, stored)
         if evidence.confirmed_earlier or not (is_same_term and is_same_log):
-            stored = (disk or before.disk).durable.current_term
             evidence = _with_confirmed_earlier(evidence, before, after, stored)
     if evidence.reads or evidence.lease:
         members = before.members
@@ -256,7 +264,23 @@ def updated_evidence(
         read_step = ReadStep(before.id, members, later, state, event, after, outputs, sent)
         evidence = with_reads(evidence, read_step)
     evidence = _with_timer(evidence, state, event, after, outputs)
-    return _with_arrival(evidence, before, event, after, sent)
+    stood = evidence.candidacy
+    evidence = _with_arrival(evidence, before, event, after, sent)
+    still_stands = stood and _leads_without_effect(state, after, released)
+    return changed(evidence, candidacy=stood) if still_stands else evidence
+
+
+def _leads_without_effect(before: NodeState, after: NodeState, released: Released | None) -> bool:
+    """Whether a leader commits nothing in a step, and only messages of the election leave it.
+
+    No other server can tell it from a candidate, and a crash may make it a candidate again.
+    """
+    return (
+        released is not None
+        and isinstance(after.role, Leader)
+        and after.commit_index == before.commit_index
+        and all(isinstance(each, RequestVote | RequestVoteReply) for each in released.messages)
+    )
 
 
 def _with_timer(
@@ -413,3 +437,15 @@ def _with_confirmed_earlier(
         known += (PersistentState(state.current_term, log=state.log.truncate_from(confirmed + 1)),)
     kept = (each for each in known if each.current_term in terms)
     return changed(evidence, confirmed_earlier=tuple(kept))
+
+
+def _with_earlier_candidacies(
+    evidence: Evidence, before: MonitorState, after: NodeState, stored: Term
+) -> Evidence:
+    """The evidence with the candidacies that the server has left, from the term ``stored`` on."""
+    known, term = evidence.earlier_candidacies, before.state.current_term
+    if term < after.current_term and (stood := before.evidence.candidacy):
+        known += (elections.EarlierCandidacy(term, stood),)
+    if not known:
+        return evidence
+    return changed(evidence, earlier_candidacies=tuple(it for it in known if it.term >= stored))

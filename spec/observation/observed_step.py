@@ -371,7 +371,7 @@ def observe(
     for place, output in enumerate(outputs):
         if isinstance(output, Released):
             made, released = outputs[:place] + outputs[place + 1 :], output
-    evidence = updated_evidence(before, event, state, made, disk)
+    evidence = updated_evidence(before, event, state, made, disk, released)
     if state is before.state and evidence is before.evidence and disk is before.disk:
         return ObservedStep(before, event, before, made, released)
     after = before.followed_by(state, evidence, disk)

@@ -45,6 +45,7 @@ from raft_ref.codec import (
     encode,
 )
 from raft_ref.schema import fields_of
+from spec.extensions.elections.evidence import EarlierCandidacy
 from spec.extensions.reads.begun import BegunRead
 from spec.extensions.reads.evidence import LeaseEvidence, ReadEvidence
 from spec.extensions.timers.evidence import TimerEvidence
@@ -183,6 +184,7 @@ EVIDENCE_OF_ALL = Evidence(
     reported_commit=4,
     deferred_commit=2,
     unread_terms=frozenset({9}),
+    earlier_candidacies=(EarlierCandidacy(1, (1, 1)),),
     informed_terms=frozenset({1}),
     begun_reads=(BegunRead(1, 1, 0, 0, Members.all_voting((1, 2)), frozenset({1})),),
     earlier_leaders=frozenset({1}),
@@ -215,7 +217,7 @@ def test_evidence_is_kept_by_name() -> None:
             | APPLY_EVIDENCE
             | EXPIRING_EVIDENCE
             | READ_EVIDENCE
-            | {"unread_terms", "timer"}
+            | {"unread_terms", "timer", "earlier_candidacies"}
             | {"reported_commit", "deferred_commit", "informed_terms", "begun_reads"}
             | {"highest_commit", "earlier_leaders", "effective_index", "confirmed_earlier"}
         )

@@ -156,6 +156,7 @@ def test_it_is_declared_which_message_brings_which_evidence() -> None:
         "earlier_leaders",
         "informed_terms",
         "unread_terms",
+        "earlier_candidacies",
         "begun_reads",
         "effective_index",
         "replaced_log",

@@ -10,6 +10,7 @@ import pytest
 from raft_ref import Entry, Follower, IndexMap, Log, NodeState, PersistentState
 from raft_ref.disk import AsyncDisk
 from spec.extensions.disk.evidence import after_crash, last_common_index
+from spec.extensions.elections.evidence import EarlierCandidacy
 from spec.extensions.reads.evidence import LeaseEvidence, ReadEvidence
 from spec.observation.evidence import Evidence
 from tests.support.observed_steps import LEADER
@@ -59,6 +60,7 @@ BASE = Evidence(reads=ReadEvidence(), lease=LeaseEvidence())
         ({"deferred_commit": 1}, True),
         ({"informed_terms": frozenset({1})}, True),
         ({"unread_terms": frozenset({1})}, True),
+        ({"earlier_candidacies": (EarlierCandidacy(1, (1, 1)),)}, False),
         ({"begun_reads": ()}, False),
         ({"earlier_leaders": frozenset({2})}, True),
         ({"reads": ReadEvidence(received=1)}, True),

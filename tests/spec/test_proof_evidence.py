@@ -60,6 +60,7 @@ NOT_IN_PROOF = {
     "earlier_leaders",
     "informed_terms",
     "unread_terms",
+    "earlier_candidacies",
     "begun_reads",
     "unknown_messages",
     "leaders",

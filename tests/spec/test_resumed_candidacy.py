@@ -3,12 +3,22 @@
 import pytest
 
 from raft_ref import Apply, ElectionTimeout, HeartbeatTimeout, Restart
-from raft_ref.disk import AsyncDisk
-from spec.extensions.disk.evidence import with_disk
+from raft_ref.disk import AsyncDisk, Write
+from spec.extensions.disk.evidence import Released, with_disk
 from spec.monitor.checker import RuleChecker
 from spec.monitor.profiles import PROFILES
 from tests.spec.test_feature_rules import violations
-from tests.support.observed_steps import CANDIDATE, FOLLOWER, LEADER, A, C, append, server, vote
+from tests.support.observed_steps import (
+    CANDIDATE,
+    FOLLOWER,
+    LEADER,
+    A,
+    C,
+    append,
+    request_vote,
+    server,
+    vote,
+)
 
 CHECKER = RuleChecker(PROFILES["resumed-candidacy"], features=frozenset({"single_server_changes"}))
 BOTH = ["CANDIDATE-NEW-TERM", "MEMBERS-CANDIDATE"]
@@ -46,3 +56,44 @@ def test_a_sole_voter_that_restarts_as_leader_may_apply_again(commit, applied):
     leading = server(2, 1, LEADER, (A, C), commit)
     found = violations((*history, leading, applied), CHECKER, servers=1)
     assert [each.rule.id for each in found] == ["MEMBERS-CANDIDATE"]
+
+
+def unwritten(volatile):
+    """``volatile``, with the disk of the candidate."""
+    durable = server(2, 1, log=(A,)).persistent
+    return with_disk(volatile, AsyncDisk(durable, (Write(volatile.persistent, ()),)))
+
+
+def leaving(*messages):
+    return [*messages, Released(frozenset(messages))]
+
+
+def broken_by_a_restart(*history):
+    found = violations((*STANDING, *history, Restart(), state(CANDIDATE, A)), CHECKER)
+    return [each.rule.id for each in found]
+
+
+@pytest.mark.parametrize(("earlier", "broken"), [((), []), ((vote(2), state(LEADER, A)), BOTH)])
+@pytest.mark.parametrize("terms", [[3], [3, 4]])
+def test_a_crash_that_loses_later_terms_returns_to_the_candidacy(earlier, terms, broken):
+    later = [it for term in terms for it in (request_vote(term), unwritten(server(term, log=(A,))))]
+    assert broken_by_a_restart(*earlier, *later) == broken
+
+
+REPLICATION = append(C, term=2, prev=(1, 1), source=1)
+
+
+@pytest.mark.parametrize(
+    ("outputs", "broken"),
+    [
+        ([leaving()], []),
+        ([leaving(REPLICATION)], BOTH),
+        ([leaving(), HeartbeatTimeout(), leaving(REPLICATION)], BOTH),
+        ([leaving(REPLICATION), HeartbeatTimeout(), leaving()], BOTH),
+        ([[]], BOTH),
+    ],
+    ids=["nothing sent", "entries sent", "sent later", "sent earlier", "not observed"],
+)
+def test_a_crash_may_undo_a_leadership_that_had_no_effect(outputs, broken):
+    elected = unwritten(server(2, 1, LEADER, (A, C)))
+    assert broken_by_a_restart(vote(2), elected, *outputs) == broken

@@ -97,6 +97,14 @@ NO_CANDIDACY: tuple[int, ...] = ()
 LOST_CANDIDACY: tuple[int, ...] = (0,)
 
 
+@monitor_record
+class EarlierCandidacy:
+    """The value of `candidacy` when the server left a term."""
+
+    term: Term
+    last_entry: tuple[int, ...]
+
+
 def candidacy(value: tuple[int, ...], step: ElectionStep) -> tuple[int, ...]:
     """The term and index of the last entry with which the server has stood, until it leads, or
     another leader changes its log."""
