@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from itertools import chain
 from pathlib import Path
 
@@ -46,6 +46,7 @@ from model_check.proof.text import (
     extended_run_lines,
     proof_answer,
     proof_lines,
+    satisfiable_headline,
 )
 from model_check.rules.necessity import OF_SEVERAL_SERVERS
 from raft_ref.entry.installation import how_to_add
@@ -298,12 +299,13 @@ def _show_satisfiable(deadline: Deadline, json_path: Path | None) -> bool:
 
     Returns whether each action is possible, and the run breaks no hypothesis and no invariant.
     """
-    say: Callable[[str], None] = (lambda _: None) if str(json_path) == "-" else click.echo
+    lines: list[str] = []
+    say = lines.append
     actions: dict[str, bool] = {}
     run: list[StepResult] = []
     extended: list[TakenAction] = []
     try:
-        with enforced(deadline):
+        with live_status("evaluating the hypotheses"), enforced(deadline):
             say("each action, in a small world in which all invariants hold (z3):")
             for action in ACTIONS:
                 deadline.check()
@@ -326,7 +328,8 @@ def _show_satisfiable(deadline: Deadline, json_path: Path | None) -> bool:
                 deadline.check()
             say(describe_end(run[-1]))
     except KeyboardInterrupt as interrupt:
-        say(f"stopped by {deadline.interrupted(interrupt)}")
+        deadline.interrupted(interrupt)
     report = satisfiable_report(actions, run, deadline.ended, extended)
-    write_json(report, json_path)
+    if write_json(report, json_path):
+        click.echo("\n".join([satisfiable_headline(report), "", *lines]))
     return report.verdict == "satisfiable"

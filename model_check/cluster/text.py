@@ -67,17 +67,26 @@ def judgement_lines(judgement: ClusterJudgement) -> Iterator[str]:
     yield from judgement.details
 
 
+def torture_headline(judged: Sequence[ClusterJudgement]) -> str:
+    """The worst answer, with the first check that has it."""
+    answer = overall(judged)
+    if answer == "holds":
+        return f"holds: the cluster passes all {len(judged)} checks of this run"
+    first, *others = (each.question for each in judged if each.answer == answer)
+    result = "fails" if answer == "violated" else "has no result for"
+    more = f", and {len(others)} more" if others else ""
+    return f"{answer}: this run {result} the check that {first}{more}"
+
+
 def torture_lines(
     scale: TortureScale, outcome: TortureOutcome, judged: Sequence[ClusterJudgement]
 ) -> Iterator[str]:
     """The verdict on a run under faults, and what happened in it."""
     ended, counts = operations_part(outcome.operations), outcome.fault_counts
+    yield torture_headline(judged)
+    for judgement in judged:
+        yield from (f"  {line}" for line in judgement_lines(judgement))
     yield ""
-    yield {
-        "holds": "holds: all of this, whatever went wrong",
-        "violated": "violated: see above",
-        "inconclusive": "inconclusive: see above",
-    }[overall(judged)]
     yield from as_rows(
         [
             ("ran", f"{scale.servers} servers, {scale.seconds:g} s, seed {scale.seed}"),

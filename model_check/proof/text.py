@@ -14,6 +14,7 @@ from model_check.proof.execution import SERVERS
 from model_check.proof.extended_replay import TakenAction
 from model_check.proof.prove import ProofResult
 from model_check.proof.replay import StepResult
+from model_check.proof.report import SatisfiableReport
 from model_check.proof.solvers import SolverName
 from spec.proof.extended.actions import EXTENDED_ACTIONS
 from spec.proof.extended.guards import ADDED_GUARDS
@@ -122,6 +123,20 @@ def _listed(heading: str, items: Iterable[str]) -> Iterator[str]:
             initial_indent=f"  {'' if number else heading:<12} - ",
             subsequent_indent=" " * 17,
         )
+
+
+def satisfiable_headline(report: SatisfiableReport) -> str:
+    """The verdict of ``raft-ref prove satisfiable``, with the first reason against a pass."""
+    if report.verdict == "satisfiable":
+        return "passed: the hypotheses of the proof do not contradict each other"
+    for step in (*report.extended_run, *report.run):
+        if failed := [*step.refused, *step.broken]:
+            return f"unknown: a sample run does not satisfy {', '.join(failed)}"
+    if report.stopped_by is not None:
+        return f"unknown: stopped by {report.stopped_by}"
+    actions = *report.actions.items(), *report.extended_actions.items()
+    missing = ", ".join(name for name, is_possible in actions if not is_possible)
+    return f"unknown: these actions were not found to be possible: {missing}"
 
 
 def extended_run_lines(run: Sequence[TakenAction]) -> Iterator[str]:

@@ -7,6 +7,8 @@ import pytest
 from model_check.cli.conform_threads import _annotate
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.table_verdict import TableVerdict
+from model_check.cluster.checks import ClusterJudgement
+from model_check.cluster.text import torture_headline
 from model_check.kernel.monitor import TOTALITY, Violation
 from model_check.oracle.describe import describe_message
 from model_check.present.text.allowed import allowed_by_rule
@@ -69,3 +71,16 @@ def test_the_annotation_of_a_pass_with_threads_says_so(capsys):
     report = SimpleNamespace(verdict="violates", reason="nothing new", causes=(), library=library)
     _annotate(report, [], err=False)
     assert capsys.readouterr().out == "::warning title=raft-ref passed::nothing new\n"
+
+
+@pytest.mark.parametrize(
+    ("answers", "line"),
+    [
+        ("holds holds", "holds: the cluster passes all 2 checks of this run"),
+        ("holds inconclusive", "inconclusive: this run has no result for the check that 1"),
+        ("inconclusive violated violated", "violated: this run fails the check that 1, and 1 more"),
+    ],
+)
+def test_the_first_line_of_a_torture_has_the_worst_answer(answers, line):
+    judged = [ClusterJudgement(str(at), answer, "") for at, answer in enumerate(answers.split())]
+    assert torture_headline(judged) == line

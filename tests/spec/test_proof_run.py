@@ -115,6 +115,7 @@ def test_the_command_shows_each_action_and_the_execution(
     assert (report["verdict"], len(report["run"])) == ("satisfiable", len(EXECUTION))
     assert report["committed"] == {"1": 2, "2": 2, "3": 1}
     lines = capsys.readouterr().out.splitlines()
+    assert lines[0].startswith("passed: ")
     assert sum(line.endswith(" possible") for line in lines) == len(ACTIONS)
     assert sum(line.lstrip()[:1].isdigit() for line in lines) == len(EXECUTION)
     assert lines[-1].endswith("S1 2, S2 2, S3 1")
@@ -127,4 +128,6 @@ def test_the_command_shows_why_an_execution_is_refused(
     monkeypatch.setattr(command, "EXECUTION", [ProofStep("win-election", 1, {"voters": SECOND})])
     assert run(["prove", "satisfiable"]) == 4
     refused = "these hypotheses do not hold: ELECT-QUORUM, ELECT-CANDIDATE"
-    assert refused in capsys.readouterr().out
+    out = capsys.readouterr().out
+    assert out.startswith("unknown: a sample run does not satisfy ELECT-QUORUM, ELECT-CANDIDATE")
+    assert refused in out

@@ -19,7 +19,7 @@ from model_check.cluster.checks import ClusterAnswer, ClusterJudgement, overall
 from model_check.cluster.history import HISTORY, write_history
 from model_check.cluster.report import torture_report
 from model_check.cluster.status import table_of
-from model_check.cluster.text import fault_rows, judgement_lines, torture_lines
+from model_check.cluster.text import fault_rows, torture_lines
 from model_check.cluster.tortured import judgements
 from model_check.present.text.summary import as_rows
 from model_check.present.text.tables import fitted
@@ -40,16 +40,11 @@ def run_torture(scale: TortureScale, chosen: Path | None, json_path: Path | None
         SettingsError: if the directory cannot be used.
         TimeoutError: if no first leader is elected.
     """
-    is_quiet = str(json_path) == "-"
     directory = Path(tempfile.mkdtemp(prefix="raft-ref-")) if chosen is None else chosen
     is_worth_keeping = True
     try:
         outcome = _run_cluster(directory, scale)
-        judged = []
-        for each in _judging(outcome, directory, scale):
-            judged.append(each)
-            if not is_quiet:
-                click.echo("\n".join(judgement_lines(each)))
+        judged = _judged(outcome, directory, scale)
         is_worth_keeping = chosen is not None or overall(judged) != "holds"
         kept = str(directory) if is_worth_keeping else None
         if write_json(torture_report(scale, outcome, judged, kept), json_path):
@@ -70,18 +65,12 @@ def _run_cluster(directory: Path, scale: TortureScale) -> TortureOutcome:
     return outcome
 
 
-def _judging(
+def _judged(
     outcome: TortureOutcome, directory: Path, scale: TortureScale
-) -> Iterator[ClusterJudgement]:
+) -> list[ClusterJudgement]:
     traces = LocalCluster(directory, scale.servers).traces if scale.traces else []
-    answers = judgements(outcome, traces)
-    while True:
-        with live_status("judging"):
-            judgement = next(answers, None)
-        if judgement is None:
-            return
-        # Its text must not be written while a spinner is shown.
-        yield judgement
+    with live_status("judging"):
+        return list(judgements(outcome, traces))
 
 
 @contextmanager

@@ -226,6 +226,7 @@ import sys, time
 from pathlib import Path
 import click
 from model_check.cluster.checks import ClusterJudgement
+from model_check.cluster.text import judgement_lines
 from model_check.cli.cluster import torture as cluster_torture
 from raft_ref.cluster.torture.run import TortureScale
 
@@ -235,8 +236,8 @@ def slowly(_outcome, _traces):
         yield ClusterJudgement(f"question {number}", "holds", "so it is")
 
 cluster_torture.judgements = slowly
-for each in cluster_torture._judging(None, Path(sys.argv[1]), TortureScale()):
-    click.echo("\\n".join(cluster_torture.judgement_lines(each)))
+for each in cluster_torture._judged(None, Path(sys.argv[1]), TortureScale()):
+    click.echo("\\n".join(judgement_lines(each)))
 """
 
 
