@@ -208,7 +208,7 @@ def _play(
     except AdapterFailed as failed:
         return adapter_failed(failed, setup, sinks)
     report = partial(played_schedule_report, played)
-    text = text_of_schedule(played)
+    text = text_of_schedule(played, saved)
     text = replace(text, remarks=(*notes, *text.remarks))
     sinks.show(*_completed(report, text, known), partial(_show_played, played))
     return EXIT_CODES[played.verdict]

@@ -175,10 +175,7 @@ class RunPage:
 
     def _drawn(self, layout: Callable[..., _Drawing], most: int) -> _Drawing:
         drawn = self.positions[max(self.at - most, 0) : self.at + 1]
-        alarms = {
-            each.number: tuple(f"{alarm.verb} {alarm.name}" for alarm in each.alarms)
-            for each in drawn
-        }
+        alarms = {each.number: tuple(alarm.effect for alarm in each.alarms) for each in drawn}
         headings = self.trace.headings if self.trace else {}
         return layout(replay_of(drawn), alarms, self.hidden, drawn[0].number + 1, headings)
 

@@ -21,6 +21,7 @@ from model_check.kernel.monitor import TOTALITY, Memory, Violation
 from model_check.kernel.node import Node, Outcome
 from model_check.kernel.system import State, StepTarget
 from model_check.oracle.describe import AnyMessage, describe_action
+from model_check.oracle.describe_violation import violation_effect
 from model_check.oracle.foreign.step import in_core_terms
 from model_check.raft.monitored import step_of
 from raft_ref import NodeId, NodeState
@@ -59,6 +60,13 @@ class RunAlarm(NamedTuple):
         """The words before its name."""
         verb = "break" if self.name in RULES_BY_ID else "violate"
         return f"{verb}s" if self.is_certain else f"may {verb}"
+
+    @property
+    def effect(self) -> str:
+        """What the action does, such as "breaks VOTE-ONCE" or "crashes a server"."""
+        if self.name in RULES_BY_ID or not self.is_certain:
+            return f"{self.verb} {self.name}"
+        return violation_effect(self.name, self.explanation)
 
 
 @dataclass(frozen=True, eq=False, kw_only=True)

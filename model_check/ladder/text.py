@@ -34,6 +34,7 @@ from model_check.ladder.rungs import DEPTHS, Rung
 from model_check.ladder.verdict import PlanResult, duration_text
 from model_check.libraries.catalogue import choice_of
 from model_check.oracle.adapter.settings import free_settings, preset_names
+from model_check.oracle.describe_violation import plain_name
 from model_check.oracle.foreign.finding import Finding, verdict_on
 from model_check.oracle.foreign.step import kind_of_failure
 from model_check.oracle.self_test.simulation import MOST_SLOWDOWN
@@ -49,7 +50,6 @@ from model_check.present.text.summary import (
     as_rows,
     count,
     describe_violation,
-    plain_name,
 )
 from model_check.present.text.verdict_text import (
     CHECK_ADAPTER,

@@ -21,6 +21,7 @@ from model_check.oracle.describe import (
     describe_message,
     with_own_name,
 )
+from model_check.oracle.describe_violation import violation_effect
 from model_check.oracle.wire.messages import ForeignMessage, understood
 from model_check.raft.custom_events import as_custom
 from model_check.raft.most_general import Forged
@@ -68,7 +69,8 @@ def alarms_of(run: AnyReplay, breach: RuleViolation | None) -> Alarms:
         alarms[breach.action] = (f"breaks {breach.rule.id}",)
     if run.violation is not None and (breach is None or run.violation.property != breach.rule.id):
         last = len(run.moments)
-        alarms[last] = (*alarms.get(last, ()), f"violates {run.violation.property}")
+        effect = violation_effect(run.violation.property, run.violation.explanation)
+        alarms[last] = (*alarms.get(last, ()), effect)
     return alarms
 
 

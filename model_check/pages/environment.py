@@ -16,6 +16,7 @@ from pygments.formatters import HtmlFormatter
 from pygments.lexers import get_lexer_by_name
 
 from model_check.oracle.describe import describe_members, server_name
+from model_check.oracle.describe_violation import plain_name, violation_clause
 from model_check.pages.logs import log_table
 from model_check.pages.states import state_view, term_class
 from model_check.pages.timeline import timeline
@@ -65,6 +66,8 @@ def environment(*packages: str, site: str | None = None) -> Environment:
     environment.globals |= {"site": site, "rules_by_id": RULES_BY_ID, "state_view": state_view}
     environment.globals |= {"log_table": log_table, "timeline": timeline}
     environment.filters |= {
+        "clause": violation_clause,
+        "plain_name": plain_name,
         "role": role_name,
         "view": state_view,
         "members": describe_members,

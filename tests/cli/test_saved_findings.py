@@ -67,6 +67,30 @@ def test_the_replay_of_a_failure_names_its_consequence(tmp_path, capsys):
     assert " crashes a server: " in capsys.readouterr().out.splitlines()[0]
 
 
+def test_diagrams_and_pages_say_that_a_server_crashes(tmp_path, capsys):
+    (tmp_path / "run").write_text(f"# Totality: saved\n{CRASH}")
+    shown = "--show=mermaid", f"--html={tmp_path / 'page'}"
+    assert run(["conform", "replay", str(tmp_path / "run"), *shown, "--", *TOY]) == 1
+    for text in (capsys.readouterr().out, (tmp_path / "page").read_text("utf-8")):
+        assert "The run crashes a server" in text
+        assert "violates Totality" not in text
+
+
+@pytest.mark.parametrize("form", ["text", "json", "no finding"])
+def test_a_saved_finding_that_no_longer_fits_may_be_fixed(
+    form, replay, tmp_path, capsys, monkeypatch
+):
+    text = f"# {'A test' if form == 'no finding' else 'Totality'}: saved\n{CRASH}"
+    if form == "json":
+        text = json.dumps(replay(text)["schedule"])
+    (tmp_path / "run").write_text(
+        text.replace("votes-twice", "forgets-vote").replace("1 -> 3", "3 -> 1")
+    )
+    monkeypatch.setenv("RAFT_REF_VERBOSE", "0")
+    assert run(["conform", "replay", str(tmp_path / "run"), "--", *TOY]) == 4
+    assert ("the bug may be fixed" in capsys.readouterr().out) == (form != "no finding")
+
+
 @escalating()
 def test_a_directory_gets_each_finding_with_its_command(tmp_path, capsys):
     search = "conform play --workers 1 --schedules mutants --option bug=ignores-logs --json -"

@@ -168,7 +168,9 @@ def test_an_exception_is_shown_with_its_place() -> None:
     def divides(config, state, event):
         return 1 / state.current_term
 
-    place = r"Totality after 1 action: .*ZeroDivisionError.* in divides \(.*test_stateful.py:\d+\)"
+    place = (
+        r"1 action crashes a server: .*ZeroDivisionError.* in divides \(.*test_stateful.py:\d+\)"
+    )
     with pytest.raises(AssertionError, match=place):
         run(step_machine(divides))
     with pytest.raises(AssertionError, match=r"must return a raft_ref\.Transition .*, not None"):
@@ -230,7 +232,7 @@ def test_a_process_ends_on_an_interrupt() -> None:
     [
         ("no-such-adapter --fast", AdapterFailed, "cannot start no-such-adapter"),
         (["error-10"], AdapterFailed, r"(?s)not today.*at fault.*request: .*election_timeout"),
-        (["exits"], AssertionError, "violated: Totality"),
+        (["exits"], AssertionError, "violated: a run of .* crashes a server"),
         (["nothing"], AssertionError, "inconclusive: no leader was elected"),
     ],
 )

@@ -81,6 +81,8 @@ class PlayedSchedule:
     """The lines about writes or kinds of messages that the implementation does not have."""
     verdict_on_lines: ScheduleVerdict = "played"
     """The verdict apart from the findings."""
+    has_diverged: bool = False
+    """Whether the run ended at a line for a message or write that the servers have not made."""
 
     def with_replay(self, replay: ReplayResult, schedule: TextSchedule) -> PlayedSchedule:
         """Return this result with the findings of ``replay``, the same run without accepted
@@ -99,6 +101,13 @@ class _EndOfRun(Exception):
     def __init__(self, verdict: ScheduleVerdict, reason: str) -> None:
         super().__init__(verdict, reason)
         self.verdict, self.reason = verdict, reason
+
+
+class _Diverged(_EndOfRun):
+    """A line needs a message or write that the servers have not made."""
+
+    def __init__(self, reason: str) -> None:
+        super().__init__("inconclusive", reason)
 
 
 def play_schedule(setup: ForeignSetup, schedule: TextSchedule) -> PlayedSchedule:
@@ -147,6 +156,7 @@ def play_on(
         coverage=played.coverage,
         verdict=verdict,
         verdict_on_lines=interpreter.verdict,
+        has_diverged=interpreter.has_diverged,
         line=interpreter.line,
         reason=interpreter.reason,
         skipped=tuple(interpreter.skipped),
@@ -165,6 +175,7 @@ class _Interpreter:
         self._box, self._recorded = Mailbox(schedule.network), 0
         self.verdict: ScheduleVerdict = "played"
         self.line: int | None = None
+        self.has_diverged = False
         self.reason, self.skipped = "", list[int]()
         self.stall: Stall | None = None
         self.limits: list[Stall] = []
@@ -191,7 +202,7 @@ class _Interpreter:
                 for _ in range(times):
                     self._play(step)
             except _EndOfRun as end:
-                self.verdict = end.verdict
+                self.verdict, self.has_diverged = end.verdict, isinstance(end, _Diverged)
                 self.reason = f"line {number}, {text}: {end.reason}"
                 return
         self.line = None
@@ -242,7 +253,7 @@ class _Interpreter:
         if name := driver.unsupported(step.event):
             raise _EndOfRun("inconclusive", f"the adapter does not support {name}")
         if isinstance(step.event, WriteCompleted) and not driver.state(node).outstanding_writes:
-            raise _EndOfRun("inconclusive", f"S{node} has no outstanding write")
+            raise _Diverged(f"S{node} has no outstanding write")
         event = step.event_at(driver.state(node), self._features)
         if not can_occur(event, driver.state(node)):
             self._handle_impossible(node, event)
@@ -286,7 +297,7 @@ class _Interpreter:
             return found
         others = [message for message in self._mailbox.pending if link_of(message) == link]
         newest = "; ".join(map(describe_message, others[-3:])) or "none"
-        raise _EndOfRun("inconclusive", f"no such message; the newest on that link: {newest}")
+        raise _Diverged(f"no such message; the newest on that link: {newest}")
 
     def _selected(self, step: MessageStep) -> list[ForeignMessage]:
         """Return the messages that ``step`` selects; if there are none, their counterparts in a

@@ -14,12 +14,13 @@ from hypothesis.errors import FailedHealthCheck
 
 from model_check.drive.run import Run
 from model_check.drive.shorten import shortened
-from model_check.findings.promises import violated_name, violation_details
+from model_check.findings.promises import violation_details
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.user_cache import user_cache
 from model_check.oracle.adapter.observed import ForeignReplay
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.describe import AnyMoment, AnyReplay, describe_action
+from model_check.oracle.describe_violation import violation_title
 from model_check.oracle.schedules.writer import schedule_text
 from model_check.oracle.setup import ForeignSetup
 from model_check.oracle.state_changes import changes
@@ -76,8 +77,7 @@ def replay_advice(setup: ForeignSetup, run: ForeignReplay) -> Iterator[str]:
 def _lines(run: Run[Any], replay: AnyReplay) -> Iterator[str]:
     violation, setup, count = replay.violation, run.servers.setup, len(replay.moments)
     assert violation is not None
-    actions = "1 action" if count == 1 else f"{count} actions"
-    yield f"violated: {violated_name(violation)} after {actions}: {violation_details(violation)}"
+    yield f"violated: {violation_title(violation, count)}: {violation_details(violation)}"
     if rule := RULES_BY_ID.get(violation.property):
         yield f"the rule: {rule.statement}"
     features = ", ".join(sorted(setup.bounds.features)) or "no features"

@@ -35,6 +35,7 @@ from model_check.kernel.actions import Deliver
 from model_check.kernel.monitor import TOTALITY, Violation
 from model_check.oracle.adapter.observed import ObservedState, settings_of
 from model_check.oracle.describe import AnyMoment, AnyReplay
+from model_check.oracle.describe_violation import harm_of_failure, violation_title
 from model_check.oracle.foreign.finding import monitored_steps
 from model_check.present.text.answer import AnswerCause, AnswerRow
 from model_check.present.text.causality import needs_crash, next_restart
@@ -42,12 +43,11 @@ from model_check.present.text.crashes import (
     brief_crash_line,
     crash_line,
     crash_rows,
-    harm_of_failure,
 )
 from model_check.present.text.severity import risk_of, rule_row
 from model_check.present.text.stalls import narrower_statement, stall_rows
 from model_check.present.text.story import joined, story, with_names_of_reads
-from model_check.present.text.summary import count, statement_of, violation_title
+from model_check.present.text.summary import count, statement_of
 from model_check.present.text.wording import plain, plain_mismatch
 from model_check.present.text.worst_cases import at_worst
 from model_check.raft.age import age_of

@@ -8,11 +8,6 @@ from __future__ import annotations
 
 import re
 
-from model_check.drive.failures import has_hung
-from model_check.findings.cost import CONSEQUENCES, SURVIVED, THROWS
-from model_check.kernel.monitor import TOTALITY
-from model_check.oracle.foreign.failures import failure_label
-
 _PLACE = re.compile(
     r"(?<![^\s\"'(])(?P<directory>[^\s\"'()]*/)?"
     r"(?P<file>[\w-]+\.(?:rs|go|java|kt|scala|py|[cm]?js|ts|rb|erl|exs?|cc?|cpp|h|hpp|cs|zig))"
@@ -29,13 +24,6 @@ _PYTHON_EXCEPTION = re.compile(
 """The line after the frames of a traceback, without the module of the exception's class."""
 _JAVA_PACKAGE = re.compile(r"(?<![\w.])(?:[a-z]\w*\.){2,}(?=[A-Z])")
 """The package before a Java class, such as ``java.lang.``."""
-
-
-def harm_of_failure(failure: str) -> str:
-    """Return what a failed step does to its server: it throws and runs on, hangs, or crashes."""
-    if failure.startswith(SURVIVED):
-        return THROWS
-    return "hangs a server" if has_hung(failure_label(failure)) else CONSEQUENCES[TOTALITY]
 
 
 def crash_line(failure: str) -> str:

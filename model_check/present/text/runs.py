@@ -26,6 +26,7 @@ from model_check.oracle.describe import (
     describe_message,
     describe_outputs,
 )
+from model_check.oracle.describe_violation import violation_clause
 from model_check.oracle.state_changes import changes
 from model_check.present.folding import ShownMove, describe_move, shown_moves
 from model_check.raft.age import age_of
@@ -116,7 +117,7 @@ def as_mermaid(run: AnyReplay) -> str:
     if run.violation is not None:
         over = f"S1,S{len(run.initial)}" if len(run.initial) > 1 else "S1"
         explanation = without_traceback(run.violation.explanation)
-        text = _escaped(f"{run.violation.property} is violated: {explanation}")
+        text = _escaped(f"{violation_clause(run.violation)}: {explanation}")
         lines.append(f"    Note over {over}: {text}")
     return "\n".join(lines) + "\n"
 

@@ -8,14 +8,17 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from model_check.findings.promises import is_promise
 from model_check.oracle.schedules.interpreter import PlayedSchedule
 from model_check.present.text.notes import Note
-from model_check.present.text.verdict_text import VerdictText, text_of_replay
+from model_check.present.text.summary import STATEMENTS
+from model_check.present.text.verdict_text import MAY_BE_FIXED, VerdictText, text_of_replay
+from spec.rules import RULES_BY_ID
 
 
-def text_of_schedule(played: PlayedSchedule) -> VerdictText:
+def text_of_schedule(played: PlayedSchedule, saved: str = "") -> VerdictText:
     """Return the verdict on the run, with notes on the lines that were skipped or ended it
-    early."""
+    early. ``saved`` is the label in the schedule's heading, which may name a finding."""
     text = text_of_replay(played.replay, shows_length=False)
     actions = f"{len(played.replay.run.moments)} actions"
     notes = [Note(f"the run ended at {played.reason}")] if played.reason and text.findings else []
@@ -26,10 +29,13 @@ def text_of_schedule(played: PlayedSchedule) -> VerdictText:
                 "no asynchronous disk, or has sent no message of that kind"
             )
         )
+    advice = "compare that line of the schedule with the steps in the details"
+    if played.has_diverged and (saved in RULES_BY_ID or saved in STATEMENTS or is_promise(saved)):
+        advice = MAY_BE_FIXED
     return replace(
         text,
         verdict=played.verdict,
         otherwise=played.reason or f"{actions}; every expectation is met, and nothing is violated",
-        advice_if_undecided="compare that line of the schedule with the steps in the details",
+        advice_if_undecided=advice,
         remarks=(*text.remarks, *notes),
     )

@@ -15,9 +15,7 @@ from functools import partial
 from model_check.findings import stall
 from model_check.findings.promises import (
     PROMISE_STATEMENTS,
-    is_promise,
     promise_of,
-    violated_name,
     violation_details,
 )
 from model_check.kernel.explore import Exploration
@@ -25,8 +23,8 @@ from model_check.kernel.monitor import TOTALITY, Violation
 from model_check.kernel.node import M
 from model_check.oracle.adapter.observed import ForeignReplay
 from model_check.oracle.describe import describe_action, server_name
+from model_check.oracle.describe_violation import violation_title
 from model_check.present.text.answer import Caveat
-from model_check.present.text.crashes import harm_of_failure
 from model_check.present.text.departures import describe_departures, notes_on_departures
 from model_check.present.text.notes import Note, UntestedNote
 from model_check.present.text.rows import as_line
@@ -281,22 +279,6 @@ def check_headline(result: CheckResult) -> str:
     if found.verdict == "inconclusive":
         return "inconclusive: no property is violated within the bounds, but see the note"
     return "holds: everything within the bounds was explored, and no property is violated"
-
-
-def plain_name(name: str) -> str:
-    """Return the name of a violated property or rule, for a list of findings. Crashes and promises
-    get words, since their names in reports are no terms of Raft."""
-    if name == TOTALITY:
-        return "a crash"
-    return "a broken promise" if is_promise(name) else name
-
-
-def violation_title(violation: Violation, depth: int) -> str:
-    """Return the words after the verdict on a run that has ``depth`` actions."""
-    actions = count(depth, "action")
-    if violation.property == TOTALITY:
-        return f"a run of {actions} {harm_of_failure(violation.explanation)}"
-    return f"{violated_name(violation)} after {actions}"
 
 
 def describe_violation(violation: Violation, depth: int) -> str:

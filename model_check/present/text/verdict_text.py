@@ -41,6 +41,7 @@ from model_check.oracle.adapter.observed import settings_of
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.timers import timer_rules
 from model_check.oracle.describe import server_name
+from model_check.oracle.describe_violation import violation_clause, violation_title
 from model_check.oracle.foreign.finding import Finding
 from model_check.oracle.foreign.result import ForeignResult, ReplayResult
 from model_check.oracle.message_rules import rules_without_messages
@@ -62,7 +63,6 @@ from model_check.present.text.summary import (
     count,
     describe_servers,
     describe_violation,
-    violation_title,
     why_unreproduced,
 )
 from model_check.present.text.tables import show_table
@@ -72,6 +72,7 @@ MOST_ACTIONS = 100
 """Maximum number of rows in the table of a run. The first finding's run is always shown whole."""
 
 
+MAY_BE_FIXED = "the saved run no longer fits, so the bug may be fixed; raft-ref conform checks that"
 CHECK_ADAPTER = "check the adapter's events and declared features; raft-ref adapter test helps"
 """The advice for a check that was not stopped, but whose runs reached too little for a verdict."""
 
@@ -311,8 +312,8 @@ def note_on_unconfirmed(finding: Finding | None) -> Iterator[Note]:
     """Yield a note on a finding that does not count, since there was no time to reproduce it."""
     if finding is not None:
         yield Note(
-            f"{finding.violation.property} was violated after {len(finding.run.moments)} "
-            f"actions, and there was no time to do it again on a fresh process, so it does not "
+            f"{violation_clause(finding.violation)} after {len(finding.run.moments)} "
+            f"actions, but there was no time to do it again on a fresh process, so it does not "
             f"count: give it more --budget, or do it again with --save-schedule and "
             "raft-ref conform replay"
         )
@@ -346,7 +347,8 @@ def text_of_replay(replay: ReplayResult, *, shows_length: bool = True) -> Verdic
     """Return the text for a replayed schedule; with a row on its length if ``shows_length``."""
     setup, run = replay.setup, replay.run
     reason = replay.undeclared or replay.undecided_healing or why_unreproduced(run)
-    if run.not_enabled is not None and not replay.undeclared:
+    has_diverged = run.not_enabled is not None and not replay.undeclared
+    if has_diverged:
         reason += "; run raft-ref conform again, which adapts its runs to what your servers send"
     length = [("done again", f"{len(run.moments)} actions of a schedule")] if shows_length else []
     rows = (
@@ -365,7 +367,7 @@ def text_of_replay(replay: ReplayResult, *, shows_length: bool = True) -> Verdic
         scope=f"one run of {count(len(run.moments), 'action')} "
         f"on {count(len(run.initial), 'server')}",
         advice="raft-ref conform searches other runs",
-        advice_if_undecided="search again with raft-ref conform; this run no longer fits",
+        advice_if_undecided=MAY_BE_FIXED if has_diverged else "search again with raft-ref conform",
     )
 
 
