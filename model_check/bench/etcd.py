@@ -18,7 +18,8 @@ from pathlib import Path
 
 from model_check.bench.installations import THIS
 from raft_ref.cluster.io.client import ClientError
-from raft_ref.cluster.io.local_cluster import HOST, free_ports, wait_for
+from raft_ref.cluster.io.local_cluster import wait_for
+from raft_ref.cluster.io.loopback import HOST, free_ports
 from raft_ref.cluster.io.server_process import ServiceError
 from raft_ref.cluster.io.settings import Address
 

@@ -5,7 +5,7 @@ import sys
 
 import pytest
 
-from raft_ref.cluster.io.local_cluster import HOST, free_ports
+from raft_ref.cluster.io.loopback import HOST, free_ports
 
 
 def bound(port):

@@ -33,7 +33,8 @@ from random import Random
 import psutil
 
 from raft_ref.cluster.io.client import AsyncClient, ClientError
-from raft_ref.cluster.io.local_cluster import LOG, LocalCluster, Member
+from raft_ref.cluster.io.local_cluster import LocalCluster, Member
+from raft_ref.cluster.io.local_settings import LOG
 from raft_ref.cluster.io.settings import Address
 from raft_ref.cluster.server.storage import Identity
 from raft_ref.cluster.server.timers import Seconds

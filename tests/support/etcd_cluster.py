@@ -23,7 +23,8 @@ from typing import Any, Self
 from model_check.bench.etcd import EtcdLoadClient
 from raft_ref.cluster.io.client import ClientError
 from raft_ref.cluster.io.load import run_load
-from raft_ref.cluster.io.local_cluster import HOST, free_ports, wait_for
+from raft_ref.cluster.io.local_cluster import wait_for
+from raft_ref.cluster.io.loopback import HOST, free_ports
 from raft_ref.cluster.io.settings import Address
 
 FIRST, SPARES = "abc", "de"

@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 
 from model_check.wiretap.proxy.members import ProxiedMember
 from model_check.wiretap.proxy.relay import record
-from raft_ref.cluster.io.local_cluster import HOST, free_ports
+from raft_ref.cluster.io.loopback import HOST, free_ports
 from raft_ref.cluster.io.settings import Address
 from tests.support.etcd_bytes import STREAM_OPENS, post, stream_request
 

@@ -5,7 +5,8 @@ from __future__ import annotations
 import time
 
 from raft_ref.cluster.io.admin import Admin, AdminError, leader_status
-from raft_ref.cluster.io.local_cluster import LocalCluster, free_address
+from raft_ref.cluster.io.local_cluster import LocalCluster
+from raft_ref.cluster.io.loopback import free_address
 from raft_ref.cluster.io.settings import SettingsError, parse_address
 from raft_ref.cluster.server.timers import Seconds
 from raft_ref.types import NodeId

@@ -44,7 +44,7 @@ the others from making progress.
 `trace_file`      writes the trace
 `logs`            writes logs as lines of JSON
 `metrics`         counts and measures; `metrics_server`: answers Prometheus
-`local_cluster`   runs the servers of a cluster on this machine
+`local_cluster`   runs a cluster on this machine; `local_settings`; `loopback`: ports
 `client`          small clients; `session`: one that retries safely; `load`: measures throughput
 `durable`         syncs files and directories; `sockets`: optional settings of TCP
 ================  =================================================================================

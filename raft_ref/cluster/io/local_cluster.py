@@ -3,29 +3,30 @@
 from __future__ import annotations
 
 import json
-import os
-import secrets
 import signal
-import socket
 import subprocess
 import sys
 import time
-from collections.abc import Callable, Iterable, Mapping
-from contextlib import suppress
+from collections.abc import Callable, Iterable
 from dataclasses import replace
 from pathlib import Path
 from types import MappingProxyType
-from typing import Any, Self, TypeAlias, TypeVar
+from typing import Self, TypeVar
 
 from raft_ref.cluster.io.admin import Admin
 from raft_ref.cluster.io.client import Client, ClientError
-from raft_ref.cluster.io.durable import write_durably
-from raft_ref.cluster.io.secret import make_secret, read_password, read_secret
+from raft_ref.cluster.io.local_settings import (
+    LOG,
+    SETTINGS,
+    Links,
+    require_unused,
+    write_founder_settings,
+    write_settings,
+)
+from raft_ref.cluster.io.loopback import HOST, free_ports
+from raft_ref.cluster.io.secret import read_password
 from raft_ref.cluster.io.server_process import ServiceError
 from raft_ref.cluster.io.settings import (
-    DATABASE,
-    SECRET,
-    TRACE,
     Address,
     Options,
     Settings,
@@ -33,8 +34,6 @@ from raft_ref.cluster.io.settings import (
     check_limits,
     read_settings,
 )
-from raft_ref.cluster.io.snapshot_files import DirectoryFiles
-from raft_ref.cluster.server.jobs import snapshot_names
 from raft_ref.cluster.server.timers import Seconds
 from raft_ref.compat.changes import renamed_keywords, renamed_methods
 from raft_ref.entry.systems import require
@@ -42,13 +41,6 @@ from raft_ref.files.documents import read_toml
 from raft_ref.types import NodeId
 
 T = TypeVar("T")
-
-Links: TypeAlias = Mapping[tuple[NodeId, NodeId], Address]
-"""By connecting server and destination: the address to connect to."""
-
-HOST = "127.0.0.1"
-SETTINGS = "settings.toml"
-LOG = "log.ndjson"
 
 POLL_TIMEOUT: Seconds = 1.0
 """How long to wait for a reply to ``INFO``, if the server will be asked again."""
@@ -215,9 +207,9 @@ class LocalCluster:
         self.directory = directory
         paths = [directory / f"server-{number}" / SETTINGS for number in range(1, servers + 1)]
         if not any(directory.glob(f"server-*/{SETTINGS}")):
-            _require_unused(directory, paths)
+            require_unused(directory, paths)
             check_limits(options)
-            _write_settings(paths, links or {}, trace, more)
+            write_founder_settings(paths, links or {}, trace, more)
         self._options = options
         self.members: dict[NodeId, Member] = {}
         """All servers that have a directory, also those that were removed."""
@@ -278,7 +270,7 @@ class LocalCluster:
         content.pop("metrics", None)
         content |= {"id": number, "join": True, "directory": ".", "client": f"{HOST}:{client}"}
         content["servers"] = reached | {number: address or Address(HOST, port)}
-        _write(path, _as_toml(content))
+        write_settings(path, content)
         self.discover()
         return self.members[number]
 
@@ -387,87 +379,3 @@ def wait_for(poll: Callable[[], T | None], what: str, within: Seconds = 30.0) ->
             raise TimeoutError(f"waited {within:g} s in vain for {what}")
         time.sleep(0.05)
     return found
-
-
-def _require_unused(directory: Path, settings: list[Path]) -> None:
-    """Refuse a directory in which new servers would not start, before anything is written."""
-    for folder in (path.parent for path in settings):
-        if os.path.lexists(folder) and not folder.is_dir():
-            raise SettingsError(f"{folder} is no directory: move it, or choose another directory")
-        if os.path.isdir(log := folder / LOG):
-            raise SettingsError(f"{log} is no file: move it, or choose another directory")
-    for folder in sorted(directory.glob("server-*/")):
-        data = [path.name for name in (f"{DATABASE}*", TRACE) for path in folder.glob(name)]
-        with suppress(OSError):  # writing the settings reports a folder that cannot be used
-            data += snapshot_names(DirectoryFiles(folder))
-        if data:
-            raise SettingsError(
-                f"{folder} has {min(data)}, but no {SETTINGS}: restore the settings of all "
-                "servers, or choose another directory for a new cluster"
-            )
-    if (directory / SECRET).exists():
-        read_secret(directory / SECRET)
-
-
-def _write_settings(paths: list[Path], links: Links, trace: bool, more: str) -> None:
-    ports = free_ports(2 * len(paths))
-    addresses = [Address(HOST, port) for port in ports]
-    servers = dict(enumerate(addresses[: len(paths)], start=1))
-    clients = addresses[len(paths) :]
-    name, directory = secrets.token_hex(16), paths[0].parent.parent
-    try:
-        directory.mkdir(parents=True, exist_ok=True)
-    except OSError as error:
-        raise SettingsError(
-            f"cannot write {error.filename or directory}: {error.strerror}"
-        ) from None
-    make_secret(directory / SECRET)
-    for number, (path, client) in enumerate(zip(paths, clients, strict=True), start=1):
-        content = {
-            "id": number,
-            "cluster": name,
-            "secret": f"../{SECRET}",
-            "directory": ".",
-            "client": client,
-            "trace": trace,
-            "servers": {to: links.get((number, to), each) for to, each in servers.items()},
-        }
-        _write(path, _as_toml(content) + more)
-
-
-def _write(path: Path, text: str) -> None:
-    try:
-        path.parent.mkdir(exist_ok=True)
-        write_durably(path, text)
-    except OSError as error:
-        raise SettingsError(f"cannot write {error.filename or path}: {error.strerror}") from None
-
-
-def _as_toml(content: Mapping[Any, object]) -> str:
-    """Settings have only texts, numbers and truth values, and tables of these."""
-    tables = {name: value for name, value in content.items() if isinstance(value, dict)}
-    lines = [
-        f"{name} = {json.dumps(str(value) if isinstance(value, Address) else value)}\n"
-        for name, value in content.items()
-        if name not in tables
-    ]
-    return "".join(lines + [f"\n[{name}]\n{_as_toml(table)}" for name, table in tables.items()])
-
-
-def free_address() -> Address:
-    """An unused address on loopback."""
-    return Address(HOST, *free_ports(1))
-
-
-def free_ports(count: int) -> list[int]:
-    """Unused ports. All are bound at the same time, so that they differ.
-
-    Each is left in TIME_WAIT. For a minute, Linux then gives it to no other program that asks for
-    any port, but a server can still bind it by its number.
-    """
-    sockets = [socket.create_server((HOST, 0)) for _ in range(count)]
-    ports = [each.getsockname()[1] for each in sockets]
-    for each in sockets:
-        with each, socket.create_connection(each.getsockname()):
-            each.accept()[0].close()
-    return ports

@@ -19,7 +19,8 @@ from itertools import permutations
 from random import Random
 from typing import TypeAlias
 
-from raft_ref.cluster.io.local_cluster import HOST, Links
+from raft_ref.cluster.io.local_settings import Links
+from raft_ref.cluster.io.loopback import HOST
 from raft_ref.cluster.io.settings import Address
 from raft_ref.cluster.io.wire import read_frame, with_length
 from raft_ref.cluster.server.timers import Seconds

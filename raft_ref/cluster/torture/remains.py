@@ -7,7 +7,8 @@ from collections import Counter
 from collections.abc import Iterable
 from contextlib import closing
 
-from raft_ref.cluster.io.local_cluster import LOG, Member
+from raft_ref.cluster.io.local_cluster import Member
+from raft_ref.cluster.io.local_settings import LOG
 from raft_ref.cluster.io.snapshot_files import open_snapshot
 from raft_ref.cluster.io.sqlite import SqliteStorage
 from raft_ref.cluster.server.state_machine import StateMachine

@@ -18,7 +18,8 @@ import pytest
 
 from raft_ref.cluster.io.client import ClientError
 from raft_ref.cluster.io.handshake import Connecting, Introduction
-from raft_ref.cluster.io.local_cluster import LOG, LocalCluster, Member, wait_for
+from raft_ref.cluster.io.local_cluster import LocalCluster, Member, wait_for
+from raft_ref.cluster.io.local_settings import LOG
 from raft_ref.cluster.io.rows import ServerRun
 from raft_ref.cluster.io.secret import read_secret
 from raft_ref.cluster.io.settings import Address

@@ -13,7 +13,7 @@ from raft_ref.cluster.io import client_connection, client_port
 from raft_ref.cluster.io.client_connection import MAX_PIPELINED, MAX_UNSENT, OnReply
 from raft_ref.cluster.io.client_port import ClientPort
 from raft_ref.cluster.io.limits import LIMIT_HELP, ClientLimits, OutputLimit, client_limits
-from raft_ref.cluster.io.local_cluster import HOST, free_ports
+from raft_ref.cluster.io.loopback import HOST, free_ports
 from raft_ref.cluster.io.metrics import ServerMetrics
 from raft_ref.cluster.io.open_requests import OpenRequests
 from raft_ref.cluster.io.settings import Address

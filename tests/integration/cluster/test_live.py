@@ -19,7 +19,9 @@ import redis
 
 from model_check.cli.main import run
 from raft_ref.cluster.io.client import Client, ClientError
-from raft_ref.cluster.io.local_cluster import HOST, LOG, LocalCluster, Member, free_ports, wait_for
+from raft_ref.cluster.io.local_cluster import LocalCluster, Member, wait_for
+from raft_ref.cluster.io.local_settings import LOG
+from raft_ref.cluster.io.loopback import HOST, free_ports
 from raft_ref.cluster.io.settings import Address
 from raft_ref.cluster.io.wire import with_length
 from tests.support.live_servers import HANG_TIMEOUT, SERVER

@@ -15,7 +15,7 @@ import pytest
 from prometheus_client import CollectorRegistry, Counter
 
 from raft_ref.cluster.io import metrics_server
-from raft_ref.cluster.io.local_cluster import HOST, free_ports
+from raft_ref.cluster.io.loopback import HOST, free_ports
 from raft_ref.cluster.io.metrics_server import MAX_CONNECTIONS, serve_metrics
 from raft_ref.cluster.io.settings import Address
 

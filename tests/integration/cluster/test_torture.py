@@ -19,7 +19,7 @@ from model_check.cluster.report import never_happened
 from model_check.cluster.tortured import judgements
 from raft_ref import Entry, Log
 from raft_ref.cluster.history import RecordedOperation
-from raft_ref.cluster.io.local_cluster import HOST
+from raft_ref.cluster.io.loopback import HOST
 from raft_ref.cluster.io.settings import Address
 from raft_ref.cluster.io.wire import LENGTH_SIZE, read_frame
 from raft_ref.cluster.server.commands import as_entry, as_text

@@ -15,7 +15,8 @@ import pytest
 
 from model_check.cli.main import run
 from model_check.wiretap.files import check_wire_file
-from raft_ref.cluster.io.local_cluster import HOST, free_ports, wait_for
+from raft_ref.cluster.io.local_cluster import wait_for
+from raft_ref.cluster.io.loopback import HOST, free_ports
 from tests.support.etcd_cluster import FIRST, FLAGS, RecordedEtcd
 from tests.support.etcd_runs import lose_writes
 

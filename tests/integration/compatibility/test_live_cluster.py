@@ -12,7 +12,8 @@ from pathlib import Path
 
 import pytest
 
-from raft_ref.cluster.io.local_cluster import HOST, LocalCluster, free_ports, wait_for
+from raft_ref.cluster.io.local_cluster import LocalCluster, wait_for
+from raft_ref.cluster.io.loopback import HOST, free_ports
 from raft_ref.cluster.io.secret import make_secret
 from tests.compatibility.record_cluster import new_cluster, replies_to, routes, scrape
 from tests.compatibility.stored_clusters import (

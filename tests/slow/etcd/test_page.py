@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from raft_ref.cluster.io.local_cluster import free_ports
+from raft_ref.cluster.io.loopback import free_ports
 from tests.support.markdown import FENCED
 from tests.support.paths import ROOT
 

@@ -1,0 +1,98 @@
+"""Writes the settings files of a cluster on this machine."""
+
+from __future__ import annotations
+
+import json
+import os
+import secrets
+from collections.abc import Mapping
+from contextlib import suppress
+from pathlib import Path
+from typing import Any, TypeAlias
+
+from raft_ref.cluster.io.durable import write_durably
+from raft_ref.cluster.io.loopback import HOST, free_ports
+from raft_ref.cluster.io.secret import make_secret, read_secret
+from raft_ref.cluster.io.settings import (
+    DATABASE,
+    SECRET,
+    TRACE,
+    Address,
+    SettingsError,
+)
+from raft_ref.cluster.io.snapshot_files import DirectoryFiles
+from raft_ref.cluster.server.jobs import snapshot_names
+from raft_ref.types import NodeId
+
+Links: TypeAlias = Mapping[tuple[NodeId, NodeId], Address]
+"""By connecting server and destination: the address to connect to."""
+
+SETTINGS = "settings.toml"
+LOG = "log.ndjson"
+
+
+def require_unused(directory: Path, settings: list[Path]) -> None:
+    """Refuse a directory in which new servers would not start, before anything is written."""
+    for folder in (path.parent for path in settings):
+        if os.path.lexists(folder) and not folder.is_dir():
+            raise SettingsError(f"{folder} is no directory: move it, or choose another directory")
+        if os.path.isdir(log := folder / LOG):
+            raise SettingsError(f"{log} is no file: move it, or choose another directory")
+    for folder in sorted(directory.glob("server-*/")):
+        data = [path.name for name in (f"{DATABASE}*", TRACE) for path in folder.glob(name)]
+        with suppress(OSError):  # writing the settings reports a folder that cannot be used
+            data += snapshot_names(DirectoryFiles(folder))
+        if data:
+            raise SettingsError(
+                f"{folder} has {min(data)}, but no {SETTINGS}: restore the settings of all "
+                "servers, or choose another directory for a new cluster"
+            )
+    if (directory / SECRET).exists():
+        read_secret(directory / SECRET)
+
+
+def write_founder_settings(paths: list[Path], links: Links, trace: bool, more: str) -> None:
+    """Write the secret and the settings of a new cluster. Raises `SettingsError`."""
+    ports = free_ports(2 * len(paths))
+    addresses = [Address(HOST, port) for port in ports]
+    servers = dict(enumerate(addresses[: len(paths)], start=1))
+    clients = addresses[len(paths) :]
+    name, directory = secrets.token_hex(16), paths[0].parent.parent
+    try:
+        directory.mkdir(parents=True, exist_ok=True)
+    except OSError as error:
+        raise SettingsError(
+            f"cannot write {error.filename or directory}: {error.strerror}"
+        ) from None
+    make_secret(directory / SECRET)
+    for number, (path, client) in enumerate(zip(paths, clients, strict=True), start=1):
+        content = {
+            "id": number,
+            "cluster": name,
+            "secret": f"../{SECRET}",
+            "directory": ".",
+            "client": client,
+            "trace": trace,
+            "servers": {to: links.get((number, to), each) for to, each in servers.items()},
+        }
+        write_settings(path, content, more)
+
+
+def write_settings(path: Path, content: Mapping[str, object], more: str = "") -> None:
+    """Write one server's settings, followed by the text ``more``. Raises `SettingsError`."""
+    try:
+        path.parent.mkdir(exist_ok=True)
+        write_durably(path, _as_toml(content) + more)
+    except OSError as error:
+        raise SettingsError(f"cannot write {error.filename or path}: {error.strerror}") from None
+
+
+def _as_toml(content: Mapping[Any, object]) -> str:
+    """Settings have only texts, numbers and truth values, and tables of these."""
+    tables = {name: value for name, value in content.items() if isinstance(value, dict)}
+    lines = [
+        f"{name} = {json.dumps(str(value) if isinstance(value, Address) else value)}\n"
+        for name, value in content.items()
+        if name not in tables
+    ]
+    return "".join(lines + [f"\n[{name}]\n{_as_toml(table)}" for name, table in tables.items()])
