@@ -196,7 +196,10 @@ def _bugs_of_project(checked: ProjectAdapter, uses_stored_runs: bool) -> BugsOfR
     except click.ClickException:  # `with_names` warns of that
         return None
     bugs = [bug for bug in recorded if revision in bug.versions]
-    return BugsOfRelease(checked.project, bugs, release, uses_stored_runs)
+    known = BugsOfRelease(checked.project, bugs, release, uses_stored_runs)
+    for path, error in known.damaged_runs():
+        click.echo(f"warning: {path} is not used: {error}. Correct it, or save it again", err=True)
+    return known
 
 
 def with_names(

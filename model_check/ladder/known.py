@@ -9,9 +9,11 @@ release shows it in the same run, or in a variation of it.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import closing, suppress
 from dataclasses import dataclass, field, replace
+from itertools import chain
+from pathlib import Path
 from typing import Any
 
 from model_check.drive.guided.continuing import ContinuingChecker
@@ -43,6 +45,8 @@ from model_check.oracle.schedules.parser import ScheduleError, parse_text_schedu
 from model_check.oracle.schedules.steps import TextSchedule
 from model_check.oracle.wire.messages import ForeignMessage
 from model_check.raft.bounds import Bounds
+
+_UNREADABLE = ScheduleError, OSError, UnicodeError
 
 
 def signatures_to_explain(
@@ -91,6 +95,18 @@ class BugsOfRelease(KnownBugs):
                 return None
         return stored
 
+    def damaged_runs(self) -> Iterator[tuple[Path, Exception]]:
+        """Yield the stored runs that cannot be read, each with its error."""
+        for path in chain.from_iterable(map(self._runs_of, self.bugs)):
+            try:
+                _schedule_in(path)
+            except _UNREADABLE as error:
+                yield path, error
+
+    def _runs_of(self, bug: KnownBug) -> list[Path]:
+        paths = shipped_schedules(self.library)
+        return [paths[name] for name in (bug.name, *bug.more_schedules) if name in paths]
+
     def _release_shows(
         self, finding: RungFinding[Finding], subject: ForeignSubject, deadline: Deadline
     ) -> bool:
@@ -117,16 +133,18 @@ class BugsOfRelease(KnownBugs):
     ) -> RungFinding[Finding] | None:
         """Return the first finding in the stored runs of ``bug`` that has the violation and key of
         ``found``, with which the run ``like`` ends."""
-        paths = shipped_schedules(self.library)
-        for name in filter(paths.__contains__, (bug.name, *bug.more_schedules)):
+        for path in self._runs_of(bug):
             # If a schedule is damaged, or no longer fits a checkout, the found run is shown.
-            with suppress(AdapterFailed, ScheduleError, OSError, UnicodeError):
-                schedule = parse_text_schedule(paths[name].read_text(encoding="utf-8-sig"))
-                if finding := _finding_in(schedule, like, subject, deadline):
+            with suppress(AdapterFailed, *_UNREADABLE):
+                if finding := _finding_in(_schedule_in(path), like, subject, deadline):
                     (own, *_) = subject.with_signatures(finding).signatures.of_finding
                     if (own.violates, own.key) == (found.violates, found.key):
-                        return replace(finding, stored_run=name)
+                        return replace(finding, stored_run=path.stem)
         return None
+
+
+def _schedule_in(path: Path) -> TextSchedule:
+    return parse_text_schedule(path.read_text(encoding="utf-8-sig"))
 
 
 def _last_signature(run: Run[ForeignMessage]) -> Signature | None:

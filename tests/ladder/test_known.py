@@ -56,3 +56,13 @@ def test_a_new_bug_that_looks_like_a_known_bug_keeps_its_own_run(check, case):
 @pytest.mark.parametrize("case", [{"names": ("old", "twin")}, {"stored": "timeout 1\n"}])
 def test_a_known_bug_is_shortened_unless_one_stored_run_fits(check, case):
     assert check(**case) == (None, 2, True)
+
+
+def test_a_damaged_stored_run_is_named(tmp_path):
+    runs = {"good": STORED.encode(), "typo": b"timeot 1\n", "binary": b"\xff"}
+    for name, content in runs.items():
+        (tmp_path / f"{name}.txt").write_bytes(content)
+    entry = {"violates": "Totality", "key": ""}
+    bugs = [KnownBug(name=name, summary="", finding=[entry]) for name in (*runs, "no-run")]
+    known = BugsOfRelease(Fake(known_bugs_file=tmp_path / "known.toml"), bugs)
+    assert [path.stem for path, _ in known.damaged_runs()] == ["typo", "binary"]
