@@ -102,6 +102,15 @@ def conform_command(options: _ConformOptions, /) -> int:
         from model_check.cli.conform_threads import conform_threads  # few checks need it
 
         return conform_threads(library, options, options.ladder)
+    if _chooses_plan(options):
+        return _check_by_plan(options)
+    for ignored in chosen("against", "fail_on"):
+        click.echo(f"warning: {ignored} does not apply to a single search", err=True)
+    return play_runs(options)
+
+
+def _chooses_plan(options: _ConformOptions) -> bool:
+    """Return whether the options choose the fixed plan, and not a single search."""
     of_play = ["schedules", "walks", "voters", "properties", "rules"]
     of_play += (
         [] if options.adapter.project or chosen("library_name", *LADDER_OPTIONS) else ["seed"]
@@ -109,10 +118,12 @@ def conform_command(options: _ConformOptions, /) -> int:
     wants_plan = options.adapter.project or chosen(*LADDER_OPTIONS, "coverage_path", "against")
     of_play += [] if wants_plan else ["servers"]
     of_play += [] if options.plan.engine == "ray" else ["engine"]
-    if not is_ladder(of_play, [*LADDER_OPTIONS, "coverage_path", "against"]):
-        for ignored in chosen("against", "fail_on"):
-            click.echo(f"warning: {ignored} does not apply to a single search", err=True)
-        return play_runs(options)
+    return is_ladder(of_play, [*LADDER_OPTIONS, "coverage_path", "against"])
+
+
+def _check_by_plan(options: _ConformOptions) -> int:
+    """Run the fixed plan, write its answer and files, and return the exit code."""
+    library = options.adapter.library
     known = options.known_findings(options.ladder.junit_path, options.coverage_path)
     base = options.base.built(
         library or options.adapter.project, options.adapter.unbuilt(options.bounds.servers)

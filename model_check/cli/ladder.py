@@ -150,6 +150,7 @@ def run_ladder(
             fail_on=options.fail_on,
             on_search=lambda names: say(f"looking for consequences of {names}"),
             workers=None if options.stop_at_first else pool,  # they may still be busy with rungs
+            stop_at_first=options.stop_at_first,
         )
 
 

@@ -61,6 +61,8 @@ STEPS: Mapping[Depth, int] = {"quick": 10_000, "standard": 30_000, "deep": 300_0
 """The number of steps of one search for consequences, by the ``--depth`` of the check."""
 BRIEF_STEPS = 1_000
 """The same at ``quick`` in a unit test that fails whatever the consequences are."""
+STEPS_AT_FIRST = 2_500
+"""The same in another such check that ends at its first finding."""
 MOST_SEARCHES = 4
 """The number of causes that get a full search. More causes share the same total of steps: at
 ``quick``, eight causes get 5,000 steps each."""
@@ -85,15 +87,17 @@ def with_costs(
     on_search: Callable[[str], None] = lambda _: None,
     withheld: frozenset[str] = frozenset(),
     workers: Workers | None = None,
+    stop_at_first: bool = False,
 ) -> PlanResult[CounterexampleT]:
     """Return ``result`` with `PlanResult.costed` filled in, as far as the deadline allows.
 
     ``on_search`` gets the names of each cause before its search. The recorded runs of the
-    ``withheld`` catalogued bugs guide no search. ``workers`` only make it faster.
+    ``withheld`` catalogued bugs guide no search. ``workers`` only make it faster. With
+    ``stop_at_first``, the searches of ``quick`` are brief, unless ``fail_on`` depends on them.
     """
     if not result.rung_findings:
         return result
-    analysis = _ConsequenceAnalysis(result, deadline, workers, withheld, fail_on)
+    analysis = _ConsequenceAnalysis(result, deadline, workers, withheld, fail_on, stop_at_first)
     try:
         with enforced(deadline), deadline.phase("looking for consequences"):
             # The rungs report each violated property once, so an old finding may have hidden a new
@@ -123,11 +127,14 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
         workers: Workers | None,
         withheld: frozenset[str],
         fail_on: FailOn,
+        stop_at_first: bool,
     ) -> None:
         self._subject: Subject[CounterexampleT] = result.subject
         has_failed = fail_on == "any" and not (self._subject.baseline or self._subject.base)
         self._is_brief = self._subject.is_unit_test and result.depth == "quick" and has_failed
         self._most_steps = BRIEF_STEPS if self._is_brief else STEPS[result.depth]
+        if stop_at_first and result.depth == "quick" and fail_on == "any":
+            self._most_steps = min(self._most_steps, STEPS_AT_FIRST)
         self._deadline, self._withheld = deadline, withheld
         self._groups = FindingGroups(result)
         self._speculation = SpeculativeSearches(result.subject, workers, deadline)

@@ -51,7 +51,7 @@ from spec.monitor.run import MonitoredStep, rule_violations
 
 NONDETERMINISM = "nondeterminism"
 """The reason why a check has ended early, as in "stopped by ..."."""
-SHARE_AFTER_HARMLESS = 0.25
+SHARE_AFTER_HARMLESS = 0.05
 """The share of a simulation in which ``stop_at_first`` looks for a worse finding, after a finding
 that risks no data. The check then ends, so no pass rests on the shorter search."""
 

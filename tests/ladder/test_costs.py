@@ -338,6 +338,18 @@ def test_a_unit_test_searches_briefly_only_if_it_fails_anyway(steps, monkeypatch
     assert searched() < usual == searched("standard") == searched(fail_on="safety")
 
 
+def test_stop_at_first_searches_briefly_unless_the_verdict_depends_on_it(steps, monkeypatch):
+    steps(5)
+    monkeypatch.setattr(costs, "STEPS_AT_FIRST", 2)
+    found = replace(first_finding("commit-by-half", 500), depth="quick")
+
+    def searched(**options):
+        return with_costs(found, Deadline(), **options).costs[0].steps
+
+    usual = searched()
+    assert searched(stop_at_first=True) < usual == searched(stop_at_first=True, fail_on="safety")
+
+
 def test_causes_with_one_confirmed_name_are_listed_once():
     def merged(*causes, is_confirmed=True):
         known = (KnownMatch("amnesia", "bug", is_confirmed),)

@@ -283,3 +283,31 @@ def test_a_suspected_stall_is_waited_out_unless_its_verdict_is_clear(compared):
 def test_both_builds_are_closed(compared):
     compared.close()
     assert (compared.base.is_running, compared.changed.is_running) == (False, False)
+
+
+@pytest.mark.parametrize(("is_known", "asks_base"), [(False, False), (True, True)])
+def test_only_an_unexpected_kind_is_shortened_without_the_base(
+    compared, monkeypatch, is_known, asks_base
+):
+    def shortened(run, _):
+        compared.is_old(run.checker.known.base.last_new, compared.of_new_run(), follows_old=False)
+        compared.tried.append("shortened")
+        return run, True
+
+    monkeypatch.setattr(similar, "shortened_within", shortened)
+    compared.is_literal = True
+    compared.known += [BREACH] * is_known
+    tried = f"replay, near, {'short replay, ' * asks_base}shortened, short replay, short near"
+    assert compared.ask(BREACH) == ("new", tried)
+
+
+def test_a_run_that_shortens_to_an_old_bug_is_shortened_again_with_the_base(compared, monkeypatch):
+    results = iter(["short replay", None])
+
+    def shortened(run, _):
+        compared.shown_by = next(results)
+        return run, True
+
+    monkeypatch.setattr(similar, "shortened_within", shortened)
+    compared.is_literal = True
+    assert compared.ask(BREACH) == ("new", "replay, near, short replay, short replay, short near")

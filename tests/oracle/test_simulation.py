@@ -62,9 +62,10 @@ def adapter(monkeypatch):
     return given
 
 
-def searched(words="toy", simulated=0, steps=0, network="once"):
+def searched(words="toy", simulated=0, steps=0, network="once", wants_first=False):
     with closing(AdapterServers(setup_of(words, network=network))) as servers:
         simulation = SimulationSearch(servers, "0", lambda: None, simulated)
+        simulation.ends_runs_at_witness = wants_first
         any(simulation.discoveries(steps))
     return simulation
 
@@ -266,3 +267,13 @@ def test_some_runs_heal_a_new_cluster_after_any_one_script():
     brief = [mix for mix in mixes if mix.length == 1]
     assert 0 < len(brief) < len(mixes) / 2
     assert all(mix.workload and not mix.extends and all(mix.scripts) for mix in brief)
+
+
+def test_a_search_for_the_first_finding_adds_short_runs_before_the_usual_runs(adapter):
+    searched(simulated=8 * SPEED)
+    usual, adapter.asked = adapter.asked[1:], []
+    searched(simulated=8 * SPEED, wants_first=True)
+    added, later = adapter.asked[1 : -len(usual)], adapter.asked[-len(usual) :]
+    assert [it.steps for it in later] == [it.steps for it in usual]
+    first, last = (max(it.mixes[0].length for it in requests) for requests in (added, later))
+    assert first < last / 2

@@ -154,7 +154,8 @@ class BaseComparison:
         )
         if is_reported or not run.is_thorough:
             return None
-        evidence = self._similar.evidence(replay)
+        is_unexpected = kind not in self.first_old and not self.is_known_bug(occurrence.signature)
+        evidence = self._similar.evidence(replay, is_unexpected=is_unexpected)
         if evidence is None:
             self._new_kinds.add(kind)
         return evidence

@@ -82,21 +82,24 @@ class SimilarRuns:
     def passes_over(self, occurrence: Occurrence) -> bool | None:
         """Return whether a run that is being shortened goes on after this violation; None if that
         depends on the base."""
-        if self._is_suspended:
-            return len(occurrence.moves) < self._least_moves
-        return True if self._sought and not self._sought.covers(occurrence.signature) else None
+        if self._sought and not self._sought.covers(occurrence.signature):
+            return True
+        return len(occurrence.moves) < self._least_moves if self._is_suspended else None
 
     def is_old_while_shortening(self, replay: TolerantReplay) -> bool:
         """Return whether the present shortening tries nearby runs, and one shows the violation.
         That leaves the changed build at the end of the same moves, so its run can go on."""
         return self._varies_all and self._is_found_near(replay, FIRST_STEPS)
 
-    def evidence(self, replay: TolerantReplay) -> OldEvidence | None:
+    def evidence(self, replay: TolerantReplay, *, is_unexpected: bool) -> OldEvidence | None:
         """Return why a violation is old although its ``replay`` has not shown it, after varying and
-        shortening the run; None if it is new."""
+        shortening the run; None if it is new. It ``is_unexpected`` if the base is not known to
+        have any violation of its kind."""
         occurrence = replay.occurrence
         if self._is_found_near(replay, NEARBY_STEPS if replay.is_literal else FIRST_STEPS):
             return "similar run"
+        if is_unexpected and replay.is_literal and self._is_new_when_short(occurrence):
+            return None
         effect = None if replay.is_literal else self._effect_of(occurrence)
         earlier = self._repetitions.setdefault(effect, Counter())
         alike = [old for old in earlier if old.covers(occurrence.signature)]
@@ -127,6 +130,21 @@ class SimilarRuns:
             return evidence if is_whole else "presumed"
         self.new_runs.setdefault(run.label, (run, is_minimal))
         return None
+
+    def _is_new_when_short(self, occurrence: Occurrence) -> bool:
+        """Shorten the run without the base, and return whether the result is new. That saves a
+        replay for each removed piece. An old result proves nothing: it may show another bug."""
+        self._is_suspended, self._sought = True, kind_of(occurrence.signature)
+        try:
+            if (run := self._repeated(occurrence)) is None:
+                return False
+            run, is_minimal = shortened_within(run, self._deadline)
+        finally:
+            self._is_suspended, self._sought = False, None
+        if (short := _last_new_in(run)) is None or self._evidence_when_short(short):
+            return False
+        self.new_runs.setdefault(run.label, (run, is_minimal))
+        return True
 
     def _shortened_whole(self, occurrence: Occurrence) -> tuple[Run[Any], bool] | None:
         """Shorten the run to ``occurrence`` past the earlier violations that only variations show

@@ -18,6 +18,7 @@ from typing import NamedTuple, TypeAlias
 
 from model_check.drive.guided.search import GuidedSearch
 from model_check.drive.servers import Stepped
+from model_check.kernel.monitor import TOTALITY
 from model_check.libraries.probes.table import VARIABLE, ProbeTable
 from model_check.oracle.adapter.observed import ForeignEvent, ForeignReplay, ObservedState
 from model_check.oracle.adapter.process import AdapterFailed
@@ -47,7 +48,7 @@ class RunSpectra(NamedTuple):
     steps: list[StepSpectrum]
     """The start of the servers, and then each action, so that an action's number is its index."""
     printed: str
-    """The adapter's standard error during the last step, with the stack of a crash."""
+    """The adapter's standard error during a crashing last step, with its stack."""
 
 
 class _ProbedServers(AdapterServers):
@@ -115,7 +116,9 @@ def run_spectra(setup: ForeignSetup, table: ProbeTable, run: ForeignReplay) -> R
     with NamedTemporaryFile() as file:
         errors, command = Path(file.name), ("sh", "-c", _WITH_STACKS, file.name)
         adapter = replace(setup.adapter, command=(*command, *setup.adapter.command))
-        with _probed(replace(setup, adapter=adapter), table) as servers:
+        # Stacks are slow, also those of the panics that an adapter expects and catches.
+        is_crash = run.violation is not None and run.violation.property == TOTALITY
+        with _probed(replace(setup, adapter=adapter) if is_crash else setup, table) as servers:
             servers.repeat(run, errors)
         return RunSpectra(servers.spectra, file.read(1 << 20).decode(errors="replace"))
 

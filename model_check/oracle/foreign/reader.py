@@ -200,7 +200,7 @@ def step_in(reply: EventReply, node: NodeId, cluster: Cluster) -> ForeignStep:
     Raises:
         AdapterFailed: if the reply violates the protocol.
     """
-    provided = cluster.init.provided
+    provided, custom = cluster.init.provided, cluster.init.custom
     try:
         return ForeignStep(
             observed_state(
@@ -208,11 +208,11 @@ def step_in(reply: EventReply, node: NodeId, cluster: Cluster) -> ForeignStep:
                 reply.fingerprint,
                 provided,
                 frozenset(cluster.init.harmless_kinds),
-                custom=cluster.init.custom,
+                custom=custom,
             ),
             tuple(foreign_message(part, node) for part in reply.messages),
             *reported_outputs(reply, provided),
-            broken=cluster.init.custom.broken(reply.broken),
+            broken=custom.broken(reply.broken),
             timer=reported_timer(reply, provided),
             continues=reported_continuation(reply, node),
             late=late_messages(reply),

@@ -128,6 +128,8 @@ class StepRepeater:
         self, then: ForeignStep, now: ForeignStep, fault: str, where: str, reply: AdapterReply
     ) -> None:
         self._check_time()
+        if then == now:
+            return
         if without_fingerprint(then) != without_fingerprint(now):
             changed = difference(without_fingerprint(then), without_fingerprint(now))
             size = f"in a cluster of {self._adapter.servers}"
@@ -136,7 +138,7 @@ class StepRepeater:
                 lines = failed.request, failed.reply, failed.stderr
                 raise NotDeterministic(failed.reason, *lines, inputs=self._inputs)
             raise self._inputs.not_repeated(failed, is_certain=False)
-        if then != now and self._unstable is None:
+        if self._unstable is None:
             self._unstable = self._cluster.failed(f"{_UNSTABLE}; {difference(then, now)}", reply)
 
     def _exchange_histories(self, steps: Sequence[RecordedStep]) -> None:

@@ -9,6 +9,7 @@ own *mix* of weights, many of which are zero.
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
+from math import ceil
 from random import Random
 from typing import TypeAlias
 
@@ -260,8 +261,10 @@ def draw_mix(
     servers: int,
     events: Collection[EventDeclaration],
     scripts: Mapping[SimulationScript, float] = SCRIPTS,
+    scale: float = 1,
 ) -> MixPart:
-    """Return the rates of one run, on this many ``servers`` with these custom ``events``."""
+    """Return the rates of one run, on this many ``servers`` with these custom ``events``. A
+    ``scale`` below 1 makes runs shorter."""
     theme = chance.choice(_THEMES)
     factors: list[float] = [
         factor * (THEME_FACTOR if any(action.do in theme for action in script) else 1)
@@ -271,7 +274,7 @@ def draw_mix(
     ]
     factors[0] = factors[0] or 0.25  # some script must have a weight
     share = chance.choice((0, *SUBSET_SIZES)) / (sum(event.weight for event in events) or 1)
-    extends = chance.random() < EXTENDING_SHARE
+    extends = chance.random() < scale * EXTENDING_SHARE
     length = servers * (chance.randint(1, EXTENDING_MOVES) if extends else FRESH_MOVES)
     workload = chance.choices([*_WORKLOADS], [*_WORKLOADS.values()])[0]
     if chance.random() < BRIEF_SHARE:
@@ -284,7 +287,7 @@ def draw_mix(
             int(chance.random() < event.weight * (0.4 if event.listed_only else share))
             for event in events
         ],
-        length=length,
+        length=ceil(scale * length),
         extends=extends,
         delivery=chance.choice((0.6, 0.8, 0.9, 0.97)),
         reordering=chance.choice((0, 0.1, 0.5)),

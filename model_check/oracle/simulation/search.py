@@ -54,6 +54,9 @@ TRIAL_STEPS = 100
 """The steps of the first request. All its runs are replayed, to test the adapter."""
 MOST_WAITING = 150
 """The number of runs that wait for a replay. The least surprising are dropped."""
+FIRST_SCALES = (0.2,) * 6 + (0.35,) * 6 + (0.5,) * 4
+"""The relative sizes of the additional requests, and of their runs, with which a search for the
+first finding begins. Most bugs show in a short run, and shortening takes quadratic time."""
 
 
 def can_simulate(init: InitOk, space: Setup) -> bool:
@@ -64,9 +67,9 @@ def can_simulate(init: InitOk, space: Setup) -> bool:
 
 
 def drawn_request(
-    chance: Random, servers: AdapterServers, steps: int, min_surprise: float
+    chance: Random, servers: AdapterServers, steps: int, min_surprise: float, scale: float = 1
 ) -> SimulateRequest:
-    """Return a request to simulate, with a random seed and random rates."""
+    """Return a request to simulate, with a random seed and random rates; see `draw_mix`."""
     size, events = len(servers.initial), servers.custom_events.values()
     scripts = scripts_for(servers.reader.init.provided)
     return SimulateRequest(
@@ -79,7 +82,7 @@ def drawn_request(
         network=servers.setup.network,
         max_in_flight=servers.setup.max_in_flight,
         scripts=(*scripts,),
-        mixes=[draw_mix(chance, size, events, scripts) for _ in range(MIXES)],
+        mixes=[draw_mix(chance, size, events, scripts, scale) for _ in range(MIXES)],
     )
 
 
@@ -138,32 +141,43 @@ class SimulationSearch(ContinuingSearch[ForeignMessage]):
         self._request(self._servers, TRIAL_STEPS, min_surprise=0)
         while waiting:
             yield self._replay(*waiting.pop())
+        for scale in FIRST_SCALES[: count // 2] if self.ends_runs_at_witness else ():
+            self._simulate(scale)
+            yield from self._replays(steps, progress=0)
         done = 0
         while done < count:
             self._simulate()
             # A process that has ended has lost its other runs. The base class limits such waste.
             done += not waiting or waiting[-1].returned.surprise != TRACED
-            while waiting:
-                if self.coverage.steps >= steps * _share(waiting[-1].priority, done / count):
-                    break
-                yield self._replay(*waiting.pop())
+            yield from self._replays(steps, progress=done / count)
 
-    def _simulate(self) -> None:
+    def _replays(self, steps: int, progress: float) -> Iterator[Run[ForeignMessage]]:
+        """Yield the replays of the waiting runs, as far as their `_share` of ``steps`` allows."""
+        waiting = self._waiting
+        while waiting:
+            share = _share(waiting[-1].priority, progress)
+            if share != inf and self.coverage.steps >= steps * share:
+                return
+            yield self._replay(*waiting.pop())
+
+    def _simulate(self, scale: float = 1) -> None:
         """Send one request with drawn settings. Slower settings get fewer steps."""
         servers, waiting = self._servers.drawn(self._chance), self._waiting
         if not can_simulate(servers.reader.init, servers.setup):
             servers = self._servers
         speed = servers.reader.init.simulation_speed / self._servers.reader.init.simulation_speed
-        steps = ceil(min(speed, 1) * self._request_steps)
+        steps = ceil(scale * min(speed, 1) * self._request_steps)
         is_full = len(waiting) >= MOST_WAITING // 2
         least = min(waiting[0].returned.surprise, SUSPECT) if is_full else MIN_SURPRISE
-        self._request(servers, steps, least)
+        self._request(servers, steps, least, scale)
 
-    def _request(self, servers: AdapterServers, steps: int, min_surprise: float) -> None:
+    def _request(
+        self, servers: AdapterServers, steps: int, min_surprise: float, scale: float = 1
+    ) -> None:
         """Send one request, and add the returned runs to the waiting runs."""
         self._before_each()
-        request, waiting = drawn_request(self._chance, servers, steps, min_surprise), self._waiting
-        reply = self._requests.reply_to(request, servers)
+        request = drawn_request(self._chance, servers, steps, min_surprise, scale)
+        reply, waiting = self._requests.reply_to(request, servers), self._waiting
         self.coverage.simulated_steps += reply.steps
         waiting += (_WaitingRun(returned, servers) for returned in reply.returned)
         waiting.sort(key=lambda run: run.priority)
