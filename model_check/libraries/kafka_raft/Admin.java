@@ -111,8 +111,9 @@ final class Admin {
     for (var voter : part.currentVoters()) {
       checkProgress(voter);
       checkEndpoints(voter.replicaId(), response.nodes().find(voter.replicaId()));
+      boolean lacksFetch = voter.replicaId() != driver.host.id && voter.lastFetchTimestamp() <= 0;
       Promise.STATUS.check(voter.logEndOffset() != driver.host.log.end()
-              || voter.lastFetchTimestamp() > 0 && voter.lastCaughtUpTimestamp() > 0,
+              || !lacksFetch && voter.lastCaughtUpTimestamp() > 0,
           "voter %s has the whole log, but has never caught up", voter.replicaId());
     }
     for (var observer : part.observers()) {

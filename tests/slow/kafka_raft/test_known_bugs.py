@@ -115,4 +115,5 @@ def test_quick_names_all_that_it_finds():
 def test_with_all_fixes_quick_finds_nothing_else(fixed):
     report = report_on(NAME, "conform", "--source", fixed, "--depth=quick")
     assert report["verdict"] in ("conforms", "violates")
-    assert all({bug["name"] for bug in cause["known"]} == UNFIXED for cause in report["causes"])
+    names = [{bug["name"] for bug in cause["known"]} for cause in report["causes"]]
+    assert names in ([], [UNFIXED]), [found["explanation"] for found in report["findings"]]
