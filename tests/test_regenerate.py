@@ -25,16 +25,20 @@ def test_stale_and_missing_files_are_named_and_then_written(tmp_path, monkeypatc
 
 
 @pytest.mark.parametrize("added", [0, 1])
-def test_a_search_is_announced_and_so_is_a_run_of_another_length(added, monkeypatch):
-    actions = [*kept_actions("VOTE-SELF")]
-    monkeypatch.setattr(kept_runs, "stale", lambda: ["VOTE-SELF"])
-    monkeypatch.setattr(kept_runs, "search", lambda _: actions + actions[:added])
+def test_a_search_is_announced_and_so_is_every_run_of_another_length(added, monkeypatch):
+    runs = {name: [*kept_actions(name)] for name in ("VOTE-SELF", "VOTE-ONCE")}
+    monkeypatch.setattr(kept_runs, "stale", runs.keys)
+    monkeypatch.setattr(kept_runs, "search", lambda name: runs[name] + runs[name][:added])
     done = CliRunner().invoke(main, "--check kept-runs")
-    assert "for runs of VOTE-SELF" in done.output
-    assert (f"now has {len(actions) + added} steps" in done.output) == bool(added)
+    assert "for runs of VOTE-SELF, VOTE-ONCE" in done.output
+    for name, actions in runs.items():
+        assert (f"{name} now has {len(actions) + added} steps" in done.output) == bool(added)
+    assert ("run this command again" in done.output) == bool(added)
 
 
-@pytest.mark.parametrize("kind", ["", "tables", "locks", "kept-runs", "known-answers", "findings"])
+@pytest.mark.parametrize(
+    "kind", ["", "tables", "locks", "kept-runs", "known-answers", "unsat-cores", "findings"]
+)
 def test_an_unknown_name_is_a_usage_error(kind):
     done = CliRunner().invoke(main, f"--check {kind} nonsense")
     assert done.exit_code == 2

@@ -101,13 +101,17 @@ def files(*names: str) -> Files:
     names = names or tuple(stale())
     if names:
         print(f"searching, perhaps for minutes, for runs of {', '.join(names)}", file=sys.stderr)
+    needs_correction = False
     for name in names:
         runs[name] = [*map(encode_kept, search(name))]
         if name in FIXED_RUNS:
             runs[stored.fixed_name(name)] = [*map(encode_kept, with_fix(name))]
         yield path, _as_json(runs)  # after each search, so that a failure loses no earlier one
         if name in NECESSITY and (steps := len(runs[name])) != NECESSITY[name].steps:
-            sys.exit(f"the run without {name} now has {steps} steps: correct that in NECESSITY")
+            print(f"the run without {name} now has {steps} steps", file=sys.stderr)
+            needs_correction = True
+    if needs_correction:
+        sys.exit("correct the steps in model_check/rules/necessity.py, then run this command again")
 
 
 def _as_json(runs: Mapping[str, list[object]]) -> str:

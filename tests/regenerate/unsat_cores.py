@@ -4,6 +4,9 @@
 `spec/proof/extended/`. Cores that still suffice are kept. For every other obligation, solvers are
 asked for an unsat core, then for a core of that core, until it gets no smaller.
 
+``unsat-cores missing`` keeps the known cores without proving from them again, which saves most of
+the time. That is enough after a change that only adds to the proof, such as a new rule.
+
 Among all hypotheses, solvers may get lost. Then write the few that the proof needs into the file,
 and run this again.
 """
@@ -30,7 +33,7 @@ from spec.proof.extended.obligations import ExtendedTheory
 from spec.proof.induction import Obligation
 from spec.proof.logic.smtlib import LABEL, script
 from spec.proof.obligations import Theory
-from tests.regenerate import Files
+from tests.regenerate import Files, require_known
 
 SEEDS = range(3)
 CHECK_MILLISECONDS, SEARCH_MILLISECONDS = 1_000, 5_000
@@ -41,8 +44,12 @@ def find_cores(
     obligations: Iterable[Obligation],
     known: Mapping[str, list[str]],
     on_found: Callable[[str, list[str]], None] = lambda name, core: None,
+    *,
+    recheck: bool = True,
 ) -> dict[str, list[str]]:
     """By obligation, the hypotheses that a proof needs; ``on_found`` is called for new ones.
+
+    Without ``recheck``, every known core is kept.
 
     Raises:
         ValueError: no solver proves one of the obligations.
@@ -50,7 +57,7 @@ def find_cores(
     cores = {}
     for obligation in obligations:
         core = known.get(obligation.name)
-        if core is None or not _suffices(obligation, core):
+        if core is None or (recheck and not _suffices(obligation, core)):
             core = _minimized_core(obligation)
             on_found(obligation.name, core)
         cores[obligation.name] = core
@@ -103,13 +110,17 @@ def as_json(cores: Mapping[str, list[str]]) -> str:
     return "{\n" + ",\n".join(lines) + "\n}\n"
 
 
-def files() -> Files:
+def files(*names: str) -> Files:
     """The cores of both proofs. New cores are also printed."""
+    require_known(names, ["missing"])
     for package, theory, known in (
         (spec.proof, Theory(), UNSAT_CORES),
         (spec.proof.extended, ExtendedTheory(), EXTENDED_UNSAT_CORES),
     ):
         cores = find_cores(
-            theory.obligations(), known, lambda name, core: print(name, *core, flush=True)
+            theory.obligations(),
+            known,
+            lambda name, core: print(name, *core, flush=True),
+            recheck="missing" not in names,
         )
         yield Path(str(package.__file__)).with_name("unsat_cores.json"), as_json(cores)

@@ -79,6 +79,8 @@ def test_a_missing_or_insufficient_unsat_core_is_found_anew() -> None:
     assert cores == {name: UNSAT_CORES[name]}
     assert found == [name]
     assert find_cores(lemma, {name: ["majorities-intersect"]}) == cores
+    assert find_cores(lemma, {}, recheck=False) == cores
+    assert find_cores(lemma, {name: []}, recheck=False) == {name: []}
 
 
 def test_what_is_not_proved_has_no_unsat_core() -> None:

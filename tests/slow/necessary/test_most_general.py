@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import replace
 from functools import cache
 from itertools import islice, product
@@ -122,11 +123,11 @@ def test_necessary_shows_the_run(capsys: pytest.CaptureFixture[str]) -> None:
     assert run(arguments) == 0
     out = capsys.readouterr().out
     assert "Without ELECT-CANDIDATE" in out
-    assert "ElectionSafety: term 1 has had more than one leader: S1, S2" in out
+    assert re.search(r"ElectionSafety: term \d has had more than one leader: S\d, S\d", out)
     assert run([*arguments, "--json", "-"]) == 0
     (row,) = validated(capsys.readouterr().out)["rules"]
     assert (row["need"], row["property"], len(row["run"]["actions"])) == (
         "needed",
         "ElectionSafety",
-        6,
+        NECESSITY["ELECT-CANDIDATE"].steps,
     )
