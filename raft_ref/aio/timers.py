@@ -55,10 +55,14 @@ def _wait(process: Process) -> Iterator[None]:
 
 
 def election_timeout(process: Process) -> None:
-    """Let time pass until a non-leader asks for a vote anew, or leads."""
+    """Let time pass until a non-leader asks for a vote anew, or leads. A sole server asks nobody,
+    so its wait ends when it has given up an election."""
     if process.state.role == "leader":
         return
+    election_term = process.state.current_term + (process.state.role != "candidate")
     for _ in _wait(process):
+        if not process.server.peers and process.state.current_term > election_term:
+            return
         if process.state.role == "leader" or any(
             each.kind == PRE_VOTE
             or (each.kind == VOTE and (each.fields["term"], each.peer) not in process.asked)

@@ -103,3 +103,25 @@ def test_a_second_election_shows_while_its_write_is_pending(tmp_path):
         driver.finish(1)
         state = driver.event("election_timeout", 1)["state"]
     assert (state["current_term"], state["busy"]) == (2, True)
+
+
+def test_a_sole_candidate_that_never_wins_holds_one_election_per_timeout(tmp_path):
+    source = """
+    class Mine(AsyncioServer):
+        term = 0
+        async def start(self):
+            while True:
+                await asyncio.sleep(0.2)
+                self.term += 1
+        async def propose(self, command):
+            pass
+        def state(self):
+            vote, role = (self.id, "candidate") if self.term else (None, "follower")
+            return State(self.term, vote, role, [], 0)
+    """
+    with driving_source(tmp_path, source) as driver:
+        driver.request("init", protocol_version=1, nodes=[1], options={})
+        for term in 2, 3, 4:  # the first timeout also waits for the result of its election
+            driver.event("election_timeout", 1)
+            driver.finish(1)
+            assert driver.states[1]["current_term"] == term
