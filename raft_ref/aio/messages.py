@@ -35,6 +35,8 @@ _FIELDS = {
     "last_log_term": _names(_LAST, "term"),
     "prev_log_index": _names(_PREVIOUS, _INDEX),
     "prev_log_term": _names(_PREVIOUS, "term"),
+    "last": _names("last|lastlog"),
+    "prev": _names("prev|prevlog|previous"),
     "entries": _names("entries|logentries|newentries|suffix|logs|entry|log"),
     "leader_commit": _names("leadercommit|commit|committed", f"|{_INDEX}"),
     "vote_granted": _names("votegranted|granted|grant|isgranted|grantvote|vote|voted"),
@@ -98,6 +100,9 @@ class _Content:
         self.label = ""
         self._ranks: dict[str, int] = {}
         self._collect(body, 6)
+        for name in "last", "prev":  # such a name is an index only beside its term
+            if name in self.fields and f"{name}_log_term" in self.fields:
+                self.fields.setdefault(f"{name}_log_index", self.fields[name])
 
     def _collect(self, value: Any, depth: int) -> None:
         if isinstance(value, str | bytes) and value[:1] in ("{", b"{"):
@@ -137,8 +142,9 @@ class _Content:
     def require(self, kind: str, *names: str) -> None:
         if missing := [name for name in names if name not in self.fields]:
             refuse(
-                f"{self.body!r:.300} looks like {kind}, but has no {missing[0]}: name its field, "
-                f'as in field_names = {{"yours": "{missing[0]}"}}'
+                f"{self.body!r:.300} looks like {kind}, but has no {' or '.join(missing)}: "
+                f'name each field, as in field_names = {{"yours": "{missing[0]}"}}, or return it '
+                "from decode()"
             )
 
     def family(self) -> str | None:

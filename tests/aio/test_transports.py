@@ -71,6 +71,20 @@ def test_unreadable_messages_are_errors_that_name_the_remedy(tmp_path):
         assert driver.states[2]["log"] == [ENTRY]
 
 
+def test_prev_and_last_are_indexes_beside_their_terms(tmp_path):
+    source = """
+    class Mine(Compressed):
+        def decode(self, data):
+            text = zlib.decompress(data[4:])
+            assert b"LogIndex" in text or b"entries" not in text
+            return json.loads(text.replace(b"LogIndex", b""))
+    """
+    with driving_source(tmp_path, source) as driver:
+        driver.init()
+        appends = [each["fields"] for each in driver.commit() if "entries" in each["fields"]]
+    assert {each["prev_log_index"] for each in appends} == {0, 1}
+
+
 def test_global_variables_and_a_sentinel(tmp_path):
     (tmp_path / "single.py").write_text("node = None\n")
     source = """
