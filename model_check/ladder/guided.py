@@ -18,6 +18,7 @@ from typing import Generic
 
 from model_check.drive.failures import TOO_MANY, is_known
 from model_check.drive.guided.continuing import ContinuingSearch
+from model_check.drive.guided.rivals import RivalSearch
 from model_check.drive.guided.search import GuidedSearch, SearchCoverage
 from model_check.drive.run import Run
 from model_check.drive.servers import MessageT, Servers
@@ -72,6 +73,8 @@ class GuidedRung(Generic[CounterexampleT, MessageT]):
         # An aged rung follows the runs of known bugs at terms and indexes near an overflow.
         if self._rung.is_aged:
             return self.result_of(OldClusterSearch(*given, self._subject.features), goes_on=goes_on)
+        if self._rung.has_rivals:
+            return self.result_of(RivalSearch(*given), goes_on=goes_on)
         # Accepted and old violations must not end the search.
         if goes_on or self._subject.baseline or self._subject.base:
             return self.result_of(ContinuingSearch(*given), goes_on=goes_on)

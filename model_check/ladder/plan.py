@@ -17,6 +17,7 @@ bugs in place of the explorations. The rungs come from these tables:
 - `PLAYS` (adapters only): the runs of catalogued bugs, partitions, and random schedules (*walks*).
 - `AGED`: the runs of catalogued bugs, at terms and indexes that are about to overflow.
 - `guided`: random runs on one to seven servers.
+- `RIVALS` (beside simulations): scripts in which a leader is replaced, and returns.
 - `large`: runs that pass size limits, such as a batch of over 1,024 entries.
 - `LASTING` (adapters only): progress while links stay cut, or a disk or a clock is faulty.
 """
@@ -43,6 +44,7 @@ from model_check.ladder.runs import (
     AGED,
     LASTING,
     PLAYS,
+    RIVALS,
     guided,
     is_plain_guided,
     is_replaced_by_simulations,
@@ -147,6 +149,7 @@ RUNGS: Mapping[SubjectKind, tuple[Rung, ...]] = {
 
 WITH_SIMULATIONS = _ordered(
     *simulations(),
+    RIVALS,
     *(
         _beside_simulations(rung)
         for rung in RUNGS["adapter"]
@@ -190,7 +193,7 @@ def with_servers(rungs: Sequence[Rung], servers: int) -> tuple[Rung, ...]:
         if rung.plan:
             return rung.bounds.servers == usual and rung.plan.kinds not in played
         # These runs let a server fall behind while a majority goes on.
-        needs_three = rung.strata or rung.has_lasting_faults
+        needs_three = rung.strata or rung.has_lasting_faults or rung.has_rivals
         return not (rung.is_exploration or rung.is_aged or (needs_three and servers < usual))
 
     def resized(rung: Rung) -> Rung:

@@ -72,6 +72,8 @@ class Rung:
     """Whether it has other servers or fewer steps than when its detection of bugs was measured."""
     has_lasting_faults: bool = False
     """Whether its steps check progress while links stay cut, or a disk or a clock is faulty."""
+    has_rivals: bool = False
+    """Whether its runs follow only the scripts in which leaders replace each other."""
 
     @property
     def is_exploration(self) -> bool:

@@ -96,6 +96,17 @@ AGED = tuple(
 )
 """The rungs that follow the runs of known bugs at terms and indexes that are about to overflow."""
 
+RIVALS = Rung(
+    "rivals-of-five",
+    "replies that reach a leader in a later term",
+    "guided",
+    Bounds(servers=5),
+    steps=800,
+    depth="quick",
+    has_rivals=True,
+)
+"""The scripted part of the guided searches, for a plan in which simulations replace them."""
+
 _LASTING: Sequence[tuple[str, Depth, int, int]] = (
     ("lasting-faults", "quick", 3, 5_000),
     ("lasting-faults-of-five", "standard", 5, 25_000),

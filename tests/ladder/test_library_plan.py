@@ -26,7 +26,7 @@ def test_quick_keeps_every_search_and_claims_no_detection_for_the_shortened():
             whole.simulation_seconds / 8 <= rung.simulation_seconds <= whole.simulation_seconds / 4
         )
         assert rung.is_exploration == whole.is_exploration
-        if rung.plan or rung.strata or rung.has_lasting_faults:
+        if rung.plan or rung.strata or rung.has_lasting_faults or rung.has_rivals:
             assert rung == whole
         elif not rung.simulation_seconds:
             assert rung.is_resized

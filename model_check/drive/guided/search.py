@@ -125,7 +125,7 @@ class SearchCoverage:
     """The positions of the entries in the user's list of known bugs that matched a violation."""
 
 
-class _NextRun(NamedTuple, Generic[MessageT]):
+class NextRun(NamedTuple, Generic[MessageT]):
     """A run to take, with its limits and the size of its burst."""
 
     environment: Environment[MessageT]
@@ -200,29 +200,29 @@ class GuidedSearch(Generic[MessageT]):
                 self._healer.offer(run, coverage.steps)
             yield run
 
-    def _ordinary_runs(self, steps: int) -> Iterator[_NextRun[MessageT]]:
+    def _ordinary_runs(self, steps: int) -> Iterator[NextRun[MessageT]]:
         coverage, initial = self.coverage, self._servers.initial
         voters = voters_at_start(initial) or len(initial)
         scripts = iter([returning_leader] if voters >= 5 else [])
         while (steps_left := steps - coverage.steps - coverage.skipped) > 0:
             if steps_left <= RIVAL_STEPS and (taken := coverage.steps) > SMALL_STEPS and voters > 2:
                 script = next(scripts, rival_elections)
-                yield _NextRun(self._rivals(voters, script), 0, taken + steps_left)
+                yield NextRun(self._rivals(voters, script), 0, taken + steps_left)
                 if coverage.steps > taken:  # an adapter may lack the script's events
                     continue
             environment, length = self._next_run()
             burst = self._burst_size()
             until = coverage.steps + min(steps_left, length + burst)
             hard_limit = coverage.steps + min(steps_left, length + burst + self._length)
-            yield _NextRun(environment, until, hard_limit, burst)
+            yield NextRun(environment, until, hard_limit, burst)
 
-    def _large_runs(self, steps: int, strata: Sequence[Stratum]) -> Iterator[_NextRun[MessageT]]:
+    def _large_runs(self, steps: int, strata: Sequence[Stratum]) -> Iterator[NextRun[MessageT]]:
         """Yield the scripted runs that grow some quantity, such as the log, to a large size."""
         chance, coverage = self._chance, self.coverage
 
         large = LargeRuns(self._servers, chance, self._scripted, lambda: coverage.steps)
         for environment in large.of(strata):
-            yield _NextRun(environment, 0, steps)
+            yield NextRun(environment, 0, steps)
             if coverage.steps >= steps:
                 return
 
@@ -271,7 +271,7 @@ class GuidedSearch(Generic[MessageT]):
         self, environment: Environment[MessageT], until: int, hard_limit: int, burst: int
     ) -> None:
         """Take the moves of one run, count their coverage, and keep a copy at each discovery. The
-        arguments are the fields of `_NextRun`."""
+        arguments are the fields of `NextRun`."""
         run, coverage = environment.run, self.coverage
         milestones = self._unreached_milestones(run)
         last: dict[NodeId, Hashable] = {}

@@ -105,7 +105,7 @@ def _visibility_rows(visible: Visibility) -> Iterator[tuple[str, str]]:
     """Yield how many known bugs the adapter can show, and which each missing capability hides."""
     shown = visible.known - len(visible.invisible)
     count = f"{shown} of the {visible.known} known bugs"
-    yield "can show", f"{count}: typical mistakes with these features (raft-ref mutants list)"
+    yield "can show", f"{count}: typical mistakes, if a run reaches them (raft-ref mutants list)"
     for name, bugs in visible.costs.items():
         examples = f", such as {bugs[0]}" if bugs else ""
         hidden = f"{len(bugs) or 'none'} of them{examples}"
