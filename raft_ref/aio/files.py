@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import atexit
 import errno
-import fcntl
 import os
 import shutil
 import tempfile
@@ -25,6 +24,8 @@ _MEMORY = "/dev/shm"  # noqa: S108 - only the parent of a private directory
 
 @cache
 def _temporary_directory() -> str:
+    import fcntl  # Windows lacks it, and must still be able to collect a test that imports the kit
+
     parent = _MEMORY if os.access(_MEMORY, os.W_OK) else tempfile.gettempdir()
     for old in Path(parent).glob("raft-ref-files-*"):  # a killed adapter leaves its directory
         with suppress(OSError), open(old / "lock", "rb") as lock:

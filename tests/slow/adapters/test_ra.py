@@ -82,7 +82,7 @@ def test_it_has_the_same_verdict_with_reductions(ra: str) -> None:
 
 def test_the_plain_command_finds_its_bug(ra: str, capsys: pytest.CaptureFixture[str]) -> None:
     options = ["--network", "fifo", "--profile", "ra", "--option", "batch=1", "--stop-at-first"]
-    assert run(["conform", *options, "--budget", "10m", "--", ra]) == 1
+    assert run(["conform", *options, "--", ra]) == 1
     assert "ACK-CONFIRMED" in capsys.readouterr().out
 
 

@@ -101,7 +101,7 @@ def test_huge_numbers_in_replies(name, tmp_path):
         "conform play --option bug=crashes --walks 20",
         "conform explore --engine reference --servers 2 --max-log 0 --max-states 200",
         "conform liveness --budget 5",
-        "conform --budget 5 --option bug=crashes --github --junit junit --html page",
+        "conform --stop-at-first --option bug=crashes --github --junit junit --html page",
     ],
 )
 def test_an_adapters_text_stays_text(words, how, tmp_path, monkeypatch):
