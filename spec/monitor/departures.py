@@ -26,6 +26,10 @@ class Departure:
     promises: StepConditions = field(default_factory=StepConditions)
     """Conditions on all steps, without which the departure would not be safe."""
 
+    def __hash__(self) -> int:
+        """Only the id is hashed: the choice of a profile builds thousands of sets of these."""
+        return hash(self.id)
+
     @property
     def concerns_safety(self) -> bool:
         """Whether it must be explored: not if its rule serves only liveness, or is about a hint to

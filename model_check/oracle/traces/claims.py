@@ -154,9 +154,9 @@ class Claims:
         without a line may have fired at any moment, an answer without a line may have been sent,
         and an entry without a line may have been applied.
         """
-        lacking = {}
+        lacking, events = {}, events_of(features)
         for rule in rules_of(features):
-            needed = [event for event in events_of(features) if event in rule.observes]
+            needed = [event for event in events if event in rule.observes]
             needed += ["send"] if "later_outputs" in rule.allowed_by else []
             needed += _OF_APPLYING if rule in (snapshot_applied, read_applied) else ()
             names = [event for event in needed if event not in self.complete]

@@ -83,26 +83,35 @@ class EstimatedServer:
 
         Of the rules that a step breaks, only the first is found, or ``all_broken``.
         """
-        return [
-            self._checked(context, before, after, checker, all_broken)
-            for before in self.beliefs
-            for after in candidates(context, before, checker.profile)
-        ]
+        steps: list[CheckedStep] = []
+        for before in self.beliefs:
+            known = self._known_before(context, before, checker)
+            steps += (
+                self._checked(context, known, before, after, checker, all_broken)
+                for after in candidates(context, before, checker.profile)
+            )
+        return steps
 
-    def _checked(
-        self,
-        context: StepContext,
-        before: Belief,
-        after: Belief,
-        checker: RuleChecker,
-        all_broken: bool,
-    ) -> CheckedStep:
+    def _known_before(
+        self, context: StepContext, before: Belief, checker: RuleChecker
+    ) -> MonitorState:
+        """The server in the state ``before``, as a monitor knows it when the step begins."""
         evidence = _with_read(before.evidence, context.event)
         if "last_applied" in checker.incomplete and isinstance(context.event, Restart):
             # It may have applied, without a line, all that it considered committed.
             applied = max(evidence.highest_applied, before.commit_index)
             evidence = replace(evidence, highest_applied=applied)
-        known = replace(self._known(before), evidence=evidence)
+        return replace(self._known(before), evidence=evidence)
+
+    @staticmethod
+    def _checked(
+        context: StepContext,
+        known: MonitorState,
+        before: Belief,
+        after: Belief,
+        checker: RuleChecker,
+        all_broken: bool,
+    ) -> CheckedStep:
         outputs = tuple(
             output
             for output in outputs_of(context.step, before, after)
