@@ -14,6 +14,8 @@ from typing import Any
 import pytest
 from hypothesis import HealthCheck, settings
 
+from tests.support.sizes import IS_FULL_SIZE, surplus_combinations
+
 pytest_plugins = ["tests.support.answers"]
 
 # The same examples in every run, and no verdict that depends on how fast the machine is.
@@ -121,6 +123,30 @@ def _one_worker_by_default(request: pytest.FixtureRequest) -> Iterator[None]:
         ):
             patch.setattr("model_check.kernel.engine.search.cores", lambda: 1)
         yield
+
+
+@pytest.fixture(scope="module", autouse=True)
+def _few_repeated_steps(request: pytest.FixtureRequest) -> Iterator[None]:
+    """A small search would take each of its steps twice, to see that the node is pure."""
+    tests_purity = (
+        "tests/core/",
+        "tests/integration/",
+        "tests/kernel/test_contracts",
+        "tests/slow/",
+    )
+    with pytest.MonkeyPatch.context() as patch:
+        if not IS_FULL_SIZE and not request.node.nodeid.startswith(tests_purity):
+            for module in ("engine.steps", "interning", "system"):
+                patch.setattr(f"model_check.kernel.{module}.REPEATED_CALLS", 16)
+        yield
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+    """Deselect the combinations of parameters that only the full size has."""
+    surplus = set(surplus_combinations(items))
+    config.hook.pytest_deselected(items=[*surplus])
+    items[:] = [item for item in items if item not in surplus]
 
 
 def pytest_collection_finish() -> None:

@@ -23,12 +23,21 @@ from spec.monitor.profiles import PROFILES
 from spec.rule_forms import Mismatch
 from spec.rules import RULES_BY_ID
 from tests.support.answers import flat
+from tests.support.sizes import sized
 
 LABELS = "limits", "allowed", "not judged", "warning", "note"
 
 
 @pytest.mark.parametrize(
-    "text", ["short", "word " * 900, "x" * 9000, "語" * 300, "a\n\x1b[2J" * 50], ids=len
+    "text",
+    [
+        "short",
+        "word " * sized(200, full=900),
+        "x" * sized(1000, full=9000),
+        "語" * 300,
+        "a\n\x1b[2J" * 50,
+    ],
+    ids=len,
 )
 @pytest.mark.parametrize("is_pass", [True, False])
 def test_any_answer_fits_and_keeps_each_kind_of_caveat(text, is_pass):

@@ -31,6 +31,7 @@ from tests.support import in_process
 from tests.support.answers import details_in, flat, replay_in
 from tests.support.maelstrom_runs import virtual_start
 from tests.support.paths import ROOT
+from tests.support.sizes import each_value_once
 
 TOY = "--", sys.executable, TOY_FILE
 STALE = ROOT / "tests/client_histories/stale_read.ndjson"
@@ -76,6 +77,7 @@ def test_a_stopped_exploration_has_its_bounds_and_a_next_step(answer):
     ],
 )
 @pytest.mark.parametrize(("command", "adapter"), [("check", ()), ("conform explore", TOY)])
+@each_value_once
 def test_the_advice_follows_the_limit_and_not_its_words(
     answer, monkeypatch, command, adapter, limit, advice
 ):

@@ -29,6 +29,7 @@ from model_check.raft.check import Means, Setup, check
 from spec.property_forms import Renaming
 from tests.support import in_process
 from tests.support.deadlines import interrupted_when, out_of_time_when
+from tests.support.sizes import each_value_once
 
 TOY = (sys.executable, "tests/peers/toy/adapter.py")
 
@@ -264,6 +265,7 @@ def test_a_campaign_ends_in_every_phase(phase: str, kind: ScheduleKind) -> None:
 
 @pytest.mark.parametrize("phase", ["shortening the run", "looking for a run in which breaking"])
 @pytest.mark.parametrize("deadline", [out_of_time_when, interrupted_when])
+@each_value_once
 def test_what_was_found_is_not_lost_to_what_would_come_after(phase, deadline, monkeypatch) -> None:
     monkeypatch.setattr(Adapter, "start", in_process.start)
     campaign = played(deadline(phase), bug="ignores-logs")

@@ -41,7 +41,10 @@ def started(monkeypatch, shared_self_tests):
         sizes.add(adapter.servers)
         return in_process.start(adapter)
 
-    rungs = guided("adapter", 200), replace(guided("adapter", 50), bounds=Bounds(servers=2))
+    rungs = (
+        guided("adapter", 200),
+        replace(guided("adapter", 50), bounds=Bounds(servers=2)),
+    )
     monkeypatch.setattr(Adapter, "start", start)
     monkeypatch.setattr("model_check.ladder.subject.ladder", lambda *_, **__: rungs)
     monkeypatch.setattr("model_check.ladder.costs.STEPS", {"quick": 50})

@@ -31,6 +31,7 @@ from model_check.rules.necessity import SUFFICIENT, Explored, RuleRun
 from model_check.rules.text import necessity_table, profiles_table, rules_table, sufficiency_table
 from raft_ref.cluster.io.local_cluster import LocalCluster
 from spec.rules import RULES
+from tests.support.sizes import each_value_once
 
 
 def solid(text: object) -> str:
@@ -143,6 +144,7 @@ TABLES: dict[str, Callable[[], Table]] = {
 
 @pytest.mark.parametrize("width", [160, 80, 40, 20])
 @pytest.mark.parametrize("name", [each for each in TABLES if each != "mutants list"])
+@each_value_once
 def test_every_value_is_there_whatever_the_width(name: str, width: int) -> None:
     table = TABLES[name]()
     lines = shown(table, width)
@@ -169,6 +171,7 @@ def test_every_value_of_a_cluster_is_there(width: int, tmp_path: Path) -> None:
     [["rules", "profiles"], ["mutants", "list"], ["check", "--mutant", "vote-not-persisted"]],
     ids=" ".join,
 )
+@each_value_once
 def test_a_command_shows_them_so(
     arguments: list[str],
     width: int,

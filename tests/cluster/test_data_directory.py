@@ -18,6 +18,7 @@ from raft_ref.cluster.server.state_machine import StateMachine
 from raft_ref.cluster.server.storage import Change, StorageError, StoredBase
 from tests.compatibility.stored_clusters import COMMITS, files_of, unpack
 from tests.support.cluster_power import SETTINGS
+from tests.support.sizes import sampled
 
 WATERMARK = "raft.db-watermark"
 FILES = [
@@ -118,7 +119,8 @@ def test_the_main_file_of_a_running_server_is_refused_alone(fresh):
 @pytest.mark.parametrize(("end", "name"), FILES)
 def test_a_cut_file_is_called_damaged(fresh, end, name):
     size = (fresh(end) / name).stat().st_size
-    for length in {0, 1, 32, size // 2, size - 1, *range(0, size, 4096), *range(32, size, 4120)}:
+    boundaries = *range(0, size, 4096), *range(32, size, 4120)
+    for length in {0, 1, 32, size // 2, size - 1, *sampled(boundaries, 3)}:
         os.truncate((directory := fresh(end)) / name, length)
         assert "is damaged" in outcome(directory), length
 

@@ -13,6 +13,7 @@ from model_check.oracle.stateful.rules import RaftMachine
 from model_check.raft.bounds import ASYNC_DISK
 from raft_ref import NodeId
 from raft_ref.features import FEATURES, features_on
+from tests.support.sizes import sized
 
 EXTENSIONS = {*FEATURES, ASYNC_DISK}.difference(features_on("membership"))
 
@@ -22,7 +23,9 @@ ExtendedClusterMachine = step_machine(
 )
 
 TestClusters = ClusterMachine.TestCase
-TestClusters.settings = settings(TestClusters.settings, max_examples=12, stateful_step_count=30)
+TestClusters.settings = settings(
+    TestClusters.settings, max_examples=sized(5, full=12), stateful_step_count=30
+)
 TestExtendedClusters = ExtendedClusterMachine.TestCase
 TestExtendedClusters.settings = TestClusters.settings
 

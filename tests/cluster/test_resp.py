@@ -7,7 +7,7 @@ from random import Random
 
 import hiredis
 import pytest
-from hypothesis import given
+from hypothesis import given, settings
 from hypothesis import strategies as some
 
 from raft_ref.cluster.io.limits import ClientLimits
@@ -23,6 +23,7 @@ from raft_ref.cluster.io.resp import (
 )
 from raft_ref.cluster.io.resp_parser import MAX_WORDS, WORD_OVERHEAD, CommandParser
 from raft_ref.cluster.server.replies import Count, Done, Failed, Reply, Value
+from tests.support.sizes import sized
 
 
 def instruction_for(*words: bytes, version: int = 2) -> Instruction:
@@ -248,6 +249,7 @@ def test_an_empty_array_is_ignored() -> None:
 
 
 @given(some.lists(some.lists(some.binary(max_size=20), min_size=1, max_size=4)), some.randoms())
+@settings(max_examples=settings().max_examples // sized(3, full=1))
 def test_any_division_of_the_input_gives_the_same_commands(
     commands: list[list[bytes]], chance: Random
 ) -> None:

@@ -35,6 +35,7 @@ from raft_ref.cluster.simulation import (
 from raft_ref.cluster.simulation.host import Host
 from raft_ref.types import NodeId
 from tests.support.cluster_bugs import BUGS, EVERYTHING, Bug
+from tests.support.sizes import sized
 
 
 def problems(outcome: SimulationOutcome, *, judges_traces: bool = True) -> Iterator[str]:
@@ -52,7 +53,7 @@ def without_bug(seed: int, scale: SimulationScale, *, judges_traces: bool) -> li
     return list(problems(correct_run(seed, scale), judges_traces=judges_traces))
 
 
-@pytest.mark.parametrize("seed", range(2))
+@pytest.mark.parametrize("seed", range(sized(1, full=2)))
 def test_all_checks_hold_despite_faults(seed: int) -> None:
     assert without_bug(seed, SimulationScale(), judges_traces=True) == []
 

@@ -8,7 +8,7 @@ from hashlib import sha256
 
 import msgspec
 import pytest
-from hypothesis import given
+from hypothesis import given, settings
 from hypothesis import strategies as some
 
 from raft_ref import (
@@ -56,6 +56,7 @@ from raft_ref.cluster.server.frames import (
 )
 from raft_ref.cluster.server.replies import Count, Done, Failed, Value
 from tests.support.cluster_frames import send_frames
+from tests.support.sizes import sized
 
 CONFIG = Config(id=1, servers=frozenset({1, 2, 3}))
 APPEND_ENTRIES = AppendEntries(
@@ -275,6 +276,7 @@ ANYTHING = some.recursive(
 
 
 @given(some.data())
+@settings(max_examples=settings().max_examples // sized(3, full=1))
 def test_random_fields_are_malformed_or_decoded(
     data: some.DataObject,
 ) -> None:
@@ -291,6 +293,7 @@ def test_random_fields_are_malformed_or_decoded(
 
 
 @given(some.data())
+@settings(max_examples=settings().max_examples // sized(3, full=1))
 def test_modified_bytes_are_malformed_or_decoded(data: some.DataObject) -> None:
     changing = bytearray(content(data.draw(some.sampled_from(FRAMES + UPGRADED))))
     for _ in range(data.draw(some.integers(1, 3))):
@@ -333,6 +336,6 @@ def test_only_reachable_terms_are_accepted() -> None:
 
 
 def test_no_frame_stops_a_server() -> None:
-    counts = send_frames(5000, seed=1)
-    assert counts.accepted > 1000
-    assert counts.refused > 1000
+    counts = send_frames(frames := sized(1500, full=5000), seed=1)
+    assert counts.accepted > frames // 5
+    assert counts.refused > frames // 5

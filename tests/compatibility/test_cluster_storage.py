@@ -26,6 +26,7 @@ from tests.compatibility.stored_clusters import (
     identity_of,
     unpack,
 )
+from tests.support.sizes import each_value_once
 
 
 class Old:
@@ -192,6 +193,7 @@ def test_the_database_of_another_server_is_not_migrated(old):
 @pytest.mark.parametrize(
     ("version", "by"), [(5, "a newer"), (0, "an unknown"), ("b", "an unknown")]
 )
+@each_value_once
 def test_an_unknown_format_is_neither_called_damaged_nor_changed(old, state, version, by):
     with closing(sqlite3.connect(old.path)) as database:
         if state == "rollback journal":

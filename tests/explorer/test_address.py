@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import pytest
-from hypothesis import given
+from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from model_check.explorer.address import (
@@ -15,6 +15,7 @@ from model_check.explorer.address import (
 )
 from model_check.explorer.moves import EVENTS, FATES, AddressError, Move, parse_moves, write_moves
 from model_check.raft.mutants import MUTANTS
+from tests.support.sizes import sized
 
 NUMBERS = st.integers(1, 9)
 MOVES = st.one_of(
@@ -38,6 +39,7 @@ def addresses(draw: st.DrawFn) -> RunAddress:
 
 
 @given(addresses())
+@settings(max_examples=settings().max_examples // sized(3, full=1))
 def test_an_address_is_read_as_it_was_written(address: RunAddress) -> None:
     assert parse_address(str(address)) == address
 

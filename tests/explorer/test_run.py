@@ -23,6 +23,7 @@ from tests.core.test_paper_figures import FOLLOWERS, LEADER
 from tests.regenerate.findings import page_of
 from tests.support.explorer import PAGES, position_of
 from tests.support.paths import FINDINGS
+from tests.support.sizes import one_for_each, sampled, sized
 
 ELECTED = "timeout-1.deliver-1.deliver-3"
 
@@ -31,7 +32,10 @@ def alarms(page: RunPage) -> list[str]:
     return [alarm.name for each in page.positions for alarm in each.alarms]
 
 
-@pytest.mark.parametrize("name", [each.id for each in MUTANTS.values() if each.expected])
+@pytest.mark.parametrize(
+    "name",
+    [each.id for each in one_for_each(MUTANTS.values(), lambda it: it.breaks) if each.expected],
+)
 def test_the_run_of_a_mutant_accuses_it_and_not_the_core_beside_it(name: str) -> None:
     page = PAGES.page(PAGES.opened(name))
     assert MUTANTS[name].breaks in alarms(page)
@@ -73,9 +77,15 @@ UNRECORDED = {
 """The pages without a run in the explorer: a library with threads, timers, and some stalls."""
 
 
-@pytest.mark.parametrize("name", sorted({page.stem for page in FINDINGS.glob("*.md")} - UNRECORDED))
+RECORDED_FINDINGS = sorted({page.stem for page in FINDINGS.glob("*.md")} - UNRECORDED)
+
+
+def test_each_finding_is_recorded() -> None:
+    assert {*RECORDED_FINDINGS} <= finding_files().keys(), "record it: see CONTRIBUTING.md"
+
+
+@pytest.mark.parametrize("name", sampled(RECORDED_FINDINGS, 5))
 def test_each_finding_opens_at_what_its_page_names(name: str) -> None:
-    assert name in finding_files(), "record it: see CONTRIBUTING.md"
     last, text = PAGES.page(PAGES.opened(name)).here.alarms, page_of(name)
     if " (Progress)\n" in text:  # no single step is at fault
         assert all(f"(MinorPromise `{each.explanation.split(':')[0]}`)" in text for each in last)
@@ -156,7 +166,7 @@ def test_the_figures_have_the_logs_of_the_paper(
 )
 def test_every_button_works_and_the_core_is_never_accused(cluster: str) -> None:
     chance, run = random.Random(1), list[str]()  # noqa: S311
-    for _ in range(20):
+    for _ in range(sized(10, full=20)):
         status, html = PAGES.answer(f"{cluster}&only=1&run={'.'.join(run)}", is_part=True)
         assert status == 200
         assert 'class="broken"' not in html

@@ -40,6 +40,7 @@ from tests.support.damaged_files import (
 )
 from tests.support.file_variants import ENCODINGS
 from tests.support.paths import TRACES
+from tests.support.sizes import sampled
 
 
 def steps_of(schedule):
@@ -77,6 +78,8 @@ def test_a_damaged_file_gets_a_verdict_or_a_message(kind, tmp_path):
     (tmp_path / "clean").write_text(KINDS[kind][0](), "utf-8")
     assert KINDS[kind][1](tmp_path / "clean")[0] in (0, 1)
     seeds = range(30 if kind == "profile" else 8)
+    if kind == "trace-snapshots":  # an odd seed keeps it readable, and checking it takes seconds
+        seeds = sampled(seeds, 2)
     assert 2 in [require_an_answer(kind, seed, tmp_path) for seed in seeds]
 
 

@@ -41,6 +41,7 @@ from tests.kernel.test_engine_symmetry import (
     Twins,
     toy,
 )
+from tests.support.sizes import each_value_once, sized
 from tests.support.toys import NeverAllAtTwo, Ping
 
 AnySystem: TypeAlias = System[Any, Any, Any, Any, Any, Any]
@@ -104,7 +105,7 @@ def test_a_search_that_is_killed_while_it_saves_is_resumed(
 ) -> None:
     if name != "global":  # fewer checkpoints
         monkeypatch.setattr(search, "BATCH", 64)
-    every = 1 if name == "global" else 4  # one case meets every moment of saving
+    every = 1 if name == "global" else sized(9, full=4)  # one case meets every moment of saving
     kill_and_resume(*SMALL_CASES[name], tmp_path, monkeypatch, name != "asymmetric", every)
 
 
@@ -137,7 +138,7 @@ def kill_and_resume(
 
 
 def test_a_search_may_be_stopped_anywhere_again_and_again(tmp_path: Path) -> None:
-    deadlines = (Deadline(ticks, clock=count().__next__) for ticks in count(1, 13))
+    deadlines = (Deadline(ticks, clock=count().__next__) for ticks in count(1, sized(41, full=13)))
     parts = (explore(SMALL, Budget(deadline=each), saving(tmp_path)) for each in deadlines)
     found = next(part for part in parts if part.stopped_by is None)
     assert result(found) == undisturbed()
@@ -189,6 +190,7 @@ def test_another_system_is_refused_and_the_checkpoint_kept(saved: Path, changed:
     "damage",
     [lambda data: data[:-1], lambda data: data.replace(b"pth", b"p").replace(b"\0", b"\xff", 4)],
 )
+@each_value_once
 def test_damage_is_noticed(saved: Path, name: str, damage: Callable[[bytes], bytes]) -> None:
     (saved / name).write_bytes(damage((saved / name).read_bytes()))
     with pytest.raises(CheckpointError, match=f"{name} is damaged"):

@@ -34,6 +34,7 @@ from tests.support.random_systems import (
     RandomSystem,
     random_systems,
 )
+from tests.support.sizes import each_value_once
 from tests.support.toys import NeverAtTen, Reminder, SelfReminding
 
 SMALL_ENOUGH = Budget(max_states=3000)
@@ -100,6 +101,7 @@ def reminder_system(
 @pytest.mark.parametrize(
     ("nodes", "network"), [(1, "once"), (2, "replayable"), (2, "fifo"), (3, "fifo without loss")]
 )
+@each_value_once
 def test_messages_of_a_node_to_itself(
     nodes: int, network: str, properties: tuple[Property, ...]
 ) -> None:

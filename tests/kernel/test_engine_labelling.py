@@ -16,6 +16,7 @@ from model_check.raft.check import Setup, check
 from spec.property_forms import Milestone, Renaming
 from tests.kernel.test_engine_symmetry import ASYMMETRIC, SETUPS, ToySystem, toy
 from tests.support.engines import compiled, orbits, summary
+from tests.support.sizes import sampled
 from tests.support.toys import Counters, Ping
 
 
@@ -98,7 +99,7 @@ def test_an_asymmetric_system_is_refused(
         compiled(system, symmetry=True)
 
 
-@pytest.mark.parametrize("setup", [SETUPS[2], SETUPS[5]])
+@pytest.mark.parametrize("setup", sampled([SETUPS[2], SETUPS[5]], 2))
 def test_labelling_finds_the_same_orbits_as_tables(
     setup: Setup, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -21,6 +21,7 @@ from model_check.raft.system import AnyDiskAction, RaftSystem
 from raft_ref import ElectionTimeout, NodeState
 from tests.support import broken_cores
 from tests.support.engines import all_states
+from tests.support.sizes import each_value_once, sampled
 from tests.support.toys import Counters, FewTicks, NeverBothAtTwo, Ping, counters
 
 Break = Callable[[pytest.MonkeyPatch], None]
@@ -47,6 +48,7 @@ def explored(bounds: Bounds, means: Means) -> Exploration[Any, Any]:
 
 @pytest.mark.parametrize("reduction", REDUCED)
 @pytest.mark.parametrize("bounds", BOUNDS, ids=str)
+@each_value_once
 def test_a_reduced_state_space_has_the_same_verdict_and_local_steps(
     bounds: Bounds, reduction: str
 ) -> None:
@@ -67,7 +69,7 @@ def test_reductions_save_states(reduction: str, times: int) -> None:
     assert times * explored(ENTRY, REDUCED[reduction]).states < explored(ENTRY, PLAIN).states
 
 
-@pytest.mark.parametrize("bounds", [BOUNDS[0], Bounds(servers=2, values=1)], ids=str)
+@pytest.mark.parametrize("bounds", sampled([BOUNDS[0], Bounds(servers=2, values=1)], 2), ids=str)
 def test_states_that_differ_in_dead_messages_are_stored_once(
     bounds: Bounds,
 ) -> None:
@@ -134,6 +136,7 @@ BROKEN: list[tuple[Break, Bounds]] = [
 
 @pytest.mark.parametrize("reduction", REDUCED)
 @pytest.mark.parametrize(("break_core", "bounds"), BROKEN)
+@each_value_once
 def test_a_reduced_state_space_has_the_same_violation(
     monkeypatch: pytest.MonkeyPatch, break_core: Break, bounds: Bounds, reduction: str
 ) -> None:

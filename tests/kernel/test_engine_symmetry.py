@@ -21,6 +21,7 @@ from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from spec.property_forms import HistoryProperty, Milestone, PairProperty, Property, Renaming, Step
 from tests.support.engines import by_reference, compiled, orbits
+from tests.support.sizes import one_for_each
 from tests.support.toys import COUNTED, Counters, NeverAllAtTwo, Ping
 
 SETUPS = [
@@ -33,7 +34,7 @@ SETUPS = [
 ]
 
 
-@pytest.mark.parametrize("setup", SETUPS, ids=str)
+@pytest.mark.parametrize("setup", one_for_each(SETUPS, lambda it: it.network), ids=str)
 def test_the_sizes_of_all_orbits_add_up_to_all_states(setup: Setup) -> None:
     plain, symmetric = by_reference(setup.system()), compiled(setup.system(), symmetry=True)
     assert (symmetric.states, symmetric.transitions) == (plain.states, plain.transitions)

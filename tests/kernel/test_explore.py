@@ -27,6 +27,7 @@ from model_check.raft.setup import NETWORK_NAMES
 from model_check.raft.system import RaftNode, RaftSystem, raft_system
 from raft_ref import NodeState, Restart
 from tests.support.engines import compiled, summary
+from tests.support.sizes import one_for_each
 from tests.support.toys import Counters, FewTicks, NeverBothAtTwo, NeverCountsDown, Ping, counters
 
 TINY = Bounds(servers=2, max_term=1, max_log=1, values=1, restarts=True)
@@ -178,7 +179,11 @@ CONFIGURATIONS = [
 ]
 
 
-@pytest.mark.parametrize("setup", CONFIGURATIONS, ids=lambda s: f"{s.network}-{s.bounds}")
+@pytest.mark.parametrize(
+    "setup",
+    one_for_each(CONFIGURATIONS, lambda it: it.network),
+    ids=lambda s: f"{s.network}-{s.bounds}",
+)
 def test_interning_changes_no_figure(setup: Setup) -> None:
     plain, interned = explore(setup.system()), explore(InternedSystem(setup.system()))
     assert figures(plain) == figures(interned)

@@ -10,6 +10,7 @@ from model_check.kernel.actions import Lose, Occur
 from model_check.kernel.contracts import ContractError
 from model_check.kernel.counterexample import replay
 from model_check.kernel.deadline import Deadline, OutOfTime
+from tests.support.sizes import sized
 from tests.support.toys import (
     Counters,
     FewTicks,
@@ -42,7 +43,7 @@ def test_the_figures_are_those_of_the_reference_engine(system) -> None:
 def test_every_edge_is_a_step_of_the_system(system) -> None:
     graph = state_graph(system)
     paths = nx.shortest_path(graph, 0)
-    for before, after, data in [*graph.edges(data=True)][::3]:
+    for before, after, data in [*graph.edges(data=True)][:: sized(7, full=3)]:
         actions = [graph.edges[*pair, 0]["action"] for pair in nx.utils.pairwise(paths[before])]
         run = replay(system, [*actions, data["action"]])
         last = run.moments[-1]

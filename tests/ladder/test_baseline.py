@@ -21,6 +21,7 @@ from spec.rules import RULES_BY_ID
 from tests.ladder.test_ladder import TOY
 from tests.ladder.test_surveys import guided
 from tests.support import in_process
+from tests.support.sizes import each_value_once
 
 # As a user of 0.4.0 has stored it, without a key.
 KNOWN = """\
@@ -46,7 +47,8 @@ def conform(monkeypatch, capsys, known, shared_self_tests):
     """The command on the toy, with a plan of a few hundred steps."""
     monkeypatch.setattr(Adapter, "start", in_process.start)
     monkeypatch.setattr(
-        "model_check.ladder.subject.Subject.plan", lambda *_: [guided("adapter", 200)]
+        "model_check.ladder.subject.Subject.plan",
+        lambda *_: [guided("adapter", 200)],
     )
     monkeypatch.setattr("model_check.ladder.execution.missed_situations", lambda *_: ())
     monkeypatch.setattr("model_check.ladder.costs.STEPS", {"standard": 50})
@@ -120,6 +122,7 @@ def test_a_fixed_bug_is_named(conform):
 @pytest.mark.parametrize(
     "other", [("[]", '["snapshot"]'), ("RequestVote", "AppendEntries"), ("the vote", "the log")]
 )
+@each_value_once
 def test_another_cause_of_the_same_rule_is_new(conform, known, other, options):
     known.write_text(KNOWN.replace(*other))
     code, out = conform("votes-twice", *options)

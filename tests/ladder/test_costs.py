@@ -204,27 +204,31 @@ class AtOnce(Executor):
         return future
 
 
-@pytest.fixture
-def two_broken_rules(steps, monkeypatch, tmp_path):
-    steps(400)
-    (tmp_path / "two_faults.py").write_text(TWO_FAULTS)
-    monkeypatch.syspath_prepend(tmp_path)
+@pytest.fixture(scope="module")
+def two_broken_rules(tmp_path_factory):
+    (path := tmp_path_factory.mktemp("core") / "two_faults.py").write_text(TWO_FAULTS)
     rung = replace(rung_named("core", "random-1"), steps=400)
-    found = run_plan(CoreSubject(core="two_faults:step"), [rung], Deadline())
+    found = run_plan(CoreSubject(core=f"{path}:step"), [rung], Deadline())
     # The findings of rules need a search.
     of_rules = (each for each in found.rung_findings if each.names[0].isupper())
     last = sorted(of_rules, key=lambda each: "TERM-ADOPT" in each.names)
     return replace(found, results=(replace(found.results[0], findings=tuple(last)),))
 
 
-def test_a_known_bug_is_not_searched_but_the_new_bug_beside_it_is(two_broken_rules):
-    two_broken_rules.subject.is_known = lambda found, _: "TERM-ADOPT" in found.names
+def test_a_known_bug_is_not_searched_but_the_new_bug_beside_it_is(
+    two_broken_rules, steps, monkeypatch
+):
+    steps(400)
+    monkeypatch.setattr(
+        two_broken_rules.subject, "is_known", lambda found, _: "TERM-ADOPT" in found.names
+    )
     new, known = with_costs(two_broken_rules, Deadline()).costs
     assert (new.rules, new.consequence) == (("VOTE-UP-TO-DATE",), "loses a committed entry")
     assert (known.rules, known.steps, known.kind) == (("TERM-ADOPT",), 0, "unknown")
 
 
-def test_workers_take_over_the_fruitless_searches_and_change_no_cost(two_broken_rules):
+def test_workers_take_over_the_fruitless_searches_and_change_no_cost(two_broken_rules, steps):
+    steps(400)
     found, pool = two_broken_rules, AtOnce()
     alone = with_costs(found, Deadline()).costs
     assert with_costs(found, Deadline(), workers=Workers(pool, 2)).costs == alone
@@ -267,7 +271,10 @@ def test_a_cause_has_one_annotation_that_replays_the_artifact(only, steps, monke
     assert (len(saved), without_saved_runs(saved | own)) == (2, own)
 
 
-def test_saved_runs_are_replayed_with_the_profile_that_the_check_chose(only, steps, capsys):
+def test_saved_runs_are_replayed_with_the_profile_that_the_check_chose(
+    only, steps, monkeypatch, capsys
+):
+    monkeypatch.setattr(Adapter, "start", in_process.start)
     steps(50)
     only("known-runs")
     assert run(["adapter", "new", "--lang", "python"]) == 0

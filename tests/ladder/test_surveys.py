@@ -45,6 +45,8 @@ from tests.ladder.test_costs import breaches
 from tests.ladder.test_ladder import TOY, Copying, rung_named
 from tests.support import in_process
 
+pytestmark = pytest.mark.usefixtures("shared_self_tests")
+
 
 def guided(kind, steps, name="random-1"):
     return replace(rung_named(kind, name), steps=steps)
@@ -88,7 +90,10 @@ def test_a_message_ahead_of_its_write_is_blamed_only_after_a_crash(crashing, cou
 
 
 def test_a_later_rung_leaves_a_finding_to_an_earlier_rung():
-    subject, rungs = CoreSubject(mutant="vote-not-persisted"), [guided("core", 200)] * 2
+    subject, rungs = (
+        CoreSubject(mutant="vote-not-persisted"),
+        [guided("core", 200)] * 2,
+    )
     alone = run_plan(subject, rungs[:1], Deadline()).results[0].violated
     first, second = run_plan(subject, rungs, Deadline(), workers=Workers(Copying(), 2)).results
     assert first.violated == alone

@@ -19,6 +19,7 @@ from model_check.raft.system import RaftNode
 from spec.properties import RaftStep
 from spec.property_forms import Step
 from tests.support.seeded_runs import random_runs
+from tests.support.sizes import each_value_once
 
 
 def rarely_reached(kind: RandomKind, count: int, bounds: Bounds, **fewest: int) -> dict[str, int]:
@@ -94,6 +95,7 @@ def test_members_change_while_some_servers_are_cut_off() -> None:
 
 @pytest.mark.parametrize("kind", get_args(RandomKind))
 @pytest.mark.parametrize(("network", "loss"), [("once", True), ("fifo", True), ("fifo", False)])
+@each_value_once
 def test_the_network_and_the_clocks_allow_every_chosen_move(kind, network, loss) -> None:
     bounds = Bounds(snapshots=True, window=4, reads="lease", membership="single", restarts=True)
     (run,) = random_runs(kind, bounds, 1, network=network, loss=loss)

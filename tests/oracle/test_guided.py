@@ -59,7 +59,7 @@ from tests.support.observed_steps import (
     vote,
 )
 from tests.support.paths import PEERS
-from tests.support.sizes import sized
+from tests.support.sizes import each_value_once, sized
 
 A, B = Entry(1, "a"), Entry(2, "b")
 
@@ -124,6 +124,7 @@ def test_a_situation_includes_one_with_less_that_is_pending():
 @pytest.mark.parametrize("network", ["replayable", "once", "fifo"])
 @pytest.mark.parametrize(("servers", "voters"), [(1, None), (3, None), (4, 2)])
 @pytest.mark.parametrize("seed", range(sized(1, full=3)))
+@each_value_once
 def test_every_run_is_one_of_the_kernels_system(network, servers, voters, seed):
     run = random_run(core(servers=servers, voters=voters, network=network), f"{network}{seed}")
     again = replay(run.servers.setup.system(), [each.action for each in run.moves])
@@ -131,7 +132,7 @@ def test_every_run_is_one_of_the_kernels_system(network, servers, voters, seed):
     assert [each.persistent for each in again.last] == [each.persistent for each in run.states]
 
 
-@pytest.mark.parametrize("seed", range(sized(2, full=4)))
+@pytest.mark.parametrize("seed", range(sized(1, full=4)))
 def test_no_server_times_out_before_a_lease_that_depends_on_it_has_expired(seed):
     run = random_run(core({"lease_reads"}, required=True), seed, moves=200)
     again = replay(run.servers.setup.system(), [each.action for each in run.moves])
@@ -149,7 +150,7 @@ def test_a_copy_of_a_run_is_not_changed_by_the_run():
 def test_the_same_seed_gives_the_same_runs_and_another_seed_others():
     def situations(seed):
         search = GuidedSearch(core(), seed)
-        assert search.violating_run(300) is None
+        assert search.violating_run(sized(100, full=300)) is None
         return search.coverage.situations
 
     assert situations("a") == situations("a") != situations("b")

@@ -57,6 +57,7 @@ from raft_ref.examples import toy
 from raft_ref.node import handle_event
 from tests.oracle.test_guided import core
 from tests.support import in_process, stalling, unending
+from tests.support.sizes import each_value_once
 
 COMMAND_1 = ClientRequest("v1")
 NO_RETRY, NO_ROUND_FOR_DEMOTED, NO_SECOND_ROUND, SLOW = (
@@ -219,6 +220,7 @@ def test_a_removed_server_that_would_depose_every_leader_is_stopped():
     ],
     ids=["replayable", "fifo", "lossless"],
 )
+@each_value_once
 def test_a_stopped_leader_causes_no_stall_on_its_other_timers(
     feature, timer, links, undecided, monkeypatch
 ):

@@ -19,6 +19,7 @@ from raft_ref import ClientRequest, NodeState, Restart, Transition
 from spec.properties import FIGURE_3
 from tests.support.machines import mutant_machine, run, toy_machine
 from tests.support.paths import SUPPORT
+from tests.support.sizes import sized
 
 
 def forgetful(config, state, event):
@@ -103,7 +104,9 @@ def test_a_harmless_departure_is_tolerated_unless_a_profile_is_given() -> None:
 
 @pytest.mark.parametrize("network", ["once", "fifo"])
 def test_the_core_passes_on_other_networks(network) -> None:
-    assert "commit" in run(step_machine(raft_ref.step, network=network, profile="paper"), 6, 25)
+    assert "commit" in run(
+        step_machine(raft_ref.step, network=network, profile="paper"), sized(3, full=6), 25
+    )
 
 
 @pytest.mark.parametrize(("network", "repeats"), [("replayable", True), ("once", False)])
@@ -204,7 +207,7 @@ def test_hidden_state_is_not_blamed_on_raft() -> None:
 
 @pytest.mark.usefixtures("no_process_is_left")
 def test_the_toy_passes() -> None:
-    assert "commit" in run(toy_machine(), 5, 20)
+    assert "commit" in run(toy_machine(), sized(3, full=5), 20)
 
 
 @pytest.mark.usefixtures("no_process_is_left")

@@ -11,6 +11,7 @@ from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.foreign.finding import monitored_steps
 from spec.extensions.timers.milestones import RESET_BY_REFUSED_CANDIDATE
 from tests.support.schedules import played
+from tests.support.sizes import each_value_once
 
 ADAPTER = (sys.executable, "-m", "tests.support.timer_adapter")
 EVERY_CAUSE = (
@@ -29,6 +30,7 @@ def findings(*options, steps=EVERY_CAUSE, command=ADAPTER):
 
 @pytest.mark.parametrize("writes", WRITES)
 @pytest.mark.parametrize("cause", ["election", "vote", "append", "heartbeat"])
+@each_value_once
 def test_a_missing_reset_is_reported(cause, writes):
     key = f"no-reset-after/{cause.replace('heartbeat', 'append')}"
     assert findings(f"omits={cause}", writes) == [("TIMER-RESET", key)]
@@ -43,6 +45,7 @@ def test_a_missing_reset_is_reported(cause, writes):
         ("client", "ClientRequest"),
     ],
 )
+@each_value_once
 def test_a_reset_without_a_cause_is_reported(cause, event, writes):
     steps = EVERY_CAUSE.replace("timeout 3;", "timeout 3; settle 3;").replace(
         "timeout 2; settle;", "timeout 2; settle 1; settle 2; settle;", 1
@@ -62,6 +65,7 @@ def test_a_reset_without_a_cause_is_reported(cause, event, writes):
         "hides=refusal",
     ],
 )
+@each_value_once
 def test_a_legal_variant_passes(habit, writes):
     assert findings(habit, writes) == []
 

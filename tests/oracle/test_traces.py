@@ -27,6 +27,7 @@ from spec.rules import ALL_RULES
 from tests.support.bug_traces import lines_of
 from tests.support.paths import TRACES
 from tests.support.recorded_runs import CALM, placed, random_run, random_trace
+from tests.support.sizes import one_for_each
 from tests.support.trace_lines import (
     GRANT,
     HEAD,
@@ -77,7 +78,7 @@ def test_servers_may_have_names() -> None:
 # --- traces that violate -------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize("name", recorded_runs())
+@pytest.mark.parametrize("name", one_for_each(recorded_runs(), lambda name: MUTANTS[name].breaks))
 def test_the_run_of_each_bug_breaks_its_rule(name: str) -> None:
     found = verdict_on(list(lines_of(name)))
     assert found.verdict == "violates"

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from tests.support.sizes import each_value_once
 from tests.support.trace_lines import (
     BEAT,
     ENTRY,
@@ -57,6 +58,7 @@ def test_all_entries_applied_in_the_next_term_were_committed_before() -> None:
 
 @pytest.mark.parametrize("applied", [[1], [1, 2, 3]])
 @pytest.mark.parametrize("shown", [{}, {"commit_index": 0}], ids=["hidden", "shown"])
+@each_value_once
 def test_an_entry_applied_after_a_restart_may_have_been_committed_before(
     shown: Json, applied: list[int]
 ) -> None:

@@ -7,6 +7,7 @@ import json
 import pytest
 
 from tests.oracle.test_traces_reads import COMPLETE
+from tests.support.sizes import each_value_once
 from tests.support.snapshot_traces import LOGGERS, feature_trace, outcome
 from tests.support.trace_lines import (
     ENTRY,
@@ -91,6 +92,7 @@ def test_reads_of_a_follower(lines: list[Json], expected: str) -> None:
 
 @pytest.mark.parametrize("name", [name for name in CASES if CASES[name][1] == "conforms"])
 @pytest.mark.parametrize("first", [1, 2])
+@each_value_once
 def test_the_lines_of_one_server_may_come_first(name: str, first: int) -> None:
     lines = sorted([*COMMITTED, *CASES[name][0]], key=lambda each: each["server"] != first)
     assert outcome([HEADER, *lines]) == "conforms"

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from tests.support.sizes import each_value_once
 from tests.support.snapshot_traces import outcome
 from tests.support.trace_lines import (
     BEAT,
@@ -68,6 +69,7 @@ LOADING = {
 @pytest.mark.parametrize(
     "header", [claiming("apply", "restore"), claiming("apply", synchronous=False), claiming()]
 )
+@each_value_once
 def test_a_snapshot_is_loaded(header: Json, lines: list[Json], expected: str) -> None:
     assert outcome([header, START, *lines]) == expected
 

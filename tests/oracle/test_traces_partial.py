@@ -13,6 +13,7 @@ from model_check.oracle.traces.verdict import BEGINNING as NO_BEGINNING
 from model_check.oracle.traces.verdict import TraceVerdict
 from raft_ref import NodeState
 from tests.support.recorded_runs import random_run, random_trace
+from tests.support.sizes import each_value_once
 from tests.support.trace_lines import (
     BEAT,
     GRANT,
@@ -32,6 +33,7 @@ SEEDS = range(2)
 
 @pytest.mark.parametrize("seed", SEEDS)
 @pytest.mark.parametrize("field", ["current_term", "voted_for", "role", "commit_index"])
+@each_value_once
 def test_a_field_may_be_missing_in_all_steps(field: str, seed: int) -> None:
     def hide(_: int, line: Json) -> Json:
         if line["event"] != "start":
@@ -65,6 +67,7 @@ def test_only_the_ends_of_logs_may_be_logged(seed: int) -> None:
 
 @pytest.mark.parametrize("share", [0.1, 0.5, 1.0])
 @pytest.mark.parametrize("seed", SEEDS)
+@each_value_once
 def test_missing_fields_never_cause_a_violation(seed: int, share: float) -> None:
     chance = random.Random(seed)  # noqa: S311
 

@@ -6,6 +6,7 @@ import pytest
 
 from raft_ref.features import events_of
 from tests.oracle.test_traces_oddities import judged
+from tests.support.sizes import each_value_once
 from tests.support.trace_lines import (
     BEAT,
     ENTRY,
@@ -59,6 +60,7 @@ HEARS = request(1, [], 0)
     ],
     ids=["recorded", "moved", "of a candidate", "cleared"],
 )
+@each_value_once
 def test_a_vote_may_change_once_the_leader_is_heard(lines, claims) -> None:
     assert judged(*lines, **claims)[0] == "conforms"
 

@@ -10,6 +10,7 @@ import pytest
 
 from model_check.oracle.traces import late
 from tests.support.paths import TRACES
+from tests.support.sizes import each_value_once
 from tests.support.snapshot_traces import LOGGERS, feature_trace, outcome
 from tests.support.trace_lines import (
     BEAT,
@@ -41,6 +42,7 @@ FEATURE_SETS = (
 
 @pytest.mark.parametrize("logger", LOGGERS)
 @pytest.mark.parametrize("seed", [1, 2])
+@each_value_once
 def test_random_runs_of_the_core_are_not_accused(seed: int, logger: str) -> None:
     assert b'"event":"compact"' in b"".join(not_accused(seed, 70, logger))
 

@@ -13,6 +13,7 @@ from spec.monitor.profiles import PROFILES, parse_profile
 from tests.oracle.test_traces_oddities import judged, persists
 from tests.oracle.test_traces_shortcuts import HEARS, STANDS, VOTED, asks, grants, voting
 from tests.support.recorded_runs import placed
+from tests.support.sizes import each_value_once
 from tests.support.trace_lines import (
     BEAT,
     RESTART,
@@ -55,6 +56,7 @@ def test_a_changed_vote_is_inconclusive_only_if_an_arrival_may_lack_its_line(nam
 
 @pytest.mark.parametrize("synchronous", [True, False])
 @pytest.mark.parametrize("name", CHANGES)
+@each_value_once
 def test_a_message_of_an_unknown_kind_may_be_the_leaders(name, synchronous):
     lines, _ = CHANGES[name]
     lines = *lines[:2], UNKNOWN_MESSAGE, *lines[2:]
@@ -146,6 +148,7 @@ def under(profile, *lines, **header):
         ("ra", (3, 4), 2, "VoteOncePerTerm"),
     ],
 )
+@each_value_once
 def test_a_departure_excuses_only_its_own_changes_of_a_vote_without_lines(
     profile, candidates, leader, verdict, order
 ):

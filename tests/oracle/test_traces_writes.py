@@ -21,6 +21,7 @@ from tests.oracle.test_traces_apart import (
 )
 from tests.oracle.test_traces_disks import COMMITS
 from tests.oracle.test_traces_oddities import judged
+from tests.support.sizes import each_value_once, sized
 from tests.support.trace_lines import (
     BEAT,
     ENTRY,
@@ -104,7 +105,7 @@ def outcome(header: Json, *lines: Json) -> str:
         for name in LOSSES
         for claims in (
             HEADERS
-            if name in ("entry", "snapshot", "compaction", "term", "vote")
+            if name in ("entry", "term", "vote", *sized((), full=("snapshot", "compaction")))
             else ["all-writes"]
         )
     ],
@@ -211,6 +212,7 @@ LOST_VOTES = {
 
 @pytest.mark.parametrize("synchronous", [True, False])
 @pytest.mark.parametrize("name", HIDDEN_DEPARTURES)
+@each_value_once
 def test_a_departure_may_change_a_vote_that_its_step_hides(name, synchronous):
     verdict, profile = judged(*HIDDEN_DEPARTURES[name], synchronous=synchronous)
     assert verdict == "conforms"
@@ -219,6 +221,7 @@ def test_a_departure_may_change_a_vote_that_its_step_hides(name, synchronous):
 
 @pytest.mark.parametrize("synchronous", [True, False])
 @pytest.mark.parametrize("name", LOST_VOTES)
+@each_value_once
 def test_a_hidden_departure_excuses_no_other_loss_of_a_vote(name, synchronous):
     assert judged(*LOST_VOTES[name], synchronous=synchronous)[0] == "RESTART-VOTE"
 

@@ -32,6 +32,7 @@ from raft_ref import step
 from raft_ref.codec import decode_config, decode_event, decode_state, encode
 from spec import formats
 from spec.rules import RULES
+from tests.support.sizes import each_value_once
 
 SMALL = Bounds(servers=2, max_term=1, values=1, restarts=True)
 OPTIONS = ["--servers", "2", "--max-term", "1"]
@@ -344,6 +345,7 @@ def test_a_wrong_answer_is_reported_with_its_case(
         (("generator", "name"), "other", "generator is not what this version would write"),
     ],
 )
+@each_value_once
 def test_other_differences_are_reported(
     name: str,
     way: tuple[str | int, ...],

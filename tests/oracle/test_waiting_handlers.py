@@ -7,6 +7,7 @@ import pytest
 from model_check.cli.main import run
 from model_check.oracle.adapter.process import AdapterFailed
 from tests.support.schedules import played
+from tests.support.sizes import sized
 
 ADAPTER = (sys.executable, "-m", "tests.support.waiting_adapter")
 STEPS = (
@@ -49,6 +50,14 @@ def test_a_delivery_cannot_continue_another_event():
 
 def test_random_runs_never_crash_a_busy_server(capsys):
     code = run(
-        ["conform", "play", "--schedules=random", "--walks=5", "--workers=1", "--", *ADAPTER]
+        [
+            "conform",
+            "play",
+            "--schedules=random",
+            sized("--walks=2", full="--walks=5"),
+            "--workers=1",
+            "--",
+            *ADAPTER,
+        ]
     )
     assert code == 0, capsys.readouterr().out

@@ -15,6 +15,7 @@ from spec.rule_forms import rule
 from spec.rules import ALL_RULES, RULES_BY_ID
 from tests.support.observed_steps import BREACHES, server, step
 from tests.support.random_steps import random_steps
+from tests.support.sizes import sized
 
 
 def broken_unconcerned(steps):
@@ -28,7 +29,7 @@ def broken_unconcerned(steps):
     }
 
 
-@pytest.mark.parametrize("seed", range(4))
+@pytest.mark.parametrize("seed", range(sized(1, full=4)))
 def test_no_random_step_breaks_a_rule_that_it_does_not_concern(seed):
     assert broken_unconcerned(random_steps(seed, 600)) == set()
 

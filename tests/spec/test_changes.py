@@ -12,6 +12,7 @@ from spec.properties.changes import changes_in, is_affected
 from spec.property_forms import HistoryProperty, PairProperty, Step
 from tests.support.observed_steps import server
 from tests.support.random_steps import random_steps
+from tests.support.sizes import sized
 
 
 def matters(item, step):
@@ -37,7 +38,7 @@ def with_each_change_alone(seen):
     yield from (Step(1, before, HeartbeatTimeout(), each, ()) for each in states)
 
 
-@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.parametrize("seed", range(sized(1, full=3)))
 def test_a_step_that_matters_to_a_property_affects_it(seed):
     steps = [each for seen in random_steps(seed, 250) for each in with_each_change_alone(seen)]
     pairs = [(item, step) for step in steps for item in ALL_PROPERTIES if matters(item, step)]

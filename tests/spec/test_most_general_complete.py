@@ -56,8 +56,12 @@ from tests.support.general_situations import (
     messages_in,
     situations,
 )
+from tests.support.sizes import sized
 
 TICK = HeartbeatTimeout()
+STEPS = dict.fromkeys(SCOPES, sized(220, full=350))
+"""By scope: enough to reach each kind of event and output."""
+STEPS |= dict.fromkeys(("elections", "snapshots", "on apply"), 350)
 each_scope = pytest.mark.parametrize("name", SCOPES)
 
 
@@ -108,7 +112,7 @@ def test_a_scope_may_have_the_least_of_each_bound_and_no_less(servers: int) -> N
 @each_scope
 def test_the_events_are_all_that_the_scope_has(name: str) -> None:
     scope = SCOPES[name]
-    for before, _, _ in situations(name):
+    for before, _, _ in situations(name, STEPS[name]):
         state, reads, lease = before.state, before.evidence.reads, before.evidence.lease
         assert (reads is not None, lease is not None) == (bool(scope.rounds), scope.leases)
         is_possible = {
@@ -199,7 +203,7 @@ def kind_of(situation: Situation) -> object:
     ],
 )
 def test_the_states_are_those_that_the_rules_allow(name: str, without: str | None) -> None:
-    for before, event, _ in one_of_each(situations(name), kind_of):
+    for before, event, _ in one_of_each(situations(name, STEPS[name]), kind_of):
         if isinstance(event, ReadRequest | LeaseExpired | ContactLost | TransferRequest):
             continue
         choices = general_server(name, without).choices(before, event)
@@ -210,7 +214,9 @@ def test_the_states_are_those_that_the_rules_allow(name: str, without: str | Non
 @pytest.mark.parametrize("name", ["changes", "joint", "on apply"])
 def test_a_leader_may_append_any_one_configuration_that_the_rules_allow(name: str) -> None:
     leaders = [
-        each.before for each in situations(name) if isinstance(each.before.state.role, Leader)
+        each.before
+        for each in situations(name, STEPS[name])
+        if isinstance(each.before.state.role, Leader)
     ]
     appended = set()
     for before in one_of_each(leaders, lambda each: each.state):
@@ -231,7 +237,7 @@ def test_a_leader_may_append_any_one_configuration_that_the_rules_allow(name: st
 
 @each_scope
 def test_every_step_obeys_the_rules_and_remembers_what_a_monitor_does(name: str) -> None:
-    for before, event, choices in situations(name):
+    for before, event, choices in situations(name, STEPS[name]):
         if isinstance(event, Restart) and before.disk:
             assert {choice.after.state.persistent for choice in choices} <= {before.durable}
             continue
@@ -286,7 +292,7 @@ OF_MESSAGES = [rule.id for rule in GUARDS if "outputs" in rule.observes and rule
 )
 def test_the_messages_are_the_strongest_that_the_rules_allow(name: str, without: str | None):
     general = AllowedMessages(SCOPES[name], rules_of(name, without))
-    servers = [choice.after for each in situations(name) for choice in each.choices]
+    servers = [choice.after for each in situations(name, STEPS[name]) for choice in each.choices]
     sent = AllowedMessages(SCOPES[name], rules_of(name)).messages
     kinds = lambda each: (each.id, tuple(map(type, sent(each))))  # noqa: E731
     for server in one_of_each(servers[::5], kinds)[-8:]:
@@ -305,7 +311,7 @@ def changes_of_the_state_machine(situation: Situation) -> Iterator[tuple[NodeSta
 @pytest.mark.parametrize("name", ["plain", "snapshots", "changes", "on apply"])
 def test_all_that_is_committed_is_applied_at_once_but_a_configuration_on_apply(name: str) -> None:
     delayed = False
-    for situation in situations(name):
+    for situation in situations(name, STEPS[name]):
         for state, done, changes in changes_of_the_state_machine(situation):
             log, known = (
                 state.log,
@@ -324,7 +330,7 @@ def test_all_that_is_committed_is_applied_at_once_but_a_configuration_on_apply(n
 
 def test_a_client_may_be_sent_to_every_server_that_the_rules_allow() -> None:
     general, named = general_server("elections"), set()
-    for before in {each.before for each in situations("elections")}:
+    for before in {each.before for each in situations("elections", STEPS["elections"])}:
         choices = general.choices(before, ClientRequest("v1"))
         found = {e for choice in choices for e in choice.outputs if isinstance(e, NotLeader)}
         steps = (
@@ -339,7 +345,7 @@ def test_a_client_may_be_sent_to_every_server_that_the_rules_allow() -> None:
 @pytest.mark.parametrize("name", ["plain", "reads", "leases"])
 def test_each_round_answer_and_transfer_is_a_step_of_its_own(name: str) -> None:
     scope = SCOPES[name]
-    for before in {each.before for each in situations(name)}:
+    for before in {each.before for each in situations(name, STEPS[name])}:
         reads, way = before.evidence.reads, {"source": before.id, "destination": 3 - before.id}
         expected = set()
         if reads is not None:
@@ -352,7 +358,7 @@ def test_each_round_answer_and_transfer_is_a_step_of_its_own(name: str) -> None:
         transfers = {(Send(TimeoutNow(**way, term=term)),) for term in range(1, scope.max_term)}
         assert set(read_outputs(scope, before, TransferRequest(3 - before.id))) == transfers
         assert all(is_chosen(output) for (output,) in expected | transfers)
-    for _, event, choices in situations(name):
+    for _, event, choices in situations(name, STEPS[name]):
         if isinstance(event, ReadRequest | LeaseExpired):
             assert [choice.outputs for choice in choices] == [()]
         if isinstance(event, Receive | Restart):
@@ -364,7 +370,7 @@ def test_each_round_answer_and_transfer_is_a_step_of_its_own(name: str) -> None:
 
 @each_scope
 def test_a_message_is_dead_only_if_it_allows_nothing_now_or_later(name: str) -> None:
-    general, found = general_server(name), situations(name)
+    general, found = general_server(name), situations(name, STEPS[name])
     sent = list({m: None for each in found for choice in each.choices for m in messages_in(choice)})
     dead = set()
     for number, (before, _, choices) in enumerate(found):

@@ -25,6 +25,7 @@ from spec import formats
 from spec.properties import FIGURE_3, PROPERTY_NAMES
 from spec.rules import RULES_BY_ID
 from tests.support.interrupts import interrupting
+from tests.support.sizes import sampled
 
 BY_GROUP = {
     "acknowledgement": "entries-not-stored",
@@ -81,7 +82,7 @@ def assert_expected_verdict(each: Mutant) -> None:
         assert len(kept.run.moments) == found.result.exploration.depth
 
 
-@pytest.mark.parametrize("name", SEARCHED)
+@pytest.mark.parametrize("name", sampled(SEARCHED, 2))
 def test_the_checker_gives_the_expected_verdict(name: str) -> None:
     each = MUTANTS[name]
     if name in SCRIPTS:
@@ -164,7 +165,7 @@ def test_the_extra_state_of_a_mutant_is_renamed_under_symmetry() -> None:
     election.adopt_term,
     rule="none",
     seen_in="nowhere",
-    bounds=Bounds(servers=2),
+    bounds=Bounds(servers=2, max_log=0),
     expected="ElectionSafety",
 )
 def no_mutant_at_all(state: NodeState, term: Term) -> Transition:

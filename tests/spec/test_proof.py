@@ -32,6 +32,7 @@ from spec.proof.obligations import Theory
 from spec.properties import PROPERTY_NAMES
 from spec.rules import SAFETY_RULES
 from tests.regenerate.unsat_cores import find_cores
+from tests.spec import test_proof_whole
 from tests.support.deadlines import out_of_time_when
 
 SHORT = (
@@ -43,7 +44,7 @@ WRONG = Obligation("lemma", "wrong", "", 0, {}, Equal(constant("a", "Int"), 1))
 
 @cache
 def all_obligations() -> dict[str, Obligation]:
-    return {each.name: each for each in Theory().obligations()}
+    return {each.name: each for each in test_proof_whole.all_obligations()}
 
 
 @pytest.fixture

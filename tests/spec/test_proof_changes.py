@@ -42,6 +42,7 @@ from spec.proof.logic.smtlib import is_alpha_equivalent
 from spec.proof.received import received_obligations
 from tests.spec.test_proof_core import CORE, reported
 from tests.support.rewrites import Rewrite
+from tests.support.sizes import sized
 
 CHANGES, EVERY_FEATURE = frozenset(CHANGE_FEATURES), frozenset(PROVED_FEATURES)
 HEAD, CHAIN = "ApplyTurn at a Leader, with changes", "the step passes on the results of its stages"
@@ -310,7 +311,7 @@ def remaining_steps(seed, size):
 @pytest.mark.parametrize("size", [1, 2, 3])
 def test_a_run_without_its_undone_steps_is_a_run_with_synchronous_disks(size):
     undone = applied = 0
-    for seed in range(10):
+    for seed in range(sized(4, full=10)):
         (steps, lost), states, sent = remaining_steps(seed, size), defaultdict(NodeState), set()
         for config, event, taken in steps:
             assert not isinstance(event, Receive) or Send(event.message) in sent

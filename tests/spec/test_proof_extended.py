@@ -50,6 +50,7 @@ from spec.rules import SAFETY_RULES
 from tests.spec.test_proof import validated
 from tests.spec.test_proof_decomposition import changed
 from tests.support.deadlines import out_of_time_when
+from tests.support.sizes import sized
 
 ACTIONS = {each.name: each for each in EXTENDED_ACTIONS}
 ATTEMPTS = list(product((100_000, 1_000_000), range(4), (False, True)))
@@ -77,7 +78,7 @@ def follows(
 # --- it goes through -----------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize("first", [0, 5, 10, 15])
+@pytest.mark.parametrize("first", sized([5], full=[0, 5, 10, 15]))
 def test_a_sample_of_the_obligations_is_proved(first: int) -> None:
     """tests/slow/proofs proves all, with both solvers."""
     context = z3.Context()

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import replace
-from functools import cache
 from graphlib import TopologicalSorter
 from typing import get_args
 
@@ -45,8 +44,12 @@ from spec.proof.obligations import USABLE_LAYERS, Theory
 from spec.proof.state import PRE, ClusterState
 from spec.proof.vocabulary import ASSUMPTIONS
 from tests.regenerate.unsat_cores import unsat_core
+from tests.spec.test_proof_whole import all_obligations
+from tests.support.sizes import sized
 
 BRIEF = Attempt(seed=0, milliseconds=300)
+MOMENT = sized(30, full=300)
+"""The milliseconds for `OPEN`, all of which a solver uses up."""
 
 
 # --- a solver's answer ----------------------------------------------------------------------------
@@ -71,12 +74,12 @@ PRODUCES_CORES = "(set-option :produce-unsat-cores true)"
 def test_only_unsat_is_a_proof(solver: SolverName) -> None:
     assert is_proved(solver, TRUE, BRIEF)
     assert not is_proved(solver, FALSE, BRIEF)
-    assert not is_proved(solver, OPEN, BRIEF)
+    assert not is_proved(solver, OPEN, Attempt(0, MOMENT))
 
 
 @pytest.mark.parametrize("solver", SOLVER_NAMES)
 def test_only_a_proof_has_an_unsat_core(solver: SolverName) -> None:
-    assert unsat_core(solver, PRODUCES_CORES + OPEN, BRIEF) is None
+    assert unsat_core(solver, PRODUCES_CORES + OPEN, Attempt(0, MOMENT)) is None
     assert unsat_core(solver, PRODUCES_CORES + FALSE, BRIEF) is None
     with_names = script(HYPOTHESES, HYPOTHESES["a"], cores=True)
     assert unsat_core(solver, with_names, BRIEF) == ["a"]
@@ -84,7 +87,7 @@ def test_only_a_proof_has_an_unsat_core(solver: SolverName) -> None:
 
 def test_only_sat_has_a_model() -> None:
     assert model(TRUE, 300) is None
-    assert model(OPEN, 300) is None
+    assert model(OPEN, MOMENT) is None
     assert model(FALSE, 300) is not None
 
 
@@ -104,8 +107,8 @@ def test_an_action_that_contradicts_an_invariant_is_not_possible(
 def test_an_obligation_is_unknown_after_all_strategies_have_failed(solver: SolverName) -> None:
     question = ProofQuestion("a", "lemma", "", "a", OPEN, OPEN)
     strategies = (
-        Strategy(from_core=True, milliseconds=100),
-        Strategy(from_core=False, milliseconds=100),
+        Strategy(from_core=True, milliseconds=MOMENT // 3),
+        Strategy(from_core=False, milliseconds=MOMENT // 3),
     )
     result = discharge(question, solver, 0, strategies)
     assert (result.verdict, result.attempts) == ("unknown", 2)
@@ -115,7 +118,7 @@ def test_an_obligation_is_unknown_after_all_strategies_have_failed(solver: Solve
 
 
 def test_scripts_have_the_hypotheses_of_the_obligation_or_of_its_core() -> None:
-    for obligation in obligations()[::40]:
+    for obligation in all_obligations()[::40]:
         question = ProofQuestion.of(obligation)
         assert question.full_script == script(obligation.hypotheses, obligation.goal)
         core = obligation.only(UNSAT_CORES[obligation.name])
@@ -130,11 +133,6 @@ def test_a_script_asserts_all_hypotheses_and_the_negated_goal() -> None:
 
 
 # --- hypotheses -----------------------------------------------------------------------------------
-
-
-@cache
-def obligations() -> tuple[Obligation, ...]:
-    return tuple(Theory().obligations())
 
 
 IN_ANY_STATE = {
@@ -164,7 +162,7 @@ def test_a_hypothesis_is_the_formula_of_its_name_in_the_pre_state(kind: str) -> 
     """An invariant that is assumed in the post-state would prove itself."""
     representatives = {  # one for each action and set of hypotheses
         (each.action, frozenset(each.hypotheses)): each
-        for each in obligations()
+        for each in all_obligations()
         if each.kind == kind
     }
     assert representatives
@@ -197,7 +195,7 @@ def test_a_layer_uses_only_itself_and_lower_layers() -> None:
     for layer, usable in USABLE_LAYERS.items():
         assert all(order.index(other) <= order.index(layer) for other in usable)
     assert "completeness" not in USABLE_LAYERS["commit"]
-    for obligation in obligations():
+    for obligation in all_obligations():
         own = layer_of(obligation)
         if own is None:
             continue
@@ -226,7 +224,7 @@ def test_only_linearizable_reads_assumes_the_rules_on_reads() -> None:
 
 def test_only_state_machine_safety_needs_the_assumption_on_discarded_entries() -> None:
     def needing(hypothesis: str) -> set[str]:
-        return {each.about for each in obligations() if hypothesis in UNSAT_CORES[each.name]}
+        return {each.about for each in all_obligations() if hypothesis in UNSAT_CORES[each.name]}
 
     assert needing("discarded-is-applied-unchanged") == {"side-conditions", "applied-is-committed"}
     assert needing("applied-is-committed") == {"applied-is-committed", "StateMachineSafety"}
@@ -236,7 +234,7 @@ def test_no_lemma_is_used_in_its_own_proof_even_indirectly() -> None:
     """(Invariants are: by induction, they are known of the pre-state.)"""
     uses: dict[tuple[str, str], set[tuple[str, str]]] = {}
     consequences = {("", each.name) for each in CONSEQUENCES}
-    for obligation in obligations():
+    for obligation in all_obligations():
         if obligation.kind != "lemma":
             continue
         lemma = obligation.action, obligation.about

@@ -18,6 +18,7 @@ from spec.proof.leases import lease_obligations
 from tests.spec import test_proof_changes as changes
 from tests.spec.test_proof_changes import CHAIN, HEAD, subject_of
 from tests.spec.test_proof_core import CORE, case_named
+from tests.support.sizes import each_value_once
 
 LEASES, FORWARDING = (
     frozenset({"lease_reads", "transfer"}),
@@ -29,6 +30,7 @@ OBLIGATIONS = {each.name: each for each in lease_obligations(with_changes=True)}
 
 @pytest.mark.parametrize("solver", ["z3", "cvc5"])
 @pytest.mark.parametrize("is_extended", [False, True])
+@each_value_once
 def test_reads_by_lease_keep_the_invariants(solver, is_extended):
     own = [each for name, each in OBLIGATIONS.items() if name.startswith("extended") is is_extended]
     assert {"time-out", "expire-lease", "check-lease", "send"} < {each.action for each in own}
@@ -47,6 +49,7 @@ def test_reads_by_lease_keep_the_invariants(solver, is_extended):
     ],
 )
 @pytest.mark.parametrize("prefix", ["", "extended/"])
+@each_value_once
 def test_each_assumption_about_leases_is_needed(name, hypothesis, prefix):
     own = OBLIGATIONS[prefix + name]
     others = replace(own, hypotheses=own.only(own.hypotheses.keys() - {hypothesis}))

@@ -18,7 +18,7 @@ from spec.proof.logic.formulas import FALSE, Expr
 from spec.proof.logic.smtlib import script
 from spec.proof.obligations import Theory
 
-ATTEMPTS = list(product((100_000, 1_000_000), range(4), (True, False)))
+ATTEMPTS = list(product((100_000, 1_000_000), range(4), (False, True)))
 """The limit, the seed, and whether quantifiers are also instantiated by models."""
 
 

@@ -21,6 +21,7 @@ from spec.properties.progress import PROGRESS
 from spec.property_forms import HistoryProperty, Renaming, Step, StepProperty
 from spec.renaming import rename
 from tests.support.arbitrary_steps import CONFIGURATIONS, Arbitrary
+from tests.support.sizes import sized
 from tests.support.step_facts import StateFacts, StepFacts, arbitrary_facts
 
 BY_NAME = {each.name: each for each in (*PROPERTIES, *PROGRESS, BoundedClockDrift())}
@@ -291,7 +292,7 @@ def test_a_timeout_is_early_until_the_lease_of_each_round_received_has_expired()
 @each_of_runs
 def test_the_memory_of_a_renamed_run_is_the_renamed_memory(name: str) -> None:
     of = BY_NAME[name]
-    for run in runs()[:100]:
+    for run in runs()[: sized(30, full=100)]:
         memory = memory_after((each.step for each in run), of)
         assert memory_after((renamed(each.step, SWAP) for each in run), of) == of.rename(
             memory, SWAP

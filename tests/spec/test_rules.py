@@ -62,6 +62,7 @@ from tests.support.observed_steps import (
     vote,
 )
 from tests.support.random_steps import Way
+from tests.support.sizes import sized
 
 
 def test_every_rule_has_a_breach_here() -> None:
@@ -372,7 +373,8 @@ def test_every_step_of_the_core_obeys_every_rule(milestone: str) -> None:
 
 @pytest.mark.parametrize("network", ["once", "fifo"])
 def test_the_core_obeys_every_rule_on_other_networks(network: str) -> None:
-    setup = Setup(bounds=Bounds(servers=2, restarts=True), network=network, rules=True)  # type: ignore[arg-type] # one of them
+    bounds = Bounds(servers=2, values=sized(1, full=2), restarts=True)
+    setup = Setup(bounds=bounds, network=network, rules=True)  # type: ignore[arg-type] # one of them
     assert check(setup).exploration.verdict == "holds"
 
 

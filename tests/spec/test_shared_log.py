@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from functools import cache
 
 import pytest
 from hypothesis import strategies as st
@@ -146,7 +147,12 @@ def with_shared_logs(step: ObservedStep) -> ObservedStep:
     return observe(before, step.event, after, step.outputs, disk)
 
 
+@cache
+def plain_and_shared_steps():
+    return [(step, with_shared_logs(step)) for _, step in BREACHES]
+
+
 @pytest.mark.parametrize("rule", RULES, ids=[rule.id for rule in RULES])
 def test_every_rule_judges_them_alike(rule: Rule) -> None:
-    for _, step in BREACHES:
-        assert rule.check(with_shared_logs(step)) == rule.check(step)
+    for step, twin in plain_and_shared_steps():
+        assert rule.check(twin) == rule.check(step)

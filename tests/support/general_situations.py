@@ -68,7 +68,7 @@ def general_server(name: str, without: str | None = None) -> MostGeneralServer:
 
 
 @cache
-def situations(name: str, steps: int = 350) -> list[Situation]:
+def situations(name: str, steps: int) -> list[Situation]:
     """Any message that was sent may meet any state that was reached. One state stands for all of
     its shape, and each stage of progress gets an equal share of the steps."""
     scope, general, chance = SCOPES[name], general_server(name), Random(0)  # noqa: S311

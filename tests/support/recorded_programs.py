@@ -35,7 +35,7 @@ def recorded_program(directory: Path, runs: Mapping[int, GivenRun]) -> Path:
         f"#!/bin/sh\ncd {shlex.quote(str(directory))}\n"
         "run=$RAFT_REF_LAB_SEED; [ -e $run.wire ] || run=other\n"
         'cat $run.wire > "$RAFT_REF_LAB_WIRE"; cat $run.notes > "$RAFT_REF_LAB_NOTES"\n'
-        "cat $run.printed\n"
+        "[ ! -s $run.printed ] || cat $run.printed\n"
     )
     program.chmod(0o755)
     return program

@@ -11,6 +11,7 @@ from model_check.symbolic import binders, terms
 from model_check.symbolic.evaluation import Valuation
 from model_check.symbolic.smtlib import ScriptWriter
 from model_check.symbolic.terms import INDEXES, SymFunction, term_of, variable
+from tests.support.sizes import sized
 
 F, INPUTS = SymFunction("f", domains=(INDEXES,)), [SymFunction(name) for name in "xy"]
 
@@ -70,7 +71,7 @@ class RandomTerms:
         ][kind - 2]
 
 
-@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.parametrize("seed", range(sized(1, full=3)))
 def test_a_term_has_the_value_that_python_computes(seed):
     maker, names = RandomTerms(seed, has_binders=True), [variable(INDEXES), variable(INDEXES)]
     for number in range(150):

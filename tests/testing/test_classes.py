@@ -4,6 +4,7 @@ import re
 import shlex
 import sys
 from contextlib import closing
+from subprocess import CompletedProcess
 
 import pytest
 
@@ -41,6 +42,17 @@ def init_of(adapter):
         return cluster.init
 
 
+@pytest.fixture
+def conform_in_process(monkeypatch, capsys):
+    """The checker runs in this process, which saves its imports. Adapters keep their processes."""
+
+    def run_command(*words):
+        return CompletedProcess(words, command_line([*words]), *capsys.readouterr())
+
+    monkeypatch.setattr("raft_ref.testing.conformance.run_command", run_command)
+    monkeypatch.setattr("model_check.oracle.stateful.failure.run_command", run_command)
+
+
 def test_a_crash_has_its_line_in_the_failure_the_details_and_the_replay(project, capsys):
     server = project(CRASHING).MyRaft
     line = server.restart.__code__.co_firstlineno + 1
@@ -54,6 +66,7 @@ def test_a_crash_has_its_line_in_the_failure_the_details_and_the_replay(project,
     assert f"{line} in restart: assert self.node.term == 0" in flat(capsys.readouterr().out)
 
 
+@pytest.mark.usefixtures("conform_in_process")
 def test_hypothesis_reports_the_tutorials_bug_without_shrinking(project):
     failures = []
 
@@ -69,6 +82,7 @@ def test_hypothesis_reports_the_tutorials_bug_without_shrinking(project):
     assert shlex.split(str(caught.value).splitlines()[-1])[1:4] == ["raft-ref", "conform", "replay"]
 
 
+@pytest.mark.usefixtures("conform_in_process")
 def test_an_undeclared_size_is_inconclusive(project):
     server, told = project(UNDECLARED).MyRaft, "^inconclusive: the Raft has 3 servers built in"
     with pytest.raises(AssertionError, match=told):
