@@ -74,7 +74,9 @@ def _of_election(cluster: RunningCluster, messages: Sequence[Message]) -> StallS
         key=lambda server: (cluster.last_entry(server), server in asking),
     )
     if node not in asking:
-        return StallSymptom("no-campaign", f"S{node} asks no running server for a vote")
+        is_alone = cluster.members(node).servers == {node}
+        fault = "does not elect itself" if is_alone else "asks no running server for a vote"
+        return StallSymptom("no-campaign", f"S{node} {fault}")
     own = [request for request in requests if request.source == node]
     is_vote = any(isinstance(request, RequestVote) for request in own)
     replies = {
