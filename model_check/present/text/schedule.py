@@ -11,7 +11,7 @@ from dataclasses import replace
 from model_check.findings.promises import is_promise
 from model_check.oracle.schedules.interpreter import PlayedSchedule
 from model_check.present.text.notes import Note
-from model_check.present.text.summary import STATEMENTS
+from model_check.present.text.summary import STATEMENTS, count
 from model_check.present.text.verdict_text import MAY_BE_FIXED, VerdictText, text_of_replay
 from spec.rules import RULES_BY_ID
 
@@ -20,7 +20,7 @@ def text_of_schedule(played: PlayedSchedule, saved: str = "") -> VerdictText:
     """Return the verdict on the run, with notes on the lines that were skipped or ended it
     early. ``saved`` is the label in the schedule's heading, which may name a finding."""
     text = text_of_replay(played.replay, shows_length=False)
-    actions = f"{len(played.replay.run.moments)} actions"
+    actions = count(len(played.replay.run.moments), "action")
     notes = [Note(f"the run ended at {played.reason}")] if played.reason and text.findings else []
     if played.skipped:
         notes.append(
