@@ -108,6 +108,7 @@ class _Diverged(_EndOfRun):
 
     def __init__(self, reason: str) -> None:
         super().__init__("inconclusive", reason)
+        self.args = (reason,)  # unpickling passes these to the constructor
 
 
 def play_schedule(setup: ForeignSetup, schedule: TextSchedule) -> PlayedSchedule:
