@@ -149,11 +149,13 @@ def record(name: str, setup: ForeignSetup, hidden: frozenset[str], run: ForeignR
             step.broken,
         )
 
+    schedule = schedule_of(setup, run)
+    schedule = replace(schedule, finding=without_traceback(schedule.finding))
     recording = FindingRecord(
         name,
         setup.profile.name,
         sorted(hidden - {"answers"}),  # the explorer does not check them
-        msgspec.Raw(write_schedule(schedule_of(setup, run)).strip()),
+        msgspec.Raw(write_schedule(schedule).strip()),
         [recorded(ForeignStep(state)) for state in run.initial],
         [
             recorded(step_in_outcome(each.outcome))
