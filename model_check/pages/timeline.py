@@ -139,7 +139,7 @@ def timeline(
             y=_line(server, row),
             term=after.current_term if after and "current_term" not in hidden else None,
             cause="" if is_folded else _shortened(cause),
-            effect=wrong[-1].split()[-1] if wrong else _shortened(effect_of(moment)),
+            effect=_alarm_label(wrong[-1]) if wrong else _shortened(effect_of(moment)),
             text="\n".join((f"{number}. {heading or heading_of(moment)}", *changed, *wrong)),
             is_alarming=bool(wrong),
             is_lost=isinstance(moment.action, Lose),
@@ -159,6 +159,12 @@ def timeline(
 
 def _line(server: NodeId, row: int) -> float:
     return TOP + row * (server - 0.5)
+
+
+def _alarm_label(alarm: str) -> str:
+    """The rule or property that an alarm names; for a crash or a promise, the whole alarm."""
+    name = alarm.split()[-1]
+    return alarm if name.islower() else name
 
 
 def _shortened(text: str) -> str:

@@ -74,6 +74,7 @@ def test_diagrams_and_pages_say_that_a_server_crashes(tmp_path, capsys):
     for text in (capsys.readouterr().out, (tmp_path / "page").read_text("utf-8")):
         assert "The run crashes a server" in text
         assert "violates Totality" not in text
+        assert ">server</text>" not in text  # the timeline cuts other labels to their last word
 
 
 @pytest.mark.parametrize("form", ["text", "json", "no finding"])
