@@ -97,3 +97,8 @@ REPLICATION = append(C, term=2, prev=(1, 1), source=1)
 def test_a_crash_may_undo_a_leadership_that_had_no_effect(outputs, broken):
     elected = unwritten(server(2, 1, LEADER, (A, C)))
     assert broken_by_a_restart(vote(2), elected, *outputs) == broken
+
+
+def test_a_leader_that_has_committed_may_not_stand_again():
+    committing = unwritten(server(2, 1, LEADER, (A, C), commit=1))
+    assert {*BOTH} <= {*broken_by_a_restart(vote(2), committing, leaving())}
