@@ -20,6 +20,7 @@ from model_check.drive.guided.continuing import ContinuingChecker
 from model_check.drive.healing.phase import with_phase_of
 from model_check.drive.run import Run
 from model_check.drive.shorten import shortened_within
+from model_check.findings.base import kind_of
 from model_check.findings.settings import SettingValue
 from model_check.findings.signature import Signature
 from model_check.findings.stall import Stall
@@ -45,6 +46,7 @@ from model_check.oracle.schedules.parser import ScheduleError, parse_text_schedu
 from model_check.oracle.schedules.steps import TextSchedule
 from model_check.oracle.wire.messages import ForeignMessage
 from model_check.raft.bounds import Bounds
+from spec.properties import PROPERTY_NAMES
 
 _UNREADABLE = ScheduleError, OSError, UnicodeError
 
@@ -84,10 +86,14 @@ class BugsOfRelease(KnownBugs):
     ) -> RungFinding[Finding] | None:
         """Return the finding of the stored run that stands in for ``run``. Return None unless
         exactly one known bug fits, and has a stored run to the same violation."""
-        if not self.uses_stored_runs or (found := _last_signature(run)) is None:
+        signatures = _last_signatures(run) if self.uses_stored_runs else []
+        if len({kind_of(signature) for signature in signatures}) != 1:
             return None
-        bugs = [bug for bug in self.bugs if matching_bugs([bug], [(found, run.servers.settings)])]
-        if len(bugs) != 1 or not (stored := self._replayed(bugs[0], run, found, subject, deadline)):
+        found = [(signature, run.servers.settings) for signature in signatures]
+        bugs = [bug for bug in self.bugs if any(matching_bugs([bug], [each]) for each in found)]
+        if len(bugs) != 1 or not matching_bugs(bugs, found):
+            return None
+        if not (stored := self._replayed(bugs[0], run, signatures[0], subject, deadline)):
             return None
         if self.release:
             own = subject.with_signatures(subject.confirmed(run))
@@ -131,14 +137,16 @@ class BugsOfRelease(KnownBugs):
         subject: ForeignSubject,
         deadline: Deadline,
     ) -> RungFinding[Finding] | None:
-        """Return the first finding in the stored runs of ``bug`` that has the violation and key of
-        ``found``, with which the run ``like`` ends."""
+        """Return the first finding in the stored runs of ``bug`` that ends as the run ``like``
+        does, and for the same reason: the violation and key of ``found``."""
         for path in self._runs_of(bug):
             # If a schedule is damaged, or no longer fits a checkout, the found run is shown.
             with suppress(AdapterFailed, *_UNREADABLE):
                 if finding := _finding_in(_schedule_in(path), like, subject, deadline):
                     (own, *_) = subject.with_signatures(finding).signatures.of_finding
-                    if (own.violates, own.key) == (found.violates, found.key):
+                    # Another broken rule would count as found, although no search has found it.
+                    is_alone = {*finding.labels} <= {like.label, found.violates}
+                    if is_alone and kind_of(own) == kind_of(found):
                         return replace(finding, stored_run=path.stem)
         return None
 
@@ -147,16 +155,23 @@ def _schedule_in(path: Path) -> TextSchedule:
     return parse_text_schedule(path.read_text(encoding="utf-8-sig"))
 
 
-def _last_signature(run: Run[ForeignMessage]) -> Signature | None:
+def _last_signatures(run: Run[ForeignMessage]) -> list[Signature]:
     """Return the signature of the crash, stall, broken promise or broken rule that ends ``run``.
-    A violated property has none: only shortening tells which bug has led to it."""
+    For a violated property, return the signatures of all broken rules that can explain it."""
     checker = run.checker
-    if not isinstance(checker, ContinuingChecker) or checker.is_harmed:
-        return None
+    if not isinstance(checker, ContinuingChecker):
+        return []
+    if run.ending is None and run.is_checked:
+        if run.label in PROPERTY_NAMES:
+            return checker.known.of_property(run.label)
+        if breach := checker.breaches.get(run.label):
+            return [breach]
+    if checker.is_harmed:  # even correct code then fails in many ways
+        return []
     for promise in run.servers.promises.values():
         if promise.label == run.label:
-            return checker.known.of_promise(promise)
-    return run.ending or checker.breaches.get(run.label)
+            return [checker.known.of_promise(promise)]
+    return [run.ending] if run.ending else []
 
 
 def _finding_in(
@@ -179,6 +194,4 @@ def _finding_in(
             return None
         if BASE not in schedule.options:  # most of the adapter's fixed settings are needless
             run, _ = shortened_within(run, deadline, is_hasty=True)
-    finding = subject.confirmed(run)
-    # An earlier broken rule would count as found, although no search has found it.
-    return finding if finding.labels == (like.label,) else None
+    return subject.confirmed(run)

@@ -1,16 +1,23 @@
 """A known bug is shown by its stored run, and hides no new bug. All builds are edits of the toy."""
 
+from contextlib import closing
 from dataclasses import replace
 from types import SimpleNamespace as Fake
 
 import pytest
 
+from model_check.drive.guided.continuing import ContinuingChecker
+from model_check.drive.run import Run
+from model_check.drive.stabilize import stabilize
 from model_check.kernel.deadline import Deadline
 from model_check.ladder.execution import run_plan
 from model_check.ladder.known import BugsOfRelease
 from model_check.ladder.notes import plan_notes
 from model_check.libraries.known_bugs import KnownBug
-from tests.ladder.test_base import CRASHES, subject_of
+from model_check.oracle.guided.adapter import AdapterServers
+from raft_ref import ElectionTimeout, Restart
+from spec.monitor.run import RunMonitor
+from tests.ladder.test_base import CRASHES, FORGETS, subject_of
 from tests.ladder.test_ladder import rung_named
 from tests.support.conversations import conversations
 
@@ -56,6 +63,44 @@ def test_a_new_bug_that_looks_like_a_known_bug_keeps_its_own_run(check, case):
 @pytest.mark.parametrize("case", [{"names": ("old", "twin")}, {"stored": "timeout 1\n"}])
 def test_a_known_bug_is_shortened_unless_one_stored_run_fits(check, case):
     assert check(**case) == (None, 2, True)
+
+
+TWO_LEADERS = "option settings=default\ntimeout 2\nsettle 2 1\ncrash 1\ntimeout 3\nsettle 3 1\n"
+
+
+@pytest.mark.parametrize(
+    ("rules", "stored", "stands_in"),
+    [
+        (["RESTART-VOTE"], TWO_LEADERS, True),
+        (["RESTART-VOTE"], TWO_LEADERS.partition("timeout 3")[0], False),  # without the harm
+        (["RESTART-VOTE", "RESTART-VOTE"], TWO_LEADERS, False),
+        (["RESTART-TERM"], TWO_LEADERS, False),
+    ],
+)
+def test_harm_gets_a_stored_run_if_one_bug_explains_it(
+    subject_of, tmp_path, rules, stored, stands_in
+):
+    subject = subject_of([], [FORGETS])
+    subject.base, subject.given = None, replace(subject.given, base=None)
+    (tmp_path / "bug-0.txt").write_text(stored)
+    bugs = [
+        KnownBug(
+            name=f"bug-{number}", summary="", finding=[{"violates": rule, "key": rule.lower()}]
+        )
+        for number, rule in enumerate(rules)
+    ]
+    known = BugsOfRelease(Fake(known_bugs_file=tmp_path / "known.toml"), bugs)
+    with closing(AdapterServers(subject.setup)) as servers:
+        run = Run(servers)
+        run.checker = ContinuingChecker(servers, set(), RunMonitor)
+        for node, event in (1, ElectionTimeout()), (2, Restart()), (3, ElectionTimeout()):
+            run.violated = None
+            run.take(next(run.moves_for(node, event)))
+            stabilize(run, {node, 2}, limit=2)
+        assert run.violated == "ElectionSafety"
+        found = known.stored_finding(run, subject, Deadline())
+    expected = "bug-0", ("ElectionSafety", "RESTART-VOTE")
+    assert (found and (found.stored_run, found.labels)) == (expected if stands_in else None)
 
 
 def test_a_damaged_stored_run_is_named(tmp_path):

@@ -140,9 +140,17 @@ def test_a_schedule_shows_its_bug(library: str, name: str, violated: str, rule: 
     assert (finding["property"], finding["first_breach"]["rule"]) == (violated, rule)
 
 
-def test_a_change_that_does_not_fit_a_later_snapshot_panics() -> None:
-    report = report_on(NEW, "conform", "replay", "change-after-joint-snapshot")
-    assert "config is already joint" in report["finding"]["explanation"]
+@pytest.mark.parametrize(
+    ("name", "panic"),
+    [
+        ("change-after-joint-snapshot", "config is already joint"),
+        ("simple-change-after-snapshot", "can't apply simple config change"),
+        ("leave-joint-after-snapshot", "can't leave a non-joint config"),
+    ],
+)
+def test_a_change_that_does_not_fit_a_later_snapshot_panics(name: str, panic: str) -> None:
+    report = report_on(NEW, "conform", "replay", name)
+    assert panic in report["finding"]["explanation"]
 
 
 @pytest.mark.parametrize(
