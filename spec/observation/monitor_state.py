@@ -23,7 +23,6 @@ from raft_ref.messages import (
     Message,
     PreVoteReply,
     ReadIndexReply,
-    RequestVote,
     RequestVoteReply,
     as_append_entries,
 )
@@ -42,6 +41,7 @@ from spec.extensions.elections import evidence as elections
 from spec.extensions.pulling.messages import PullResponse
 from spec.extensions.reads.evidence import ReadStep
 from spec.extensions.timers.evidence import TimerStep, reporting_timer
+from spec.observation import candidacies
 from spec.observation.changed import changed
 from spec.observation.events import ObservedEvent, UnknownMessage, term_received
 from spec.observation.evidence import (
@@ -159,9 +159,7 @@ class MonitorState:
             confirmed = max([*held, evidence.confirmed_index])
             evidence = replace(evidence, confirmed_index=confirmed, confirmed_earlier=())
         if evidence.earlier_candidacies:
-            by_term = {it.term: it.last_entry for it in evidence.earlier_candidacies}
-            stood = by_term.get(state.current_term, evidence.candidacy)
-            evidence = replace(evidence, candidacy=stood, earlier_candidacies=())
+            evidence = candidacies.resumed(evidence, state.current_term)
         return replace(self, state=state, evidence=evidence)
 
     def possible_sources(self, name: str, reported: frozenset[str]) -> frozenset[UnknownMessage]:
@@ -254,7 +252,8 @@ def updated_evidence(
     if before.disk is not None:
         stored = (disk or before.disk).durable.current_term
         evidence = _with_replaced_log(evidence, before, log)
-        evidence = _with_earlier_candidacies(evidence, before, after, stored)
+        left = before.evidence.candidacy if state.current_term < after.current_term else None
+        evidence = candidacies.with_earlier(evidence, state.current_term, left, stored)
         if evidence.confirmed_earlier or not (is_same_term and is_same_log):
             evidence = _with_confirmed_earlier(evidence, before, after, stored)
     if evidence.reads or evidence.lease:
@@ -266,21 +265,8 @@ def updated_evidence(
     evidence = _with_timer(evidence, state, event, after, outputs)
     stood = evidence.candidacy
     evidence = _with_arrival(evidence, before, event, after, sent)
-    still_stands = stood and _leads_without_effect(state, after, released)
+    still_stands = stood and candidacies.leads_without_effect(state, after, released)
     return changed(evidence, candidacy=stood) if still_stands else evidence
-
-
-def _leads_without_effect(before: NodeState, after: NodeState, released: Released | None) -> bool:
-    """Whether a leader commits nothing in a step, and only messages of the election leave it.
-
-    No other server can tell it from a candidate, and a crash may make it a candidate again.
-    """
-    return (
-        released is not None
-        and isinstance(after.role, Leader)
-        and after.commit_index == before.commit_index
-        and all(isinstance(each, RequestVote | RequestVoteReply) for each in released.messages)
-    )
 
 
 def _with_timer(
@@ -437,15 +423,3 @@ def _with_confirmed_earlier(
         known += (PersistentState(state.current_term, log=state.log.truncate_from(confirmed + 1)),)
     kept = (each for each in known if each.current_term in terms)
     return changed(evidence, confirmed_earlier=tuple(kept))
-
-
-def _with_earlier_candidacies(
-    evidence: Evidence, before: MonitorState, after: NodeState, stored: Term
-) -> Evidence:
-    """The evidence with the candidacies that the server has left, from the term ``stored`` on."""
-    known, term = evidence.earlier_candidacies, before.state.current_term
-    if term < after.current_term and (stood := before.evidence.candidacy):
-        known += (elections.EarlierCandidacy(term, stood),)
-    if not known:
-        return evidence
-    return changed(evidence, earlier_candidacies=tuple(it for it in known if it.term >= stored))

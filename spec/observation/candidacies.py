@@ -1,0 +1,47 @@
+"""Evidence of the candidacies that a crash may bring back.
+
+With an asynchronous disk, a crash may undo a later term, or a leadership. A Raft that stores its
+role then restarts as the candidate that it was before.
+"""
+
+from __future__ import annotations
+
+from raft_ref.messages import RequestVote, RequestVoteReply
+from raft_ref.types import Leader, NodeState, Term
+from spec.extensions.disk.evidence import Released
+from spec.extensions.elections.evidence import EarlierCandidacy
+from spec.observation.changed import changed
+from spec.observation.evidence import Evidence
+
+
+def with_earlier(
+    evidence: Evidence, term: Term, left: tuple[int, ...] | None, stored: Term
+) -> Evidence:
+    """The evidence with the candidacies that the server has left, from the term ``stored`` on.
+    If it now leaves a candidacy in ``term``, ``left`` is the last entry with which it stood."""
+    known = evidence.earlier_candidacies
+    if left:
+        known += (EarlierCandidacy(term, left),)
+    if not known:
+        return evidence
+    return changed(evidence, earlier_candidacies=tuple(it for it in known if it.term >= stored))
+
+
+def resumed(evidence: Evidence, term: Term) -> Evidence:
+    """The evidence with the candidacy of ``term``, to which a crash has returned the server."""
+    by_term = {it.term: it.last_entry for it in evidence.earlier_candidacies}
+    stood = by_term.get(term, evidence.candidacy)
+    return changed(evidence, candidacy=stood, earlier_candidacies=())
+
+
+def leads_without_effect(before: NodeState, after: NodeState, released: Released | None) -> bool:
+    """Whether a leader commits nothing in a step, and only messages of the election leave it.
+
+    No other server can tell it from a candidate, and a crash may make it a candidate again.
+    """
+    return (
+        released is not None
+        and isinstance(after.role, Leader)
+        and after.commit_index == before.commit_index
+        and all(isinstance(each, RequestVote | RequestVoteReply) for each in released.messages)
+    )
