@@ -17,7 +17,7 @@ bugs in place of the explorations. The rungs come from these tables:
 - `PLAYS` (adapters only): the runs of catalogued bugs, partitions, and random schedules (*walks*).
 - `AGED`: the runs of catalogued bugs, at terms and indexes that are about to overflow.
 - `guided`: random runs on one to seven servers.
-- `RIVALS` (beside simulations): scripts in which a leader is replaced, and returns.
+- `RIVALS` (adapters only): scripts in which a leader is replaced, and returns.
 - `large`: runs that pass size limits, such as a batch of over 1,024 entries.
 - `LASTING` (adapters only): progress while links stay cut, or a disk or a clock is faulty.
 """
@@ -140,6 +140,7 @@ RUNGS: Mapping[SubjectKind, tuple[Rung, ...]] = {
     "adapter": _ordered(
         *map(_limited, _FOR_ADAPTERS),
         *AGED,
+        RIVALS,
         *guided("adapter"),
         *large("adapter"),
         *LASTING,
@@ -149,7 +150,6 @@ RUNGS: Mapping[SubjectKind, tuple[Rung, ...]] = {
 
 WITH_SIMULATIONS = _ordered(
     *simulations(),
-    RIVALS,
     *(
         _beside_simulations(rung)
         for rung in RUNGS["adapter"]

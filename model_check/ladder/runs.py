@@ -105,7 +105,7 @@ RIVALS = Rung(
     depth="quick",
     has_rivals=True,
 )
-"""The scripted part of the guided searches, for a plan in which simulations replace them."""
+"""The scripted part of the guided searches, on five voters."""
 
 _LASTING: Sequence[tuple[str, Depth, int, int]] = (
     ("lasting-faults", "quick", 3, 5_000),

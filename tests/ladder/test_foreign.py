@@ -4,12 +4,10 @@ from __future__ import annotations
 
 import sys
 import weakref
-from contextlib import closing
 from dataclasses import replace
 
 import pytest
 
-from model_check.drive.guided.rivals import RivalSearch
 from model_check.drive.guided.search import GuidedSearch
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.explore import without_garbage_collection
@@ -129,16 +127,14 @@ def test_deep_limits_every_exploration_and_mostly_simulates():
 
 
 @pytest.mark.parametrize("has_bug", [False, True])
-def test_quick_beside_simulations_brings_a_leader_a_reply_of_its_earlier_term(has_bug):
+def test_quick_brings_a_leader_a_reply_of_its_earlier_term(has_bug):
     (rung,) = (it for it in WITH_SIMULATIONS if it.has_rivals and it.depth == "quick")
+    assert rung in RUNGS["adapter"]
     bug = ["bug=old-ack"] * has_bug
     command = sys.executable, str(PEERS / "asyncio_raft/adapter.py"), "Calls", *bug
     adapter = Adapter(command=command, servers=rung.bounds.servers, step_timeout=120)
     setup = ForeignSetup(adapter=adapter, space=Setup(bounds=rung.bounds, rules=True))
-    with closing(AdapterServers(setup)) as servers:
-        found = {
-            label
-            for labels in RivalSearch(servers, "0", lambda: None).discoveries(200)
-            for label in labels
-        }
+    with foreign_subject(setup, Deadline()) as subject:
+        result = subject.search(replace(rung, steps=200), frozenset(), Deadline())
+    found = {name for finding in result.findings for name in finding.names}
     assert "COMMIT-QUORUM" in found if has_bug else not found

@@ -1,7 +1,8 @@
 """A search that takes only the scripted changes of the leader, with drawn settings.
 
-Long guided searches end with these scripts. An adapter that simulates gets no such search on five
-voters at ``quick``, and its random runs seldom bring a leader back to an old reply.
+Long guided searches end with these scripts. An adapter that simulates, or whose members can change,
+gets no such search on five voters at ``quick``. Random runs seldom bring a leader back to an old
+reply.
 """
 
 from __future__ import annotations
