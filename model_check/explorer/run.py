@@ -63,7 +63,7 @@ class RunAlarm(NamedTuple):
 
     @property
     def effect(self) -> str:
-        """What the action does, such as "breaks VOTE-ONCE" or "crashes a server"."""
+        """The effect of the action, such as "breaks VOTE-ONCE" or "crashes a server"."""
         if self.name in RULES_BY_ID or not self.is_certain:
             return f"{self.verb} {self.name}"
         return violation_effect(self.name, self.explanation)

@@ -73,7 +73,7 @@ def settings_phrase(settings: Iterable[SettingValue], most: int | None = None) -
     >>> settings_phrase([SettingValue("pre_vote", "PreVote", "false", ("false",)), disk])
     'with default settings; in the application, slow_disk=true'
     >>> settings_phrase([disk], most=1)
-    'with default settings, slow_disk=true'
+    'with slow_disk=true'
     """
     if not (settings := [*settings]):
         return ""
@@ -83,7 +83,6 @@ def settings_phrase(settings: Iterable[SettingValue], most: int | None = None) -
     if most is not None:
         named = [*own, *choices]
         more = f" and {len(named) - most} more" if len(named) > most else ""
-        start = [] if own else ["default settings"]
-        return f"with {', '.join([*start, *named[:most]])}{more}"
+        return f"with {', '.join(named[:most]) or 'default settings'}{more}"
     application = f"; in the application, {', '.join(choices)}" if choices else ""
     return f"with {', '.join(own) or 'default settings'}{application}"

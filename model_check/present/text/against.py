@@ -77,11 +77,12 @@ def with_base(text: VerdictText, against: AgainstPart) -> VerdictText:
     "violates": the check passes, but the implementation does not conform."""
     new = f"{against.base} does not show these findings when it takes their runs"
     rows = [("new", new)] if text.findings else []
+    unused = [] if rows or against.old else [("against", f"{against.base}: nothing to compare")]
     text = replace(
         text,
         against=against,
         rows=(*rows, *against_rows(against), *text.rows),
-        limits=(*rows, *against_caveats(against), *text.limits),
+        limits=(*rows, *unused, *against_caveats(against), *text.limits),
     )
     if against.old and text.verdict == "conforms":
         return replace(text, verdict="violates", otherwise=nothing_new(against))
