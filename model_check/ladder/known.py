@@ -45,6 +45,7 @@ from model_check.oracle.schedules.interpreter import play_once
 from model_check.oracle.schedules.parser import ScheduleError, parse_text_schedule
 from model_check.oracle.schedules.steps import TextSchedule
 from model_check.oracle.wire.messages import ForeignMessage
+from model_check.raft.age import age_of
 from model_check.raft.bounds import Bounds
 from spec.properties import PROPERTY_NAMES
 
@@ -184,10 +185,14 @@ def _finding_in(
         return None
     adapter = replace(setup.adapter, options=(*schedule.options.items(),))
     played = play_once(replace(setup, adapter=adapter), schedule).replay.uncut
+    # A finding is saved with the age that its states show, and a low age looks like a new cluster.
+    if schedule.age and schedule.age != age_of(played.initial):
+        return None
     stall = played.violation if isinstance(played.violation, Stall) else None
     moments = played.moments[: stall.begins if stall else None]
     actions: list[Any] = [moment.action for moment in moments]
-    adapter = replace(setup.adapter, settings=options_for(settings_of(played.initial)))
+    settings = settings_of(played.initial)  # an adapter without any may refuse their option
+    adapter = replace(setup.adapter, settings=options_for(settings) if settings else ())
     with closing(AdapterServers(replace(setup, adapter=adapter))) as servers:
         run = with_phase_of(stall if like.stall else None, Run.of(servers, actions, like.violated))
         if run.label != like.label:

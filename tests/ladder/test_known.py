@@ -11,10 +11,16 @@ from model_check.drive.run import Run
 from model_check.drive.stabilize import stabilize
 from model_check.kernel.deadline import Deadline
 from model_check.ladder.execution import run_plan
+from model_check.ladder.foreign import foreign_subject
 from model_check.ladder.known import BugsOfRelease
 from model_check.ladder.notes import plan_notes
 from model_check.libraries.known_bugs import KnownBug
+from model_check.oracle.adapter.cluster import Adapter
+from model_check.oracle.adapter.core import COMMAND
 from model_check.oracle.guided.adapter import AdapterServers
+from model_check.oracle.setup import ForeignSetup
+from model_check.raft.bounds import Bounds
+from model_check.raft.check import Setup
 from raft_ref import ElectionTimeout, Restart
 from spec.monitor.run import RunMonitor
 from tests.ladder.test_base import CRASHES, FORGETS, subject_of
@@ -63,6 +69,26 @@ def test_a_new_bug_that_looks_like_a_known_bug_keeps_its_own_run(check, case):
 @pytest.mark.parametrize("case", [{"names": ("old", "twin")}, {"stored": "timeout 1\n"}])
 def test_a_known_bug_is_shortened_unless_one_stored_run_fits(check, case):
     assert check(**case) == (None, 2, True)
+
+
+@pytest.mark.parametrize(("term", "stands_in"), [(1, False), (99, True)])
+def test_a_stored_run_stands_in_only_if_its_age_would_be_saved(tmp_path, term, stands_in):
+    (tmp_path / "old.txt").write_text(
+        f"age term {term}\noption mutant=vote-not-persisted\ntimeout 1\ncrash 1\n"
+    )
+    entry = {"violates": "RESTART-VOTE", "key": "restart-vote"}
+    bug = KnownBug(name="old", summary="", finding=[entry])
+    known = BugsOfRelease(Fake(known_bugs_file=tmp_path / "known.toml"), [bug])
+    adapter = Adapter(
+        command=COMMAND, servers=3, step_timeout=120, options=(("mutant", "vote-not-persisted"),)
+    )
+    setup = ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
+    with foreign_subject(setup, Deadline()) as subject, closing(AdapterServers(setup)) as servers:
+        run = Run(servers)
+        run.checker = ContinuingChecker(servers, set(), RunMonitor)
+        for event in ElectionTimeout(), Restart():
+            run.take(next(run.moves_for(1, event)))
+        assert bool(known.stored_finding(run, subject, Deadline())) == stands_in
 
 
 TWO_LEADERS = "option settings=default\ntimeout 2\nsettle 2 1\ncrash 1\ntimeout 3\nsettle 3 1\n"
