@@ -70,8 +70,8 @@ def with_stall(
     if cycle_start is not None and cycle_start < len(run.moves):
         how = "for ever, in the same states" if exact else "with other numbers"
         start, end = cycle_start + 1, len(run.moves)
-        cycle = f"action {end} repeats" if start == end else f"actions {start} to {end} repeat"
-        words.append(f"{cycle} {how}")
+        actions = f"action {end} repeats" if start == end else f"actions {start} to {end} repeat"
+        words.append(f"{actions} {how}")
     if unmet.key == "leader-ignored":
         words.append("this costs one election, and the run does not show a lasting stall")
     elif not (exact and run.servers.is_white_box):

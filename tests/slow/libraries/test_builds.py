@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 
 import pytest
 
@@ -27,6 +28,11 @@ def test_the_linter_finds_nothing(name):
     lint(name)
 
 
+def described(finding):
+    """Return what a finding says. A panic may print pointers, which differ in each process."""
+    return finding["property"], re.sub(r"\(0x[0-9a-f]{8,}\)", "", finding["explanation"])
+
+
 @pytest.mark.parametrize("name", STEPPED)
 def test_one_command_gives_a_verdict_whose_findings_replay(name, tmp_path):
     report = report_on(name, "conform", "--depth=quick", "--workers=1", "--save-schedule", tmp_path)
@@ -34,9 +40,9 @@ def test_one_command_gives_a_verdict_whose_findings_replay(name, tmp_path):
     findings = report["findings"] + [run for each in report["causes"] for run in each["runs"]]
     for number, finding in enumerate(findings):
         (tmp_path / f"{number}.json").write_text(json.dumps(finding["schedule"]))
-    expected = sorted((each["property"], each["explanation"]) for each in findings)
+    expected = sorted(map(described, findings))
     for pattern in ("*.txt", "*.json"):
         again = [
             report_on(name, "conform", "replay", it)["finding"] for it in tmp_path.glob(pattern)
         ]
-        assert sorted((each["property"], each["explanation"]) for each in again) == expected
+        assert sorted(map(described, again)) == expected
