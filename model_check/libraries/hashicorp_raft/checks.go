@@ -184,7 +184,8 @@ func (node *life) checkSnapshot(taken *snapshot) {
 		node.report("SNAPSHOT-SOURCE", "invented-snapshot", "stores a snapshot that no state machine has written")
 		return
 	}
-	if pos.index < node.disk.base().index {
+	// The known race stores an old state. It does not explain a new state with too low an index.
+	if inside.Index <= pos.index && pos.index < node.disk.base().index {
 		noteCondition("outdated snapshot")
 	}
 	last := node.commit(pos)
