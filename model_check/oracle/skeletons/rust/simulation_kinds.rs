@@ -283,9 +283,8 @@ impl Run<'_> {
             let context = hash([trigger, of_term, answer.unwrap_or(0)]);
             self.observe(step, "answer", context, text(step.out.election_timer));
             let is_same = (now.term, now.role) == (before.term, before.role);
-            let is_refused = message.is_some_and(|it| {
-                it.term < now.term || it.asks_for_vote && now.vote != Some(it.from)
-            });
+            let is_refused = matches!(message, Some(it)
+                if it.term < now.term || it.asks_for_vote && now.vote != Some(it.from));
             if step.out.election_timer == "reset" && is_same && is_refused {
                 let work = bits([before.writes > 0, before.backlog > 0]);
                 self.suspect("timer", hash([trigger, work]), before);
