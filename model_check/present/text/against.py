@@ -77,7 +77,7 @@ def with_base(text: VerdictText, against: AgainstPart) -> VerdictText:
     "violates": the check passes, but the implementation does not conform."""
     new = f"{against.base} does not show these findings when it takes their runs"
     rows = [("new", new)] if text.findings else []
-    unused = [] if rows or against.old else [("against", f"{against.base}: nothing to compare")]
+    unused = [] if rows or against.old else [("against", f"{against.base}: no finding to compare")]
     text = replace(
         text,
         against=against,

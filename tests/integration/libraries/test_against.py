@@ -102,6 +102,11 @@ def old_in(report):
     return {old["violates"]: old["evidence"] for old in report["against"]["old"]}
 
 
+def test_a_pass_without_violations_names_its_base(conform):
+    code, out, _ = conform([], [SMALL_BATCHES], AGAINST)
+    assert (code, "release 1.0.0: no finding to compare" in out) == (0, True), out
+
+
 def test_an_old_bug_passes_in_every_report_and_is_not_shortened(conform, monkeypatch):
     monkeypatch.delattr("model_check.drive.shorten._Shortener")
     options = AGAINST, "--github", "--junit=junit.xml", "--html=page.html", "--stop-at-first"
