@@ -45,7 +45,7 @@ from model_check.oracle.schedules.interpreter import play_once
 from model_check.oracle.schedules.parser import ScheduleError, parse_text_schedule
 from model_check.oracle.schedules.steps import TextSchedule
 from model_check.oracle.wire.messages import ForeignMessage
-from model_check.raft.age import age_of
+from model_check.raft.age import OLD, age_of
 from model_check.raft.bounds import Bounds
 from spec.properties import PROPERTY_NAMES
 
@@ -103,12 +103,15 @@ class BugsOfRelease(KnownBugs):
         return stored
 
     def damaged_runs(self) -> Iterator[tuple[Path, Exception]]:
-        """Yield the stored runs that cannot be read, each with its error."""
+        """Yield the stored runs that cannot be used, each with its error."""
         for path in chain.from_iterable(map(self._runs_of, self.bugs)):
             try:
-                _schedule_in(path)
+                age = _schedule_in(path).age
             except _UNREADABLE as error:
                 yield path, error
+                continue
+            if age and max(age.term, age.index) < OLD:
+                yield path, ValueError(f"its age needs a term or an index of at least {OLD}")
 
     def _runs_of(self, bug: KnownBug) -> list[Path]:
         paths = shipped_schedules(self.library)

@@ -131,9 +131,10 @@ def test_harm_gets_a_stored_run_if_one_bug_explains_it(
 
 def test_a_damaged_stored_run_is_named(tmp_path):
     runs = {"good": STORED.encode(), "typo": b"timeot 1\n", "binary": b"\xff"}
+    runs |= {"young": b"age term 63\ntimeout 1\n", "old": b"age term 1 index 64\ntimeout 1\n"}
     for name, content in runs.items():
         (tmp_path / f"{name}.txt").write_bytes(content)
     entry = {"violates": "Totality", "key": ""}
     bugs = [KnownBug(name=name, summary="", finding=[entry]) for name in (*runs, "no-run")]
     known = BugsOfRelease(Fake(known_bugs_file=tmp_path / "known.toml"), bugs)
-    assert [path.stem for path, _ in known.damaged_runs()] == ["typo", "binary"]
+    assert [path.stem for path, _ in known.damaged_runs()] == ["typo", "binary", "young"]
