@@ -43,6 +43,11 @@ func TestEntriesWithoutTerm(t *testing.T) {
 	ok(s3.disk.Append(s3.Ready().Entries))
 	s3.restart()
 	late := n.take(sent(pb.MsgPreVote, 3))
+	ok(s3.Campaign())
+	if request := s3.Ready().Messages[0]; get(request.LogTerm) <= get(request.Term) {
+		t.Fatal("the request's term is not below its last entry's")
+	}
+	s3.restart()
 	defer wantPanic(t, "term should be set")
 	ok(s3.Step(late))
 }
