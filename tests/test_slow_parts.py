@@ -67,7 +67,7 @@ def test_no_background_part_installs_anything_while_another_part_may():
         ("model_check/wiretap/lab/hook/new.go", "lab"),
         ("model_check/wiretap/threaded/runs.py", "hashicorp hashicorp_bugs"),
         ("model_check/libraries/hashicorp_raft/findings/new.json", "hashicorp hashicorp_bugs"),
-        ("model_check/libraries/raft_rs/Cargo.lock", "raft_rs"),
+        ("model_check/libraries/raft_rs/Cargo.lock", "raft_rs raft_rs_deep"),
         ("model_check/kernel/distributed/driver.py", "ray"),
         ("spec/proof/guards/__init__.py", "diff_rules guards"),
         ("docs/new.md", "docs site"),
