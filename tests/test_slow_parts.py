@@ -67,7 +67,7 @@ def test_no_background_part_installs_anything_while_another_part_may():
         ("model_check/wiretap/lab/hook/new.go", "lab"),
         ("model_check/wiretap/threaded/runs.py", "hashicorp hashicorp_bugs"),
         ("model_check/libraries/hashicorp_raft/findings/new.json", "hashicorp hashicorp_bugs"),
-        ("model_check/libraries/raft_rs/Cargo.lock", "raft_rs raft_rs_deep"),
+        ("model_check/libraries/raft_rs/Cargo.lock", "libraries raft_rs raft_rs_deep"),
         ("model_check/kernel/distributed/driver.py", "ray"),
         ("spec/proof/guards/__init__.py", "diff_rules guards"),
         ("docs/new.md", "docs site"),
@@ -76,6 +76,10 @@ def test_no_background_part_installs_anything_while_another_part_may():
 )
 def test_the_part_that_is_meant_for_a_file_comes_first(file, nearest):
     assert ranked(file)[0].table in nearest.split()
+    # Recorded minutes decide a tie, so the case must list every part at the least distance.
+    least = dependencies().distance(ranked(file)[0], file)
+    tied = {part.table for part in CHECKS if dependencies().distance(part, file) == least}
+    assert tied == {*nearest.split()}
 
 
 def test_the_code_for_earlier_releases_selects_what_the_core_selects():
