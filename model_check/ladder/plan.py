@@ -215,7 +215,7 @@ def for_library(rungs: Sequence[Rung], depth: Depth, quick_share: float) -> tupl
 
     Its adapter checks the library's promises in each simulated step, so most bugs show early.
     ``quick`` therefore takes only ``quick_share`` of the simulated steps, and few guided steps.
-    ``deep`` explores only single servers: larger clusters have too many states to finish.
+    ``deep`` adds only explorations of one server: its larger ones have too many states to finish.
     """
 
     def reduced(rung: Rung) -> Rung:
