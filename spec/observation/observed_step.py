@@ -50,7 +50,7 @@ from spec.observation.sequences import (
     places_of,
 )
 from spec.observation.shared_log import differences, unshared_entries
-from spec.observation.writes import is_waiting, new_stages, no_longer_waiting
+from spec.observation.writes import is_waiting, new_stages, no_longer_waiting, released_from
 
 M = TypeVar("M", bound=Message)
 
@@ -121,8 +121,8 @@ class ObservedStep:
         made = [(each.message, state) for each in self.outputs if isinstance(each, Send)]
         if not released:
             return no_longer_waiting(earlier, made, self.after.disk.writes)
-        waited = [(message, write.persistent) for write in earlier for message in write.messages]
-        return [each for each in waited + made if each[0] in released.messages]
+        sent_at_once = [each for each in made if each[0] in released.messages]
+        return released_from(earlier, released.messages) + sent_at_once
 
     @property
     def stored(self) -> Iterator[tuple[PersistentState, PersistentState]]:

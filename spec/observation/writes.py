@@ -32,6 +32,24 @@ def no_longer_waiting(
     return earlier + [each for each in made if not waits(id(each[0]))]
 
 
+def released_from(
+    writes: tuple[Write, ...], released: frozenset[Message]
+) -> list[tuple[Message, PersistentState]]:
+    """The ``released`` messages that waited for ``writes``, each with the state of its write.
+
+    One write may store several steps. If it has reached a later term than a message, its log need
+    not be the log that the message speaks of. An earlier copy of the message is then judged alone.
+    """
+    found: list[tuple[Message, PersistentState]] = []
+    seen: set[Message] = set()
+    for write in writes:
+        for message in filter(released.__contains__, write.messages):
+            if write.persistent.current_term <= message.term or message not in seen:
+                found.append((message, write.persistent))
+                seen.add(message)
+    return found
+
+
 def is_waiting(message: Message, disk: AsyncDisk) -> bool:
     """Whether ``message`` waits for a write."""
     return message in _messages_of(disk.writes)

@@ -69,6 +69,17 @@ def releases_late(now, durable):
     return observe(known, HeartbeatTimeout(), now, (Released(frozenset({reply})),), disk)
 
 
+def releases_first_copy(last: Entry, *stored: Entry):
+    """An acknowledgement of A and C leaves in term 3, with the entries ``stored``. Its copy waits
+    for a write of that term, whose leader has the entries A and ``last``."""
+    reply, now = success(2, 2, source=1), server(3, log=(A, last))
+    first, second = (Write(it.persistent, (reply,)) for it in (server(2, log=(A, C)), now))
+    before = AsyncDisk(server(2, log=(A,)).persistent, (first, second))
+    after = AsyncDisk(server(2, log=stored).persistent, (second,))
+    known = MonitorState(1, Members(OLD), now, disk=before)
+    return observe(known, WriteCompleted(), now, (Released(frozenset({reply})),), after)
+
+
 def changes(pending: Members, new: Members):
     before = server(1, 1, LEADER, (A, Entry(1, None, pending)), commit=1)
     return step(before, ChangeRequest(new), before.with_log(before.log.append(Entry(1, None, new))))
@@ -110,6 +121,16 @@ NEIGHBOURS = {
             releases_late(compacted(server(2, log=(A, C)), 2), durable)
             for durable in (server(2, log=(A, C)), server())
         ),
+    ),
+    "a copy waits for the write that replaces the entry": (
+        "ACK-DURABLE",
+        releases_first_copy(Entry(3, "d"), A, C),
+        releases_first_copy(C, A),
+    ),
+    "or that replaces it by an older entry (Figure 8)": (
+        "ACK-DURABLE",
+        releases_first_copy(B, A, C),
+        releases_first_copy(B),
     ),
     "a sole voter sends entries once its term is durable": (
         "VOTE-REQUEST-DURABLE",

@@ -88,6 +88,11 @@ def test_a_commit_by_pre_vote_is_a_tolerated_departure() -> None:
     assert "violates: COMMIT-CLAIMED" in replayed(schedule, "--profile=paper")[1]
 
 
+def test_an_acknowledgement_may_leave_while_its_copy_waits_for_a_later_term() -> None:
+    code, text = replayed(FILES / "repeated-acknowledgement.txt")
+    assert code == 0, text
+
+
 def test_the_bugs_show_without_raft_ref() -> None:
     with project("raft-rs", {"tests/bugs.rs": FILES / "bugs.rs"}) as cargo:
         (cargo.work / "adapter/adapter.rs").write_text("fn main() {}")  # or Cargo compiles it, too
