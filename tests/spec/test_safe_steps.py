@@ -61,9 +61,9 @@ def answers_snapshot(covered: int):
     return writing(step(held, snapshot(covered, 1), held, success(2, source=1)), server())
 
 
-def releases_late(now, durable):
+def releases_late(now, durable, term_of_write=1):
     """An acknowledgement of two entries of term 1 leaves while their write is outstanding."""
-    reply, made_in = success(2, source=1), server(log=(A, B)).persistent
+    reply, made_in = success(2, source=1), server(term_of_write, log=(A, B)).persistent
     disk = AsyncDisk(durable.persistent, (Write(made_in, (reply,)), Write(now.persistent)))
     known = MonitorState(1, Members(OLD), now, disk=disk)
     return observe(known, HeartbeatTimeout(), now, (Released(frozenset({reply})),), disk)
@@ -131,6 +131,10 @@ NEIGHBOURS = {
         "ACK-DURABLE",
         releases_first_copy(B, A, C),
         releases_first_copy(B),
+    ),
+    "the only copy waits for a write of a later term": (
+        "ACK-DURABLE",
+        *(releases_late(server(2, log=(A, B)), server(log=log), 2) for log in ((A, B), (A,))),
     ),
     "a sole voter sends entries once its term is durable": (
         "VOTE-REQUEST-DURABLE",
