@@ -2,6 +2,8 @@
 
 import asyncio
 import json
+import subprocess
+import sys
 
 import pytest
 
@@ -64,3 +66,15 @@ def test_an_uncaught_exception_is_placed_at_its_innermost_frame():
     failed = StepFailed(0, 1, "the process ended with exit code 1", True, False, stderr=stderr)
     assert crash_line(failed.description).startswith("at a.py:3: ")
     assert ("exception", "KeyError: 4") in crash_rows(failed.description)
+
+
+def test_the_adapter_module_is_imported_in_a_deleted_directory(tmp_path):
+    (tmp_path / "deleted").mkdir()
+
+    done = subprocess.run(
+        [sys.executable, "-c", "import os; os.rmdir(os.getcwd()); import raft_ref.adapter"],
+        cwd=tmp_path / "deleted",
+        capture_output=True,
+        check=False,
+    )
+    assert done.returncode == 0, done.stderr
