@@ -58,7 +58,10 @@ SLIPS = (
     Slip("obeys", " and is_current", ""),
     Slip("may_lead", "> state.commit_index", "> state.log.snapshot_index"),
 )
-"""A choice of the mechanical mutants that were held out from tuning."""
+"""A choice of the mechanical mutants that were held out from tuning.
+
+The last three are legal with `OPTIONS` and the default profile: ``has_leader`` is reported only
+with ``sticky``, and ``obeys`` and ``may_lead`` with ``--profile strict``."""
 
 
 @dataclass(frozen=True, slots=True)
