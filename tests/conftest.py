@@ -9,14 +9,16 @@ import os
 import signal
 from collections.abc import Iterator
 from itertools import count
+from pathlib import Path
 from typing import Any
 
 import pytest
 from hypothesis import HealthCheck, settings
 
+from tests.support.paths import TESTS
 from tests.support.sizes import IS_FULL_SIZE, surplus_combinations
 
-pytest_plugins = ["tests.support.answers"]
+pytest_plugins = ["tests.support.answers", "tests.support.tiers"]
 
 # The same examples in every run, and no verdict that depends on how fast the machine is.
 settings.register_profile(
@@ -61,10 +63,10 @@ gc.set_threshold(50_000)
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_sessionstart(session: pytest.Session) -> None:
-    """If all tests are run, compile the engine first. Otherwise each process would compile it, and
-    say so in the output that some test reads."""
+    """If the whole folder is run, compile the engine first. Otherwise each process would compile
+    it, and say so in the output that some test reads."""
     config = session.config
-    is_all = config.args_source is pytest.Config.ArgsSource.TESTPATHS
+    is_all = TESTS in (Path(argument).resolve() for argument in config.args)
     if is_all and not hasattr(config, "workerinput") and not config.getoption("collectonly"):
         from model_check.kernel.deadline import Deadline
         from model_check.kernel.engine.prepared import prepare

@@ -1,4 +1,4 @@
-"""The formulas of the extended proof. The default tests prove only a sample of its obligations, so
+"""The formulas of the extended proof. The unit tests prove only a sample of its obligations, so
 run ``raft-ref prove`` before recording a change."""
 
 from collections import defaultdict

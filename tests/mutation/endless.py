@@ -13,7 +13,7 @@ from collections.abc import Generator
 import pytest
 
 SECONDS = 30
-"""The processor time after which a test counts as endless: 15 times the limit in ``.ci/run``."""
+"""The processor time after which a test counts as endless, far more than any test of the core needs."""
 TIMEOUT = 36
 """The exit code that mutmut reports as a timeout."""
 

@@ -82,7 +82,7 @@ PACKAGES = tuple(dict.fromkeys(name for name in OWNERS.values() if name is not N
 
 SOURCE_FOLDERS = ("model_check", "raft_ref", "spec")
 OTHER_TIERS = ("tests/integration/", "tests/slow/")
-"""The tests that the README's command does not run. They kill no fault."""
+"""The tests that ``pytest tests`` does not run. They kill no fault."""
 
 COMPILED = ("model_check/kernel/engine/", "model_check/kernel/graphs/")
 """The directories with functions that numba compiles."""
