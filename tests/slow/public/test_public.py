@@ -14,7 +14,7 @@ from model_check.linearizability.judging import judge_history, verdict_of
 from tests.oracle.test_traces_etcd import require_conformance
 from tests.support.paths import ROOT
 
-HISTORIES = Path(os.environ.get("RAFT_REF_PUBLIC_HISTORIES", ROOT.parent / "shared/public"))
+HISTORIES = Path(os.environ.get("RAFT_REF_PUBLIC_HISTORIES", ROOT / "build/public"))
 GOOD_RUNS = (
     2,
     5,
