@@ -130,10 +130,10 @@ def table(lines: Iterable[ConsequenceLine]) -> Iterator[tuple[object, ...]]:
     every = [*lines]
     held_out = [each for each in every if is_held_out(each.bug)]
     for name, some, field in (
-        ("all, by the first finding alone", every, "found"),
+        ("all, without the further search", every, "found"),
         ("all", every, "violated"),
         ("held out", held_out, "violated"),
-        ("held out, without their own runs", held_out, "violated_if_unknown"),
+        ("held out, without their stored runs", held_out, "violated_if_unknown"),
     ):
         count = sum(is_shown(each.bug, getattr(each, field)) for each in some)
         yield name, len(some), count, f"{100 * count / max(len(some), 1):.0f} %"

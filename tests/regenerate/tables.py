@@ -106,10 +106,10 @@ def example_bugs() -> Rows:
 
 
 def searches() -> Rows:
-    yield "with", "options of `raft-ref check`", "states"
+    yield "with", "options of `raft-ref check`", "states", "stored", "release"
     for row in chain(*SEARCHES.values()):
         if row.title:
-            yield row.title, f"`{row.options}`", row.states
+            yield row.title, f"`{row.options}`", row.states, row.stored or "", row.release
 
 
 def _known_cells(bug: KnownBug, library: Library) -> tuple[str, ...]:

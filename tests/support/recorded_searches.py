@@ -21,6 +21,7 @@ class Search(NamedTuple):
     bugs: int | None = None
     short: bool = False
     title: str = ""
+    release: str = ""
 
 
 class PairSearch(NamedTuple):
