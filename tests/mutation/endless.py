@@ -13,7 +13,7 @@ from collections.abc import Generator
 import pytest
 
 SECONDS = 30
-"""The processor time after which a test counts as endless, far more than any test of the core needs."""
+"""The processor time after which a test counts as endless; no test of the core comes near it."""
 TIMEOUT = 36
 """The exit code that mutmut reports as a timeout."""
 
