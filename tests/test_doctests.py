@@ -21,6 +21,7 @@ def test_the_packages_have_examples():
     assert {"raft_ref", "model_check"} <= set(WITH_EXAMPLES)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("name", WITH_EXAMPLES)
 def test_the_examples_of_a_module(name):
     linecache.clearcache()  # or each docstring would check all files that earlier tests have read

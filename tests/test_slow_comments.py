@@ -87,6 +87,7 @@ PRINTED = {
 }
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("kind", PRINTED)
 def test_the_docstrings_that_the_product_prints_count(kind):
     sources = [dedent(inspect.getsource(owner)) for owner in PRINTED[kind] if owner.__doc__]
@@ -95,6 +96,7 @@ def test_the_docstrings_that_the_product_prints_count(kind):
     assert [old for old in sources if not differ("a.py", old, old.replace('"""', '"""!', 1))] == []
 
 
+@pytest.mark.expensive
 def test_the_titles_of_mutants_count():
     paths = (ROOT / "model_check/raft/mutants").rglob("*.py")
     kept = "".join(normal_form(path.name, path.read_bytes()) for path in paths).replace("\\'", "'")

@@ -61,6 +61,7 @@ def test_no_background_part_installs_anything_while_another_part_may():
     assert [part.name for part in PARTS if part.background and (part.debian or part.setup)] == []
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("file", "nearest"),
     [
@@ -177,6 +178,7 @@ def test_the_list_warns_of_what_no_change_selects(monkeypatch, capsys):
     assert " raft_ref/node.py" not in warnings
 
 
+@pytest.mark.expensive
 def test_the_tiers(monkeypatch, capsys):
     assert listed(monkeypatch, capsys, "--release") == [part.name for part in PARTS]
     assert listed(monkeypatch, capsys, "site", "ray") == ["site", "ray"]
@@ -203,6 +205,7 @@ def test_a_usage_error_runs_nothing(words, complaint, monkeypatch, capsys):
     assert complaint in capsys.readouterr().err
 
 
+@pytest.mark.expensive
 def test_the_script_needs_no_installed_package():
     command = [sys.executable, "-S", ROOT / ".ci/slow", "--help"]
     assert "--budget TIME" in subprocess.check_output(command, text=True)  # noqa: S603

@@ -71,6 +71,7 @@ def clone(tmp_path, monkeypatch):
     return Clone(tmp_path, monkeypatch)
 
 
+@pytest.mark.expensive
 def test_a_release_runs_each_part_once_also_if_the_record_is_committed(clone):
     assert clone.slow("--release", two=clone.commit) == NAMES
     assert clone.recorded("commit") == dict.fromkeys(NAMES, clone.first)
@@ -98,6 +99,7 @@ def test_a_release_runs_in_pieces_and_a_failure_does_not_hold_up_the_next(clone,
     assert "deferred" not in capsys.readouterr().out
 
 
+@pytest.mark.expensive
 def test_a_named_part_always_runs_and_its_failure_replaces_a_pass(clone):
     clone.slow()
     assert clone.slow("one", one=lambda: 1, code=1) == ["one"]
@@ -105,6 +107,7 @@ def test_a_named_part_always_runs_and_its_failure_replaces_a_pass(clone):
     assert clone.slow() == ["one"]
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("file", "old", "new", "again"),
     [
@@ -125,6 +128,7 @@ def test_a_change_repeats_the_parts_that_depend_on_it(clone, file, old, new, aga
     assert clone.slow() == again
 
 
+@pytest.mark.expensive
 def test_a_pass_of_a_later_commit_does_not_hold_for_an_earlier_one(clone):
     clone.write("one/source", "fixed")
     clone.commit()
@@ -139,6 +143,7 @@ def test_a_pass_of_an_unknown_commit_does_not_hold(clone, capsys):
     assert "git does not find that commit" in capsys.readouterr().out
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("file", ["one/source", "untracked", ".git/HEAD"])
 def test_nothing_is_recorded_without_a_clean_commit(clone, file, capsys):
     clone.write(file)
@@ -171,6 +176,7 @@ def test_the_list_shows_each_state_and_the_minutes_left(clone, capsys):
     ]
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     "damaged",
     [
@@ -205,6 +211,7 @@ def test_a_failure_does_not_stop_the_next_part_and_keeps_the_minutes_of_the_last
     assert clone.recorded("minutes")["one"] == 18
 
 
+@pytest.mark.expensive
 def test_a_change_defers_the_parts_beyond_the_budget_by_their_recorded_minutes(clone, capsys):
     clone.write("one/source", "new")
     clone.write("two/source", "new")
@@ -221,6 +228,7 @@ def test_a_change_defers_the_parts_beyond_the_budget_by_their_recorded_minutes(c
         assert clone.slow("--changed", "HEAD", "--budget", budget) == ["two", "one"]
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     "change",
     [
@@ -244,6 +252,7 @@ def test_a_deleted_module_selects_the_parts_that_still_import_it(clone):
     assert clone.slow("--changed", "HEAD")[-1] == "two"
 
 
+@pytest.mark.expensive
 def test_the_printed_command_runs_exactly_the_deferred_shards(clone, capsys):
     clone.write(".ci/parts.toml", TABLE.format("one") + "shards = 3")
     clone.write("tests/slow/one/test_it.py")
@@ -270,6 +279,7 @@ def add_background_part(clone, command):
     return pipe
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(("code", "result"), [(0, "passed"), (1, "failed")])
 def test_a_background_part_runs_beside_the_checks_and_before_the_benchmarks(
     clone, code, result, capsys

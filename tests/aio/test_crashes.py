@@ -4,6 +4,8 @@ import pytest
 
 from tests.aio.driver import PEER, AdapterError, driving, driving_source
 
+pytestmark = pytest.mark.expensive
+
 
 @pytest.mark.parametrize(("storage", "term"), [("File", 1), ("Unsynced", 0)])
 def test_a_power_loss_keeps_only_synced_files(tmp_path, storage, term):

@@ -113,6 +113,7 @@ def test_a_task_that_a_failed_call_ends_is_named(adapter):
     assert note.endswith(" in retry: an uncaught TimeoutError ends this task")
 
 
+@pytest.mark.expensive
 def test_a_failed_call_that_ends_the_program_is_a_crash(tmp_path):
     source = """
     Raft.ask = lambda self, *request: self.call(*request)

@@ -1,6 +1,10 @@
 """Each start of a server has its own global variables, as a process would."""
 
+import pytest
+
 from tests.aio.driver import driving_source
+
+pytestmark = pytest.mark.expensive
 
 SOURCE = """
 import itertools

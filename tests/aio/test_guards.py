@@ -8,6 +8,8 @@ import pytest
 
 from tests.aio.driver import ROOT, AdapterError, driving_source
 
+pytestmark = pytest.mark.expensive
+
 REFUSED = {
     "socket.create_connection(own_listener)": "uses a real socket",
     "socket.socket().connect(own_listener)": "uses a real socket",

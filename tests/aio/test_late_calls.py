@@ -13,6 +13,7 @@ from model_check.oracle.setup import ForeignSetup
 from tests.aio.driver import PEER
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(("bug", "violated"), [((), None), (("bug=old-ack",), "COMMIT-QUORUM")])
 def test_a_search_brings_a_leader_a_reply_of_its_earlier_term(bug, violated, monkeypatch):
     monkeypatch.setattr(search, "SMALL_STEPS", -1)

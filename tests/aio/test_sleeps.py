@@ -4,6 +4,8 @@ import pytest
 
 from tests.aio.driver import driving_source
 
+pytestmark = pytest.mark.expensive
+
 SLOW = """
 class Slow(storages.Memory):
     is_slow = True

@@ -4,6 +4,8 @@ import pytest
 
 from tests.aio.driver import PEER, driving, driving_source
 
+pytestmark = pytest.mark.expensive
+
 
 def started(directory, arguments):
     return driving(directory, PEER / "adapter.py", *arguments.split())

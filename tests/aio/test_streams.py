@@ -4,6 +4,8 @@ import pytest
 
 from tests.aio.driver import AdapterError, driving_source
 
+pytestmark = pytest.mark.expensive
+
 
 def test_a_reader_that_retries_after_a_timeout_learns_of_the_reset(tmp_path):
     source = """

@@ -4,6 +4,8 @@ import pytest
 
 from tests.aio.driver import PEER, AdapterError, driving, driving_source
 
+pytestmark = pytest.mark.expensive
+
 ENTRY = {"term": 1, "command": "v1"}
 
 

@@ -32,6 +32,7 @@ def contents():
     return {path: path.is_file() and path.read_bytes() for path in Path().rglob("*")}
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("language", SKELETONS)
 def test_each_language_gets_a_project_file(language, checkout):
     assert new(language) == 0
@@ -59,6 +60,7 @@ def test_a_directory_outside_the_checkout_has_all_files(tmp_path):
     assert find_project(tmp_path / "mine").table.adapter == "./adapter"
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("module", ["mine.py", "src/mine.py"])
 def test_a_python_adapter_imports_the_checkout(module, checkout):
     write({module: ""})
@@ -68,6 +70,7 @@ def test_a_python_adapter_imports_the_checkout(module, checkout):
     assert run(["adapter", "test", "--servers=1"]) == 0
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     "name", ["raft-check/go.mod", "raft-check", "raft_ref_test.go", ".github", str(WORKFLOW)]
 )
@@ -175,6 +178,7 @@ def test_the_test_for_pytest_fails_with_the_answer(checkout, tmp_path, monkeypat
         module["test_raft_conforms"]()
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("url", "source"),
     [
@@ -195,6 +199,7 @@ def test_the_workflow_installs_the_same_commit(url, source, tmp_path, monkeypatc
     assert ("fill in" in capsys.readouterr().out) == (not source)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("adds_adapter", "against", "alone", "expected"),
     [(True, 2, 0, 0), (True, 2, 1, 1), (True, 1, 0, 1), (True, 0, 1, 0), (False, 2, 0, 2)],

@@ -64,6 +64,7 @@ def test_a_warning_names_a_deviation_as_the_allowed_row_does():
     assert allowed_caveat(profile_named("counts-a-late-pre-vote"))[1].startswith("by default")
 
 
+@pytest.mark.expensive
 def test_a_mutant_is_not_excused_by_missing_features(answer):
     text = flat(answer(1, f"liveness --dead 3 --features all --max-log 0 --mutant {LOCAL_TERM}"))
     assert "mutant A server grants a pre-vote with its own term" in text
@@ -78,6 +79,7 @@ def test_only_missing_features_are_advised(answer):
     assert "this case lacks sticky and check-quorum" in text
 
 
+@pytest.mark.expensive
 def test_the_advice_does_not_list_all_features_twice(answer):
     text = flat(answer(1, "liveness --dead '1>2,2>3' --features none --max-log 0"))
     assert "this case lacks all three" in text

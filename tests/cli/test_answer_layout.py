@@ -28,6 +28,7 @@ from tests.support.sizes import sized
 LABELS = "limits", "allowed", "not judged", "warning", "note"
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     "text",
     [

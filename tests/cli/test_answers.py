@@ -68,6 +68,7 @@ def test_a_stopped_exploration_has_its_bounds_and_a_next_step(answer):
     assert "smaller bounds" in text
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("limit", "advice"),
     [
@@ -88,6 +89,7 @@ def test_the_advice_follows_the_limit_and_not_its_words(
     assert f"next {advice}" in text
 
 
+@pytest.mark.expensive
 def test_an_unfinished_plan_gives_its_reason(answer, monkeypatch):
     first = replace(next(each for each in RUNGS["core"] if each.steps), steps=20)
     monkeypatch.setattr("model_check.ladder.subject.Subject.plan", lambda *_: (first,))
@@ -161,6 +163,7 @@ def test_the_finding_with_the_earliest_evidence_is_the_cause(tmp_path):
     assert wire_causes([effect, cause], {})[0].title == cause.summary
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(("bug", "code"), [(None, 0), ("truncates", 1)])
 def test_maelstrom(answer, monkeypatch, tmp_path, bug, code):
     start = virtual_start(bug=bug)
@@ -195,6 +198,7 @@ def test_a_failed_write_that_was_read_is_named(answer, tmp_path):
     )
 
 
+@pytest.mark.expensive
 def test_liveness(answer):
     text = answer(1, "liveness --dead 1-3 --max-log 0")
     assert "[1] PROGRESS BUG: livelock" in text
@@ -203,6 +207,7 @@ def test_liveness(answer):
     assert "weakly fair" in answer(0, "liveness --dead 1-3 --max-log 0 --features all")
 
 
+@pytest.mark.expensive
 def test_prove(answer, capsys):
     pytest.importorskip("z3")
     text = answer(1, "prove core --figure-2 --jobs 1 --mutant vote-without-log-check")

@@ -38,6 +38,7 @@ def measured() -> list[bench.Measurement]:
     return list(measure("small"))
 
 
+@pytest.mark.expensive
 def test_every_configuration_is_explored_in_every_way() -> None:
     measurements = measured()
     assert [each.configuration for each in measurements] == 8 * ["complete"] + 8 * ["too large"]
@@ -59,6 +60,7 @@ def test_reductions_are_measured_by_what_they_save() -> None:
     assert both.states * (both.reduction or 0) == pytest.approx(37)
 
 
+@pytest.mark.expensive
 def test_fifo_is_measured_with_and_without_reduction(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(bench, "CONFIGURATIONS", [replace(TINY[0], network="fifo")])
     full, *_, reduced = measure("small")
@@ -66,6 +68,7 @@ def test_fifo_is_measured_with_and_without_reduction(monkeypatch: pytest.MonkeyP
     assert reduced.reduction == full.states / reduced.orbits > 1
 
 
+@pytest.mark.expensive
 def test_a_reduction_that_changes_the_verdict_is_refused(monkeypatch: pytest.MonkeyPatch) -> None:
     explore = bench._explore
 
@@ -78,6 +81,7 @@ def test_a_reduction_that_changes_the_verdict_is_refused(monkeypatch: pytest.Mon
         list(measure("small"))
 
 
+@pytest.mark.expensive
 def test_explorations_that_differ_are_refused(monkeypatch: pytest.MonkeyPatch) -> None:
     explore = bench._explore
 
@@ -95,6 +99,7 @@ def _measured_once(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("model_check.cli.bench.measure", lambda *_: measured())
 
 
+@pytest.mark.expensive
 @pytest.mark.usefixtures("_measured_once")
 def test_the_report(capsys: pytest.CaptureFixture[str]) -> None:
     assert run(["bench", "--size", "small", "--json", "-"]) == 0

@@ -55,6 +55,7 @@ def test_each_bug_changes_one_line_of_the_core(slip, tmp_path):
     assert sum(old != new for old, new in zip(right, wrong, strict=True)) == 1
 
 
+@pytest.mark.expensive
 def test_two_installations_are_compared_by_their_reports(tmp_path, capsys):
     other, path = shlex.join(release(200, SLIPS[1].function)), tmp_path / "report.json"
     words = ["--against", other, "--subject=--library x", "--subject=--slow -- ./x"]
@@ -79,6 +80,7 @@ def test_a_bug_that_was_not_found_counts_as_the_slowest(found, expected):
     assert OracleSpeed((), 1, 1, (1, 2, 9), (1, 1, 1), found).median_seconds == expected
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("other", "complaint"),
     [

@@ -27,6 +27,7 @@ def test_each_history_has_the_verdict_that_is_expected_of_it(shape):
     assert isinstance(found, RefutedLines if shape.is_stale else OrderedLines)
 
 
+@pytest.mark.expensive
 def test_an_installation_that_gives_up_is_marked(tmp_path, capsys, monkeypatch):
     monkeypatch.setattr(bench, "THIS", release(4))
     path = tmp_path / "report.json"

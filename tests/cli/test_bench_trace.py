@@ -16,6 +16,7 @@ from raft_ref import Restart
 from spec import formats
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("workload", WORKLOADS, ids=lambda each: each.name)
 def test_a_recording_conforms_and_its_reading_shows_progress(workload, tmp_path):
     written, shown = record(workload, 3200, tmp_path), []
@@ -31,6 +32,7 @@ def test_a_recording_conforms_and_its_reading_shows_progress(workload, tmp_path)
     assert all(0 < done <= total == size for done, total in shown)
 
 
+@pytest.mark.expensive
 def test_two_installations_are_compared_by_their_times(monkeypatch, tmp_path, capsys):
     def timed(words):
         return TimedProcess(0, b"", "", 1.0, 2.0 if words[0] == sys.executable else 25.0)

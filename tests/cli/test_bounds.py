@@ -66,6 +66,7 @@ def test_a_number_below_its_least_value_is_refused(
     assert f"Invalid value for '{option}'" in capsys.readouterr().err
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(("name", "need"), NEEDS)
 def test_an_option_is_refused_without_the_one_that_it_needs(
     name: str, need: str, capsys: pytest.CaptureFixture[str]

@@ -198,6 +198,7 @@ def test_what_is_compiled_is_not_compiled_again(monkeypatch: pytest.MonkeyPatch)
     prepared.prepare(Deadline())
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("network", ["replayable", "once", "fifo"])
 def test_nothing_is_compiled_while_exploring(network: str) -> None:
     setup = Setup(bounds=Bounds(max_log=0, restarts=True), network=network)  # type: ignore[arg-type] # one of them
@@ -253,6 +254,7 @@ def played(deadline: Deadline, *kinds: ScheduleKind, bug: str = "") -> Campaign:
     return run_campaign(setup(bug), plan, deadline=deadline)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("phase", "kind"), [("playing runs", "mutants"), ("generating the covering runs", "cover")]
 )
@@ -263,6 +265,7 @@ def test_a_campaign_ends_in_every_phase(phase: str, kind: ScheduleKind) -> None:
     assert campaign.stopped_by.startswith(f"the budget of 1 seconds, while {phase}")
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("phase", ["shortening the run", "looking for a run in which breaking"])
 @pytest.mark.parametrize("deadline", [out_of_time_when, interrupted_when])
 @each_value_once
@@ -284,6 +287,7 @@ def test_what_was_found_is_not_lost_to_what_would_come_after(phase, deadline, mo
 # --- commands ------------------------------------------------------------------------------------
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("arguments", "rows", "module"),
     [

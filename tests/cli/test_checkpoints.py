@@ -10,6 +10,8 @@ import pytest
 
 from model_check.cli.main import run
 
+pytestmark = pytest.mark.expensive
+
 SAVE = ["check", "--checkpoint", "saved", "--max-states", "5"]
 
 

@@ -34,6 +34,7 @@ def test_an_annotation_stays_out_of_a_report_on_standard_output(capsys):
     assert (len(annotations(out)), len(annotations(err))) == (0, 1)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("budget", ["0.001", "10m"], ids=["out of time", "no leader"])
 def test_an_inconclusive_end_is_an_annotation(budget, capsys):
     few = ["--schedules", "random", "--walks", "1", "--workers", "1", "--budget", budget]
@@ -70,6 +71,7 @@ def test_an_error_in_junit_has_its_details_as_text(tmp_path):
     assert "stderr       100% broken" in error.text
 
 
+@pytest.mark.expensive
 @pytest.mark.usefixtures("counted_budgets")
 def test_every_outcome_of_a_ladder_in_junit_has_text(tmp_path):
     path = tmp_path / "junit.xml"

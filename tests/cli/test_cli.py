@@ -53,6 +53,7 @@ def valid(data: object, schema: str) -> bool:
 # --- what it finds ---------------------------------------------------------------------------
 
 
+@pytest.mark.expensive
 def test_a_complete_exploration_holds(capsys: pytest.CaptureFixture[str]) -> None:
     outcome = Outcome(SMALL, capsys)
     assert (outcome.code, outcome.err) == (0, "")
@@ -110,6 +111,7 @@ def test_the_report_says_the_same_in_json(capsys: pytest.CaptureFixture[str]) ->
     assert (report["reached"]["election"], report["reached"]["split_vote"]) == (3, None)
 
 
+@pytest.mark.expensive
 def test_the_same_command_twice_says_the_same(capsys: pytest.CaptureFixture[str]) -> None:
     reports = [
         Outcome([*SMALL, "--max-log", "0", "--json", "-"], capsys).report() for _ in range(2)
@@ -144,6 +146,7 @@ def test_a_property_that_could_have_been_broken_is_not_warned_about(
     assert "warning" not in Outcome([*QUICK, "--property", "CommitStability"], capsys).out
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("budget", "stopped_by"),
     [
@@ -168,6 +171,7 @@ def test_a_budget_that_runs_out_is_inconclusive(
     assert (report["verdict"], report["stopped_by"]) == ("inconclusive", stopped_by)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("options", "bounds"),
     [
@@ -188,6 +192,7 @@ def test_every_network_holds_and_reports_its_bounds(
     assert bounds.items() <= report["bounds"].items()
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("options", "figures"),
     [
@@ -234,6 +239,7 @@ def test_a_counterexample_is_shown_as_a_table(capsys: pytest.CaptureFixture[str]
     assert "voted_for: S1 → none" in rows[4]
 
 
+@pytest.mark.expensive
 @pytest.mark.usefixtures("broken")
 def test_a_counterexample_is_shown_as_a_diagram(capsys: pytest.CaptureFixture[str]) -> None:
     shown = Outcome([*LARGER, "--property", "ElectionSafety", "--show", "mermaid"], capsys)
@@ -262,6 +268,7 @@ def run_pasted(test: str) -> None:
     function()
 
 
+@pytest.mark.expensive
 def test_a_counterexample_can_be_pasted_as_a_test(capsys: pytest.CaptureFixture[str]) -> None:
     with pytest.MonkeyPatch.context() as patch:
         broken_cores.forget_vote_in_restart(patch)
@@ -273,6 +280,7 @@ def test_a_counterexample_can_be_pasted_as_a_test(capsys: pytest.CaptureFixture[
     run_pasted(test)
 
 
+@pytest.mark.expensive
 def test_a_test_that_is_written_to_a_file_runs(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -331,6 +339,7 @@ def test_a_violation_is_replayed(counterexample: Path, capsys: pytest.CaptureFix
     assert (replayed["verdict"], replayed["actions_taken"]) == ("violated", 2)
 
 
+@pytest.mark.expensive
 def test_a_violation_that_was_mended_is_not_reproduced(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -350,6 +359,7 @@ def test_a_violation_that_was_mended_is_not_reproduced(
 # --- the state graph -------------------------------------------------------------------------
 
 
+@pytest.mark.expensive
 def test_the_state_graph_is_written_as_graphml(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -362,6 +372,7 @@ def test_the_state_graph_is_written_as_graphml(
     assert "S1 times out" in {data["action"] for *_, data in graph.edges(data=True)}
 
 
+@pytest.mark.expensive
 def test_the_state_graph_is_written_as_json(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -371,6 +382,7 @@ def test_the_state_graph_is_written_as_json(
     assert (len(graph), graph.number_of_edges()) == (285, 2374)
 
 
+@pytest.mark.expensive
 @pytest.mark.filterwarnings("ignore::DeprecationWarning")  # of the parser that pydot uses
 def test_the_state_graph_is_written_as_dot(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
@@ -505,6 +517,7 @@ def test_what_is_no_report_is_not_replayed(
     assert len(outcome.err.splitlines()) == 1
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("path", "value", "complaint"),
     [

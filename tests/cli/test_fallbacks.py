@@ -41,6 +41,7 @@ def test_a_fault_after_a_departure_is_still_found(tmp_path: Path, capsys) -> Non
     assert capsys.readouterr().out.startswith("violates: TERM-MONOTONIC")
 
 
+@pytest.mark.expensive
 def test_a_single_check(capsys: pytest.CaptureFixture[str]) -> None:
     command = ["check", "--mutant", "candidate-retries-without-pre-vote", "--rules", "--json", "-"]
     command += ["--servers=2", "--only-timeout=1", "--no-heartbeats", "--engine=reference"]
@@ -74,6 +75,7 @@ def test_the_unsafe_neighbour_of_a_control_still_breaks_its_rule(bug: str, depar
     assert next(broken).rule.id == mutant.breaks
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("control", "script", "departure"),
     [

@@ -39,6 +39,7 @@ def test_every_command_is_listed_with_its_whole_summary(printed):
         assert bool(row.search(short)) == bool(entry.group)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("words", command_helps())
 def test_help_has_few_options_and_help_all_has_each(words, printed):
     command, flag = (
@@ -52,6 +53,7 @@ def test_help_has_few_options_and_help_all_has_each(words, printed):
             assert re.search(rf"^  (-\w, )?{each.opts[0]}\b", full, re.MULTILINE)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("words", command_helps())
 def test_both_examples_are_parsed(words, tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(tmp_path)

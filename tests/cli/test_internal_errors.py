@@ -58,6 +58,7 @@ def test_what_cannot_be_imported_is_no_verdict_either(
     assert "ModuleNotFoundError" in capsys.readouterr().err
 
 
+@pytest.mark.expensive
 def test_what_was_foreseen_ends_as_before(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:

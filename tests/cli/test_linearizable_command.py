@@ -29,6 +29,7 @@ REPORTS = Draft202012Validator(formats.schema("linearizable_report"))
 # --- the format ----------------------------------------------------------------------------------
 
 
+@pytest.mark.expensive
 @given(any_histories())
 @settings(max_examples=12)
 def test_what_is_written_is_read_as_it_was_and_is_what_the_schema_says(

@@ -97,6 +97,7 @@ FORMS = {
 }
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("form", FORMS)
 @pytest.mark.parametrize(("last", "code"), [(5, 0), (7, 1)])
 def test_every_form_gives_the_same_history(form, last, code, judge):
@@ -108,6 +109,7 @@ def test_every_form_gives_the_same_history(form, last, code, judge):
     assert not code or "the answer 7 to GET 1, which client 6 got at 14" in said
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("calls", "code"),
     [
@@ -517,5 +519,6 @@ def fuzz(seeds, path):
     return verdicts
 
 
+@pytest.mark.expensive
 def test_damage_is_never_an_internal_error(tmp_path):
     assert 20 < fuzz(range(300), tmp_path / "history") < 280

@@ -72,6 +72,7 @@ def _in_it(directory: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sys, "path", [*sys.path])
 
 
+@pytest.mark.expensive
 def test_a_core_without_a_rule_loses_what_was_committed(
     capsys: pytest.CaptureFixture[str],
 ) -> None:

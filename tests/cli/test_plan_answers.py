@@ -52,6 +52,7 @@ def started(monkeypatch, shared_self_tests):
     return sizes
 
 
+@pytest.mark.expensive
 def test_a_pass_names_what_the_adapter_leaves_out(answer, monkeypatch):
     monkeypatch.setattr(AdapterServer, "left_out", lambda _: ["witnesses"])
     skeleton = ROOT / "model_check/oracle/skeletons/python/adapter.py"
@@ -66,6 +67,7 @@ def test_a_pass_names_what_the_adapter_leaves_out(answer, monkeypatch):
     assert "batch" not in text
 
 
+@pytest.mark.expensive
 def test_no_search_leaves_a_fixed_size(answer, started, monkeypatch):
     monkeypatch.setattr(foreign, "self_test", self_test)
     monkeypatch.setattr("model_check.ladder.costs.STEPS", {"quick": 300})
@@ -73,6 +75,7 @@ def test_no_search_leaves_a_fixed_size(answer, started, monkeypatch):
     assert started == {3}
 
 
+@pytest.mark.expensive
 def test_the_self_test_has_the_fixed_size_too(started, monkeypatch):
     monkeypatch.setattr(foreign, "self_test", self_test)
     assert run([*QUICK.split(), "--servers=2", *map(str, TOY)]) == 0
@@ -89,6 +92,7 @@ def test_a_plan_of_one_size_keeps_its_random_runs(servers):
     assert all(rung.is_resized != (rung in whole) for rung in fixed)
 
 
+@pytest.mark.expensive
 def test_nothing_is_searched_if_no_server_sends_a_message(answer, monkeypatch, tmp_path):
     monkeypatch.setattr("model_check.oracle.self_test.checks.SelfTest.kinds", {})
     monkeypatch.setattr(foreign, "self_test", self_test)
@@ -99,6 +103,7 @@ def test_nothing_is_searched_if_no_server_sends_a_message(answer, monkeypatch, t
     assert json.loads((tmp_path / "json").read_text())["verdict"] == "inconclusive"
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(("doubt", "code", "word"), [(None, 0, "passed"), ("x", 4, "inconclusive")])
 def test_tolerated_findings_begin_with_the_word_of_the_exit_code(
     answer, monkeypatch, doubt, code, word
@@ -110,6 +115,7 @@ def test_tolerated_findings_begin_with_the_word_of_the_exit_code(
     assert details_in(text).startswith(f"{word}: ")
 
 
+@pytest.mark.expensive
 def test_ci_output_is_inconclusive_beside_tolerated_findings(monkeypatch, capsys, tmp_path):
     monkeypatch.setattr("model_check.findings.cost.Cost.fails", False)
     monkeypatch.setattr(PlanResult, "why_worse_may_be_missed", "x")
@@ -121,6 +127,7 @@ def test_ci_output_is_inconclusive_beside_tolerated_findings(monkeypatch, capsys
     assert ">inconclusive</span></h1>" in (tmp_path / "html").read_text("utf-8")
 
 
+@pytest.mark.expensive
 def test_a_failure_of_the_adapter_is_shown_beside_findings(answer, monkeypatch):
     test, failure = foreign.self_test, AdapterFailed("a field is unknown")
     monkeypatch.setattr(
@@ -129,6 +136,7 @@ def test_a_failure_of_the_adapter_is_shown_beside_findings(answer, monkeypatch):
     assert "adapter has failed, too: a field is unknown" in flat(answer(1, TWO_VOTES, *TOY))
 
 
+@pytest.mark.expensive
 def test_saved_runs_have_the_numbers_of_their_causes(answer, tmp_path):
     text = answer(1, f"{TWO_VOTES} --save-schedule", f"{tmp_path}/saved/", *TOY)
     numbers = sorted(path.name.partition("-")[0] for path in (tmp_path / "saved").iterdir())
@@ -137,6 +145,7 @@ def test_saved_runs_have_the_numbers_of_their_causes(answer, tmp_path):
     assert numbers[-1].startswith("01.")
 
 
+@pytest.mark.expensive
 def test_the_milestones_in_a_findings_run_count_as_reached(answer, monkeypatch):
     monkeypatch.setattr(
         "model_check.drive.guided.search.GuidedSearch._note_milestones", lambda *_: None
@@ -156,6 +165,7 @@ def test_the_estimate_counts_down_and_is_dropped_once_it_is_wrong(monkeypatch):
     assert str(status).endswith("slower than estimated (80 s so far)")
 
 
+@pytest.mark.expensive
 def test_an_entry_that_is_not_seen_is_not_called_fixed(answer, tmp_path):
     (known := tmp_path / "known.toml").write_text(KNOWN)
     assert "may be rare rather than fixed" in flat(answer(0, f"{QUICK} --baseline", known, *TOY))

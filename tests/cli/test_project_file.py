@@ -29,6 +29,7 @@ def parsed(*words):
     return conform_command.make_context("conform", [*words]).params
 
 
+@pytest.mark.expensive
 def test_the_commands_run_in_the_files_directory(raft_ref, monkeypatch):
     write({"adapter.py": ADAPTER, "source": VOTES_TWICE, "below/run.txt": TWO_VOTES})
     write(project_file(build="cp source myraft.py", adapter=COMMAND))
@@ -39,6 +40,7 @@ def test_the_commands_run_in_the_files_directory(raft_ref, monkeypatch):
     assert raft_ref("conform", "replay", "run.txt")[0] == 0
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     "words", [["conform", "replay", "run.txt", "--", *COMMAND.split()], ["schedule", "run.txt"]]
 )
@@ -110,6 +112,7 @@ def test_a_mistake_is_named_with_its_line(raft_ref, text, words):
     assert f"raft-ref.toml, {words}" in output
 
 
+@pytest.mark.expensive
 def test_a_known_bug_is_replayed_by_its_name(raft_ref):
     write({"adapter.py": ADAPTER, "myraft.py": VOTES_TWICE, "bugs/twice.txt": TWO_VOTES})
     write(project_file(adapter=COMMAND, known_bugs="bugs/known.toml") | {"bugs/known.toml": KNOWN})
@@ -120,6 +123,7 @@ def test_a_known_bug_is_replayed_by_its_name(raft_ref):
     assert (code, "bugs/known.toml, bug 'twice'" in output) == (2, True)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("name", libraries())
 def test_a_copied_adapter_is_complete(raft_ref, name):
     assert raft_ref("adapter", "new", "--library", name, "check")[0] == 0

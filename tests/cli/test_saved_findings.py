@@ -41,6 +41,7 @@ def replay(tmp_path, capsys):
     return finding_of
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("name", "steps", "depth"),
     [
@@ -77,6 +78,7 @@ def test_diagrams_and_pages_say_that_a_server_crashes(tmp_path, capsys):
         assert ">server</text>" not in text  # the timeline cuts other labels to their last word
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("form", ["text", "json", "no finding"])
 def test_a_saved_finding_that_no_longer_fits_may_be_fixed(
     form, replay, tmp_path, capsys, monkeypatch
@@ -92,6 +94,7 @@ def test_a_saved_finding_that_no_longer_fits_may_be_fixed(
     assert ("the bug may be fixed" in capsys.readouterr().out) == (form != "no finding")
 
 
+@pytest.mark.expensive
 @escalating()
 def test_a_directory_gets_each_finding_with_its_command(tmp_path, capsys):
     search = "conform play --workers 1 --schedules mutants --option bug=ignores-logs --json -"

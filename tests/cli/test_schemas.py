@@ -8,6 +8,7 @@ from spec import formats
 from tests.regenerate.schemas import DIRECTORY, SCHEMAS, schema_text
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("name", SCHEMAS)
 def test_the_committed_schema_is_the_generated_one(name: str) -> None:
     """If not, run ``python -m tests.regenerate schemas``."""

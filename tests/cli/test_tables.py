@@ -142,6 +142,7 @@ TABLES: dict[str, Callable[[], Table]] = {
 }
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("width", [160, 80, 40, 20])
 @pytest.mark.parametrize("name", [each for each in TABLES if each != "mutants list"])
 @each_value_once
@@ -165,6 +166,7 @@ def test_every_value_of_a_cluster_is_there(width: int, tmp_path: Path) -> None:
     assert text.count("1,234,567") == 2 * len(COLUMNS)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("width", [80, 40])
 @pytest.mark.parametrize(
     "arguments",

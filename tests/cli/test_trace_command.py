@@ -29,6 +29,7 @@ def report_on(capsys: pytest.CaptureFixture[str], *arguments: str) -> tuple[int,
     return code, report
 
 
+@pytest.mark.expensive
 def test_a_conforming_trace(capsys: pytest.CaptureFixture[str]) -> None:
     path = str(TRACES / "toy.ndjson")
     assert run(["trace", path]) == 0
@@ -45,6 +46,7 @@ def test_a_conforming_trace(capsys: pytest.CaptureFixture[str]) -> None:
     assert report["last_allowed"] == {"line": 305, "file": None}
 
 
+@pytest.mark.expensive
 def test_fields_that_are_not_logged_are_reported(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -129,6 +131,7 @@ def test_an_empty_directory(tmp_path: Path, capsys: pytest.CaptureFixture[str]) 
     assert "has no files" in capsys.readouterr().err
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("lost", [2, 300, 2_000])
 def test_a_file_that_is_cut_off(
     lost: int, tmp_path: Path, capsys: pytest.CaptureFixture[str]

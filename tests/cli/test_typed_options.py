@@ -107,6 +107,7 @@ def mistyped(command):
 COMMANDS = dict(commands())
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("words", COMMANDS)
 def test_click_passes_each_option_as_the_type_that_is_declared(words):
     assert mistyped(COMMANDS[words]) == []

@@ -97,6 +97,7 @@ def outcome(directory):
     return only
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("end", ["stopped", "killed"])
 def test_a_complete_copy_opens(fresh, end):
     names = {name for each, name in FILES if each == end}
@@ -116,6 +117,7 @@ def test_the_main_file_of_a_running_server_is_refused_alone(fresh):
     assert "was not stopped" in outcome(directory)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(("end", "name"), FILES)
 def test_a_cut_file_is_called_damaged(fresh, end, name):
     size = (fresh(end) / name).stat().st_size
@@ -125,6 +127,7 @@ def test_a_cut_file_is_called_damaged(fresh, end, name):
         assert "is damaged" in outcome(directory), length
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(("end", "name"), [*FILES, ("stopped", "raft.db-wal")])
 def test_an_older_or_foreign_file_loses_nothing(fresh, copies, end, name):
     outcomes = []
@@ -134,6 +137,7 @@ def test_an_older_or_foreign_file_loses_nothing(fresh, copies, end, name):
     assert any("is damaged" in each for each in outcomes)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(("end", "name"), FILES)
 def test_files_with_swapped_names_are_refused(fresh, end, name):
     for other in (each for at, each in FILES if at == end and each != name):
@@ -167,6 +171,7 @@ def test_a_renamed_database_is_not_overwritten(fresh):
     assert "it is missing, but raft.db.new is not" in outcome(directory)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("commit", COMMITS)
 def test_a_database_of_a_release_is_refused_if_cut_or_behind_a_snapshot(tmp_path, commit):
     leader = unpack(commit, tmp_path)["leader"]

@@ -44,6 +44,7 @@ def test_a_snapshot_is_of_its_moment_and_goes_on_as_the_store_does(seed, monkeyp
     assert restored == machine
 
 
+@pytest.mark.expensive
 def test_queries_and_commands_that_fail_change_nothing():
     chance, store = Random(0), {}  # noqa: S311
     for _ in range(1000):

@@ -81,12 +81,14 @@ def test_empty_frames_have_a_size(monkeypatch: pytest.MonkeyPatch) -> None:
     assert len(left) + dropped == 1000
 
 
+@pytest.mark.expensive
 def test_requests_and_raft_messages_do_not_displace_each_other() -> None:
     large = [request(number, MAX_QUEUED // 2) for number in range(5)]
     message = RaftFrame(replace(HEARTBEAT, entries=(Entry(3, "x" * (MAX_QUEUED - 1000)),)))
     assert queued([*large, message, VOTE, *large]) == ([message, VOTE, large[-1]], 9)
 
 
+@pytest.mark.expensive
 def test_a_frame_larger_than_the_queue_is_sent_alone() -> None:
     assert queued([request(1), request(2, 2 * MAX_QUEUED)]) == ([request(2, 2 * MAX_QUEUED)], 1)
 

@@ -97,6 +97,7 @@ def test_the_longest_entry_fits_into_a_message() -> None:
     assert MAX_ENTRY <= MAX_SIZE
 
 
+@pytest.mark.expensive
 def test_the_queue_holds_several_windows() -> None:
     assert WINDOW.max_size is not None
     size = WINDOW.max_size // WINDOW.max_entries
@@ -173,6 +174,7 @@ def test_merged_messages_stay_within_the_limits() -> None:
     ]
 
 
+@pytest.mark.expensive
 @given(some.lists(some.tuples(some.integers(0, 6), some.integers(0, 4)), max_size=8))
 def test_merging_neither_drops_nor_adds_entries(places: list[tuple[int, int]]) -> None:
     messages = [append(prev, *entries(prev + 1, count)) for prev, count in places]

@@ -165,6 +165,7 @@ def test_announced_lengths_take_no_memory(announced: bytes) -> None:
     assert peak < 100_000
 
 
+@pytest.mark.expensive
 def test_the_memory_of_an_unfinished_command_is_not_underestimated() -> None:
     """Many short words take much more memory than their bytes."""
     parser = CommandParser(ClientLimits())
@@ -248,6 +249,7 @@ def test_an_empty_array_is_ignored() -> None:
     ]
 
 
+@pytest.mark.expensive
 @given(some.lists(some.lists(some.binary(max_size=20), min_size=1, max_size=4)), some.randoms())
 @settings(max_examples=settings().max_examples // sized(3, full=1))
 def test_any_division_of_the_input_gives_the_same_commands(

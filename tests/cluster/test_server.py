@@ -235,6 +235,7 @@ def test_new_entries_wait_at_most_until_the_next_heartbeat() -> None:
 logs = some.lists(some.integers(1, 3), max_size=6).map(sorted)
 
 
+@pytest.mark.expensive
 @given(logs, logs, some.integers(0, 3), some.none() | some.integers(1, 3))
 def test_a_change_leads_from_one_state_to_the_other(
     one: list[int], other: list[int], term: int, vote: int | None
@@ -285,6 +286,7 @@ def test_the_number_of_incarnations_is_limited(
     assert server.open_requests == 3
 
 
+@pytest.mark.expensive
 @given(logs, logs, some.integers(0, 6))
 def test_a_change_moves_the_base_of_the_log(one: list[int], other: list[int], base: int) -> None:
     before, after = (

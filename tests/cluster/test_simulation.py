@@ -53,16 +53,19 @@ def without_bug(seed: int, scale: SimulationScale, *, judges_traces: bool) -> li
     return list(problems(correct_run(seed, scale), judges_traces=judges_traces))
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("seed", range(sized(1, full=2)))
 def test_all_checks_hold_despite_faults(seed: int) -> None:
     assert without_bug(seed, SimulationScale(), judges_traces=True) == []
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("servers", [1, 2, 5])
 def test_clusters_of_other_sizes(servers: int) -> None:
     assert list(problems(simulate(1, SimulationScale(servers=servers, seconds=1)))) == []
 
 
+@pytest.mark.expensive
 def test_many_runs_hold_and_have_every_kind_of_fault() -> None:
     outcomes = [correct_run(seed, SimulationScale()) for seed in (*range(7), 9)]
     assert [problem for each in outcomes for problem in problems(each, judges_traces=False)] == []
@@ -78,6 +81,7 @@ def test_many_runs_hold_and_have_every_kind_of_fault() -> None:
     assert certainties.count("failed") > 0
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("seed", [0, 4])
 def test_all_checks_hold_with_snapshots_and_an_operator(seed: int) -> None:
     outcome = simulate(seed, replace(EVERYTHING, seconds=2, traces=seed != 4))
@@ -93,6 +97,7 @@ def test_all_checks_hold_during_a_rolling_upgrade() -> None:
     assert outcome.metrics.snapshots > 0
 
 
+@pytest.mark.expensive
 def test_the_config_for_settled_members_changes_no_step(monkeypatch: pytest.MonkeyPatch) -> None:
     chosen, compared = SettledMembers.config_for, []
 
@@ -108,6 +113,7 @@ def test_the_config_for_settled_members_changes_no_step(monkeypatch: pytest.Monk
     assert all(compared)
 
 
+@pytest.mark.expensive
 def test_the_same_seed_gives_the_same_run() -> None:
     once, again, other = (simulate(seed, replace(EVERYTHING, seconds=1)) for seed in (3, 3, 4))
     assert (once.traces, once.history) == (again.traces, again.history)
@@ -162,6 +168,7 @@ class EncodesFrames(Driver):
         )
 
 
+@pytest.mark.expensive
 def test_encoding_frames_changes_nothing() -> None:
     scale = replace(EVERYTHING, seconds=1)
     plain, encoded = simulate(2, scale), simulate(2, scale, new_driver=EncodesFrames)
@@ -169,6 +176,7 @@ def test_encoding_frames_changes_nothing() -> None:
     assert is_same, encoded.errors  # pytest would take minutes to show a difference
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("bug", BUGS.values(), ids=BUGS)
 def test_each_bug_is_found(bug: Bug) -> None:
     seed = next(seed for seed in range(bug.since, bug.since + 30) if is_found(bug, seed))
@@ -185,6 +193,7 @@ def is_found(bug: Bug, seed: int) -> bool:
 # --- the command -----------------------------------------------------------------------------
 
 
+@pytest.mark.expensive
 def test_an_interrupt_leaves_a_report(tmp_path: Path) -> None:
     path = tmp_path / "report.json"
     scale = ["--runs", "40", "--seconds", "20000", "--jobs", "2"]
@@ -220,6 +229,7 @@ def test_events_that_never_happened_are_reported(capsys: pytest.CaptureFixture[s
     assert "never happened: crashes" in out
 
 
+@pytest.mark.expensive
 def test_a_violation_is_saved_and_can_be_repeated(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -253,6 +263,7 @@ class Fails(Server):
         return super().handle(now, inputs)
 
 
+@pytest.mark.expensive
 def test_an_error_of_a_server_is_reported() -> None:
     outcome = next(
         outcome for seed in range(9) if (outcome := simulate(seed, SimulationScale(), Fails)).errors

@@ -45,6 +45,7 @@ def written(image, files):
     return jobs.run_job(jobs.WriteSnapshot(7, image), files).result
 
 
+@pytest.mark.expensive
 @given(COMMANDS, COMMANDS, COMMANDS)
 def test_a_snapshot_is_the_state_at_its_start_whatever_is_applied_meanwhile(before, during, after):
     plain, frozen, restored = (StateMachine(max_sessions=2) for _ in range(3))
@@ -92,6 +93,7 @@ ENTRIES = some.lists(
 )
 
 
+@pytest.mark.expensive
 @given(some.lists(some.tuples(ENTRIES, some.integers(0, 3), some.integers(0, 2)), max_size=5))
 def test_an_indexed_log_answers_as_a_log(changes):
     log = Log(snapshot_members=Members.all_voting([9]))
@@ -164,6 +166,7 @@ def test_a_session_outlives_the_transfer_of_a_snapshot_and_a_restart():
     assert host.counts["installs"] == 1
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("fault", ["restart", "partition"])
 def test_a_transfer_is_resumed(fault):
     stage = Stage()
@@ -182,6 +185,7 @@ def test_a_transfer_is_resumed(fault):
     assert stage.leader.server.state.current_term == term
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("damage", ["changed", "deleted"])
 def test_a_leader_replaces_its_damaged_snapshot(damage):
     stage = Stage()

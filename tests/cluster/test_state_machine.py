@@ -28,6 +28,7 @@ def apply(machine: StateMachine, *words: bytes) -> Reply:
     return reply
 
 
+@pytest.mark.expensive
 @given(some.lists(some.binary()).map(tuple))
 def test_every_command_has_a_text(words: Words) -> None:
     assert as_words(as_text(words)) == words
@@ -158,6 +159,7 @@ def test_sessions_opened_by_one_entry_differ() -> None:
 # --- groups ----------------------------------------------------------------------------------
 
 
+@pytest.mark.expensive
 @given(some.lists(some.integers(0, MAX_TEXT)))
 def test_groups_keep_the_order_and_fit_into_entries(sizes: list[int]) -> None:
     groups = list(grouped(sizes, lambda size: "x" * size))

@@ -99,6 +99,7 @@ def test_the_last_note_is_kept(path: Path) -> None:
 entries = some.lists(some.builds(Entry, some.integers(1, 2**53 - 1), some.text())).map(tuple)
 
 
+@pytest.mark.expensive
 @settings(
     suppress_health_check=[HealthCheck.function_scoped_fixture, HealthCheck.too_slow],
     max_examples=5,
@@ -117,6 +118,7 @@ def test_changes_of_a_killed_server_are_restored(home: Path) -> None:
     assert reopened(home) == kept
 
 
+@pytest.mark.expensive
 def test_an_interrupted_write_is_atomic(home: Path) -> None:
     killed(home, *CHANGES[:3])
     log = home.with_name("raft.db-wal")
@@ -189,6 +191,7 @@ def flip(path: Path, place: int) -> None:
     path.write_bytes(content)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("part", range(sized(1, full=3)))
 def test_a_flipped_bit_is_detected_or_harmless(path: Path, tmp_path: Path, part: int) -> None:
     kept = save(path, *CHANGES, Change(4, 1, 3, tuple(Entry(4, f"{n}" * 50) for n in range(99))))
@@ -233,6 +236,7 @@ def test_a_damaged_header_of_the_write_ahead_log_is_detected(home: Path) -> None
         reopened(home)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     "statement",
     [
@@ -293,6 +297,7 @@ def test_a_database_of_a_newer_format_is_refused(path: Path) -> None:
         reopened(path)
 
 
+@pytest.mark.expensive
 def test_a_database_in_use_is_refused(path: Path) -> None:
     storage = SqliteStorage(path, OWN)
     program = (

@@ -49,6 +49,7 @@ def opened(path: Path, persistent: PersistentState = NOTHING, note: bytes = b"")
     return TraceFile(path, CONFIG, persistent, note)
 
 
+@pytest.mark.expensive
 def test_every_line_matches_the_schema(path: Path, steps: tuple[ServerStep, ...]) -> None:
     trace = opened(path)
     trace.write(steps)
@@ -68,6 +69,7 @@ def crash_lengths(whole: bytes, before: int) -> Iterator[int]:
     return iter(range(before, len(whole) + 1, 7))
 
 
+@pytest.mark.expensive
 def test_a_truncated_trace_is_repaired_from_the_note(
     path: Path, steps: tuple[ServerStep, ...]
 ) -> None:
@@ -143,6 +145,7 @@ def test_an_unusable_path_is_a_one_line_error(tmp_path: Path) -> None:
         opened(tmp_path / "nowhere" / "trace.ndjson")
 
 
+@pytest.mark.expensive
 def test_a_trace_from_before_the_upgrade_is_judged_with_those_of_servers_that_join(
     tmp_path: Path,
 ) -> None:

@@ -335,6 +335,7 @@ def test_only_reachable_terms_are_accepted() -> None:
         decoded(content(frame), current_term=6)
 
 
+@pytest.mark.expensive
 def test_no_frame_stops_a_server() -> None:
     counts = send_frames(frames := sized(1500, full=5000), seed=1)
     assert counts.accepted > frames // 5

@@ -54,6 +54,7 @@ def old(tmp_path):
     return Old(tmp_path)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("commit", COMMITS)
 def test_each_database_has_the_same_state_replies_and_store(tmp_path, commit):
     for name, content in unpack(commit, tmp_path)["databases"].items():
@@ -110,6 +111,7 @@ def without_serial(lines):
     return tuple(re.sub(r"""(^INSERT INTO "state".*')[,\d]+""", r"\1", each) for each in lines)
 
 
+@pytest.mark.expensive
 def test_a_kill_before_any_statement_or_within_the_commit_loses_nothing(old, monkeypatch):
     before, copies = dump(old.path), []
     with monkeypatch.context() as patch:
@@ -130,6 +132,7 @@ def test_a_kill_before_any_statement_or_within_the_commit_loses_nothing(old, mon
         assert content_of(path, old.identity) == old.content
 
 
+@pytest.mark.expensive
 def test_a_failure_of_any_statement_loses_nothing(old, monkeypatch):
     before, failed = dump(old.path), []
     for failing in count():
@@ -154,6 +157,7 @@ def test_a_failure_of_any_statement_loses_nothing(old, monkeypatch):
 # --- refusals ------------------------------------------------------------------------------------
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     "statement",
     [

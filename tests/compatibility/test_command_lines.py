@@ -76,6 +76,7 @@ def assert_becomes(old, present, capsys):
         assert named.removesuffix(" -- ...") == present.partition(" -- ")[0]
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(("old", "present"), [*documented()])
 def test_a_documented_command_line(old, present, capsys):
     if "--help" in old:
@@ -84,6 +85,7 @@ def test_a_documented_command_line(old, present, capsys):
         assert_becomes(old, present, capsys)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("old", "present"),
     [
@@ -177,6 +179,7 @@ def test_a_misused_old_form_is_refused(line, complaint, capsys):
     assert complaint in capsys.readouterr().err.splitlines()[-1]
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("words", OLD_FORMS)
 def test_no_old_option_is_shown_suggested_or_completed(words, capsys):
     first, _, second = words.partition(" ")

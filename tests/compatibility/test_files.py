@@ -12,6 +12,7 @@ from tests.compatibility.record_files import RELEASES
 from tests.compatibility.stored_files import COMMITS, OPENINGS, enter_copy
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("opening", [each for each in OPENINGS if each.is_quick], ids=str)
 def test_a_file_opens_with_the_same_result(opening, tmp_path, monkeypatch):
     enter_copy(opening.release, tmp_path, monkeypatch, opening.command)

@@ -152,6 +152,7 @@ def test_a_package_is_copied_and_pickled_by_its_name():
     assert copy.deepcopy(spec) is spec
 
 
+@pytest.mark.expensive
 def test_every_row_leads_to_what_it_lists():
     for old in moves.MOVED:
         assert moves.present_modules(old) or moves.exists(old), old

@@ -22,6 +22,7 @@ def _outside_a_clone(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("line", DOCUMENTED)
 def test_a_documented_command_line_finds_its_schedule(line, monkeypatch, capsys):
     monkeypatch.chdir(ROOT)
@@ -68,6 +69,7 @@ def test_files_of_the_user_keep_their_meaning(file, played, tmp_path, capsys):
     assert_becomes(line.format(OLD), line.format(played), capsys)
 
 
+@pytest.mark.expensive
 def test_a_schedule_of_the_manual_is_played_from_the_named_clone(capsys):
     assert run(["schedule", str(ROOT / "tests/schedules/outdated-candidate.txt")]) == 0
     assert capsys.readouterr().out.startswith("played")

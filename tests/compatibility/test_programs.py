@@ -15,11 +15,13 @@ def test_each_release_has_programs():
         assert {path.parents[1].name for path in paths} == recorded().keys()
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("path", sorted({*SNIPPETS} - {*WITH_SOCKETS}), ids=name_of)
 def test_the_snippets_of_the_docs_run(path):
     programs.run_snippets(path)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("path", sorted({*GENERATED} - {*WITH_ADAPTER}), ids=name_of)
 def test_a_generated_test_still_finds_its_violation(path):
     (test,) = programs.tests_in(path)

@@ -4,6 +4,8 @@ import ast
 import re
 from importlib import import_module
 
+import pytest
+
 from tests.compatibility import surface
 from tests.compatibility.surface import API, PUBLIC, places
 from tests.support.markdown import DOCS
@@ -35,6 +37,7 @@ def test_examples_and_skeletons_import_only_listed_names():
     assert imported - places(PUBLIC) == set()
 
 
+@pytest.mark.expensive
 def test_an_internal_module_is_promised_only_if_a_release_has_recorded_it():
     line = "module model_check.cli.sinks"
     assert line not in surface.module_lines()

@@ -33,6 +33,7 @@ def released(commit):
     return from_text((RELEASES / commit / "report_fields.txt").read_text())
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("commit", COMMITS)
 def test_no_field_or_value_has_gone(commit):
     assert released(commit) - present() == (RENAMED_IN_2B9D725 if commit == "d06e224" else set())
@@ -57,6 +58,7 @@ def test_rules_says_proved_needless():
     assert found == {"TERM-ADOPT": True, "VOTE-ONCE": False}
 
 
+@pytest.mark.expensive
 def test_a_simulation_says_weather():
     line = "cluster simulate --runs 1 --nodes 1 --seconds 0.1"
     assert valid_report("simulation_report", line)["scale"]["weather"]["loss"] == 0.01

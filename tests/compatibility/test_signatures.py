@@ -207,6 +207,7 @@ def test_a_simulation_has_its_old_fields():
         assert (outcome.recorded, outcome.given_up) == (outcome.recordings, {})
 
 
+@pytest.mark.expensive
 @settings(max_examples=25)
 @given(st.data())
 def test_the_strategies_keep_within_their_limits(data):

@@ -64,6 +64,7 @@ def gone(release):
     return {for_any_command(each) for each in lines if not each.startswith("version ")} - present()
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("release", recorded())
 def test_no_line_of_a_release_is_gone(release):
     assert sorted(gone(release)) == sorted(NOT_KEPT if release == "d06e224" else ())

@@ -46,6 +46,7 @@ def test_a_mutant_is_written_as_a_function_with_its_imports(tmp_path):
     assert Suspect(f"{path}:{name}").substitution.original is CORE_FUNCTIONS["members_as_of"]
 
 
+@pytest.mark.expensive
 def test_the_search_tells_harm_from_its_absence(tmp_path):
     slips = [
         Slip("is_up_to_date", "return (", "return True and ("),
@@ -62,6 +63,7 @@ def test_the_search_tells_harm_from_its_absence(tmp_path):
     assert (failing.raises, unvoted.raises) == (True, False)
 
 
+@pytest.mark.expensive
 def test_known_runs_show_the_harm_that_is_too_deep_for_random_ones(tmp_path):
     slip = Slip("handle_append_entries_reply", "or reply.term != state.current_term", "")
     suspect = Suspect(slip.written(tmp_path))

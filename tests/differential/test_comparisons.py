@@ -41,6 +41,7 @@ def assert_agrees(comparison: Comparison[Case], cases: int) -> None:
     assert rounds.findings.tallies[comparison.name].nontrivial > 0
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("comparison", "cases"),
     [(explorers.COMPARISON, 6), (guards.COMPARISON, 20), (traces.COMPARISON, 5)],
@@ -69,6 +70,7 @@ def weaken_a_guard(monkeypatch: pytest.MonkeyPatch) -> None:
     )
 
 
+@pytest.mark.expensive
 def test_an_explorer_that_miscounts_with_several_workers_is_found(monkeypatch) -> None:
     miscount_with_several_workers(monkeypatch)
     case = explorers.ExplorerCase(Setup(bounds=Bounds(servers=2, max_log=0)), 1, None, False, False)

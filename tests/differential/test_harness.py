@@ -64,6 +64,7 @@ def test_the_seed_and_the_number_of_a_round_determine_its_cases() -> None:
     assert cases_of(1, 1) != cases_of(1, 0) != cases_of(2, 0)
 
 
+@pytest.mark.expensive
 def test_imported_modules_do_not_change_the_cases(monkeypatch: pytest.MonkeyPatch) -> None:
     before = [cases_of(seed, 0) for seed in range(5)]
     monkeypatch.setattr(providers, "_get_local_constants", lambda: Constants(integers={777}))
@@ -77,6 +78,7 @@ def test_each_run_prints_a_new_seed_first(run: Run) -> None:
     assert "guards: 20 cases, 20 non-trivial, 20 numbers" in results[0].output
 
 
+@pytest.mark.expensive
 def test_a_disagreement_is_shrunk_and_its_command_reproduces_it(run: Run) -> None:
     found = run(differs_from_100, "--seed", "1")
     assert found.exit_code == 1

@@ -38,6 +38,7 @@ def addresses(draw: st.DrawFn) -> RunAddress:
     )
 
 
+@pytest.mark.expensive
 @given(addresses())
 @settings(max_examples=settings().max_examples // sized(3, full=1))
 def test_an_address_is_read_as_it_was_written(address: RunAddress) -> None:

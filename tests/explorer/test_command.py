@@ -62,6 +62,7 @@ def copied(html: str) -> str:
     return unescape(html.partition("readonly>")[2].partition("</textarea>")[0])
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("option", ["--json", "--save-schedule"])
 def test_a_counterexample_of_check(opened: Opened, tmp_path: Path, option: str) -> None:
     file, mutant = str(tmp_path / "run"), "--mutant=vote-forgets-voted-for"
@@ -83,6 +84,7 @@ def test_a_departure_of_an_adapter_is_taken_up(opened: Opened, tmp_path: Path) -
     assert "breaks PREVOTE-QUORUM" in opened(f"--replay={file}", "--profile=strict", "--", *COMMAND)
 
 
+@pytest.mark.expensive
 def test_a_finding_of_conform(opened: Opened, tmp_path: Path) -> None:
     file = str(tmp_path / "run.txt")
     options = "--schedules=mutants", "--option=bug=votes-twice", f"--save-schedule={file}"
@@ -106,6 +108,7 @@ def test_a_schedule_with_commands_of_its_own(opened: Opened, tmp_path: Path) -> 
     assert "Entry 1 of term 1, committed, applied: v2" in opened(f"--replay={tmp_path}/run")
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("name", "verdict"), [("toy", "conforms"), ("etcd", "conforms"), ("raftos", "violates")]
 )
@@ -134,6 +137,7 @@ def test_a_wire_opens_at_its_finding(opened: Opened, tmp_path: Path) -> None:
     assert re.search(r"<title>S1 → S2 RequestVote \([^<]*LastLogIndex=0", there)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("name", ["lost-acknowledgement", "lost-vote", "commit-by-half"])
 def test_a_copied_test_fails_only_for_a_violation(name: str, tmp_path: Path) -> None:
     query, is_bug = f"{PAGES.opened(name)}&at=&copy=", name == "commit-by-half"
@@ -171,6 +175,7 @@ def test_a_port_that_is_taken() -> None:
         assert run(["explore", "--no-browser", f"--port={taken.getsockname()[1]}"]) == 2
 
 
+@pytest.mark.expensive
 def test_nothing_is_served_without_the_secret(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -21,6 +21,7 @@ def timeline_of(query: str) -> TimelineDrawing:
     return PAGES.page(parse_address(query)).timeline()
 
 
+@pytest.mark.expensive
 @given(st.lists(st.tuples(st.integers(0, 30), st.integers(0, 30)), min_size=1, max_size=5))
 def test_each_entry_stands_under_its_index_and_each_log_shows_its_end(
     sizes: list[tuple[int, int]],
@@ -88,6 +89,7 @@ def test_messages_without_an_effect_are_folded(
     assert counts == (shown, without_effect, blocked)
 
 
+@pytest.mark.expensive
 def test_an_exercise_folds_nothing() -> None:
     page = PAGES.page(PAGES.opened("figure-7"))
     assert not any(column.inbox.without_effect for column in page.columns())

@@ -23,6 +23,7 @@ def choices(query: str) -> Iterator[Choice]:
         yield from events_at(position, server)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("query", "rule"),
     [

@@ -32,6 +32,7 @@ def alarms(page: RunPage) -> list[str]:
     return [alarm.name for each in page.positions for alarm in each.alarms]
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     "name",
     [each.id for each in one_for_each(MUTANTS.values(), lambda it: it.breaks) if each.expected],
@@ -44,6 +45,7 @@ def test_the_run_of_a_mutant_accuses_it_and_not_the_core_beside_it(name: str) ->
     assert not page.core.position.violated
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("rule", ["MEMBERS-OWN-TERM", "CAMPAIGN-APPLIED"])
 def test_servers_without_a_rule_of_membership_open_at_their_violation(rule: str) -> None:
     assert alarms(PAGES.page(PAGES.opened(rule)))[0] == rule
@@ -84,6 +86,7 @@ def test_each_finding_is_recorded() -> None:
     assert {*RECORDED_FINDINGS} <= finding_files().keys(), "record it: see CONTRIBUTING.md"
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("name", sampled(RECORDED_FINDINGS, 5))
 def test_each_finding_opens_at_what_its_page_names(name: str) -> None:
     last, text = PAGES.page(PAGES.opened(name)).here.alarms, page_of(name)
@@ -101,6 +104,7 @@ def test_only_the_scenario_of_a_mutant_violates_something(name: str) -> None:
         assert bool(alarms(PAGES.page(replace(address, run=run)))) == bool(address.cluster.mutant)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("name", "label", "leaders", "terms", "committed"),
     [
@@ -160,6 +164,7 @@ def test_the_figures_have_the_logs_of_the_paper(
     assert [[entry.term for entry in each.log.entries] for each in servers] == logs
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     "cluster",
     ["servers=1", "window=2", "network=once", "network=fifo&loss=off", "network=fifo&disk=async"],
@@ -208,6 +213,7 @@ def test_the_fates_of_a_message(moves: str, is_in_flight: bool) -> None:
     assert [each.number for each in flying] == [4] * is_in_flight
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("query", "goal"),
     [
@@ -231,6 +237,7 @@ def test_both_explorers_find_an_equally_near_moment(
         assert goal in end.reached or end.violated
 
 
+@pytest.mark.expensive
 def test_a_search_says_whether_it_was_complete(monkeypatch: pytest.MonkeyPatch) -> None:
     assert nearest(position_of("servers=1"), "violation", "reference").note.startswith("No run")
     monkeypatch.setattr(search, "MOST_SECONDS", 1e-6)

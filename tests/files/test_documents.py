@@ -63,6 +63,7 @@ READERS = {
 }
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("kind", READERS)
 def test_every_encoding_gives_the_clean_result(kind, tmp_path):
     path, found = tmp_path / "file", {}
@@ -72,6 +73,7 @@ def test_every_encoding_gives_the_clean_result(kind, tmp_path):
     assert [name for name in found if found[name] != found["clean"]] == []
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("kind", KINDS)
 def test_a_damaged_file_gets_a_verdict_or_a_message(kind, tmp_path):
     """The slow part `files` does this with thousands of seeds."""
@@ -169,6 +171,7 @@ def test_the_bounds_of_a_suite_are_not_explored_if_its_cases_contradict_them(tmp
     assert problem.what == "bounds: max_term is 1000000000, but no case goes beyond 1"
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("rendering", ["table", "mermaid"])
 def test_a_command_stays_text(rendering, tmp_path: Path, monkeypatch):
     monkeypatch.setattr(Adapter, "start", in_process.start)

@@ -55,6 +55,7 @@ def records_in(data, skipped=None):
 TEXTS = st.text("a é€\u010a\u0a0d\u2028😀")
 
 
+@pytest.mark.expensive
 @given(
     st.lists(TEXTS, min_size=1, max_size=2),
     st.sampled_from(sorted(ENCODINGS)),
@@ -117,6 +118,7 @@ VALUES = st.recursive(
 )
 
 
+@pytest.mark.expensive
 @given(st.lists(VALUES, min_size=1, max_size=3))
 @settings(max_examples=15)
 def test_every_logger_gives_the_same_records(values):
@@ -125,6 +127,7 @@ def test_every_logger_gives_the_same_records(values):
         assert records_in(text_of(logger(lines)).encode()) == values, name
 
 
+@pytest.mark.expensive
 @given(VALUES, st.integers(MAX_NESTING - 5, MAX_NESTING + 1))
 def test_nesting_is_counted_outside_strings(value, levels):
     def depth(each):

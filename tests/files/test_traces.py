@@ -60,6 +60,7 @@ def result(judged):
     return found, report["violation"] and report["violation"]["explanation"]
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("form", SAMPLES)
 def test_every_encoding_gives_the_clean_result(judge, form):
     clean = result(judge(SAMPLES[form], "--format", form))
@@ -68,6 +69,7 @@ def test_every_encoding_gives_the_clean_result(judge, form):
         assert result(judge(encode(text_of(SAMPLES[form])), "--format", form)) == clean, name
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("form", SAMPLES)
 def test_every_logger_gives_the_clean_result(judge, form):
     clean = result(judge(SAMPLES[form], "--format", form))
@@ -104,6 +106,7 @@ def test_an_end_in_another_form_is_not_skipped(judge, first, rest, cause):
     assert (report["verdict"], cause in text) == ("malformed", True)
 
 
+@pytest.mark.expensive
 def test_a_trace_may_be_as_wide_and_as_deep_as_in_the_releases(judge):
     head = {"format": "raft-ref", "version": 1, "servers": list(range(1, 2001))}
     message = {"from": 1, "to": 2, "kind": "Gossip", "fields": {"a": "deep"}}
@@ -137,6 +140,7 @@ SPELLINGS = [
 ]
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(("clean", "spelt"), SPELLINGS, ids=range(len(SPELLINGS)))
 def test_usual_spellings_give_the_clean_result(judge, clean, spelt):
     lines = [re.sub(clean, spelt, line) for line in CORRECT]
@@ -184,6 +188,7 @@ def granting_twice(kind, **fields):
     return [SPARSE, START, ASKS, sends(kind, 2, **fields), again, sends(kind, 3, **fields)]
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("kind", "fields", "verdict"),
     [
@@ -266,6 +271,7 @@ def test_numbered_files_that_each_begin_a_trace_are_those_of_servers(judge):
     assert [each["name"] for each in report["read"]["files"]] == [*files]
 
 
+@pytest.mark.expensive
 def test_a_stale_read_is_found_across_the_files_of_a_log_and_within_a_line(judge):
     head = {"format": "raft-ref", "version": 1, "servers": [1, 2], "chronological": True}
     before = [head, START, START | {"server": 2}, showing(BEAT, commit_index=1)]

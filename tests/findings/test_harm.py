@@ -152,6 +152,7 @@ def test_a_read_that_hangs_does_not_stop_the_cluster():
     assert harm.lesser_harm(replace(stall, key="no-leader"), ()) is None
 
 
+@pytest.mark.expensive
 def test_shortening_keeps_the_command_that_a_read_misses():
     steps = (2, ElectionTimeout(), ALL[1:]), (2, COMMAND_1, ALL[1:])
     run = led(["noop", "read_index"], *steps, mutant="read-without-round")
@@ -161,6 +162,7 @@ def test_shortening_keeps_the_command_that_a_read_misses():
     assert shown(READS, *short.steps) is None
 
 
+@pytest.mark.expensive
 def test_the_search_for_consequences_goes_on_from_a_low_index_to_stale_data():
     subject, rung = CoreSubject(mutant="read-without-round"), RUNGS["core"][0]
     run = led(["noop", "read_index"], (2, ElectionTimeout(), ALL[1:]), mutant=subject.mutant)

@@ -48,6 +48,7 @@ def test_no_released_key_is_renamed(kind):
     assert {part for key in keys for part in key.split("/") if part} - present == set()
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("kind", released_keys())
 def test_no_released_text_is_taken_for_another(kind):
     violates = "Totality" if kind == "failures" else "any rule"

@@ -9,6 +9,8 @@ import re
 from collections import Counter
 from pathlib import Path
 
+import pytest
+
 from tests.findings.test_keys import sources
 from tests.support.paths import ROOT
 
@@ -50,6 +52,7 @@ def values_of_steps():
     return (f"step: {value}" for value in strings_in(classifiers) if value)
 
 
+@pytest.mark.expensive
 def test_the_pinned_keys_are_those_of_the_source():
     pinned = Counter(PINNED.read_text("utf-8").splitlines())
     present = Counter([*keys_of_findings(), *values_of_steps()])

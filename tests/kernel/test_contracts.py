@@ -74,6 +74,7 @@ def test_duplicate_events_count_once() -> None:
     assert summary(found) == summary(compiled(counters(Counters())))
 
 
+@pytest.mark.expensive
 def test_equal_outcomes_are_separate_transitions() -> None:
     plain = both_agree(counters(Counters()))
     found = both_agree(counters(Nondeterministic()))
@@ -98,6 +99,7 @@ class ResetByPing(Counters):
         return isinstance(event, Ping)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("nodes", [2, 3])
 def test_a_delivery_can_be_a_restart(nodes: int) -> None:
     network = cast("Network[Ping, tuple[Ping, ...]]", Fifo(capacity=2))
@@ -117,6 +119,7 @@ class Broadcasters(Counters):
             yield "tick"
 
 
+@pytest.mark.expensive
 def test_every_link_can_have_a_loss() -> None:
     network = cast("Network[Ping, tuple[Ping, ...]]", Fifo(capacity=1))
     both_agree(counters(Broadcasters(count=9), network=network))
@@ -244,6 +247,7 @@ class Clock(Counters):
             yield from super().events(node, state)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(("since", "in_events"), [(0, False), (2, False), (2, True)])
 @pytest.mark.parametrize("properties", [(), (NeverCountsDown(),)], ids=named)
 def test_an_impure_step_is_refused(
@@ -255,6 +259,7 @@ def test_an_impure_step_is_refused(
     )
 
 
+@pytest.mark.expensive
 @given(random_systems(of=ImpureNodes))
 @settings(max_examples=12)
 def test_impurity_is_detected_or_harmless(random_system: RandomSystem) -> None:
@@ -437,6 +442,7 @@ class Sealing(Counters):
         return replace(outcome, messages=tuple(sealed))
 
 
+@pytest.mark.expensive
 def test_messages_with_the_same_repr() -> None:
     with pytest.raises(ContractError, match=r"two different messages have the same repr, Sealed"):
         explore(counters(Sealing(limit=3)))

@@ -47,6 +47,7 @@ def refused_or_explored_without(node: Counters, complaint: str, *properties: Pro
     assert found.renamings == 1
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("renamings", "complaint"),
     [
@@ -100,6 +101,7 @@ def _counts_on(value: object, renaming: Renaming) -> object:
     return value + renaming.nodes[0] - 1 if isinstance(value, int) else value
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("renamed", "complaint"),
     [
@@ -136,6 +138,7 @@ class OnlyOneDoes(Pair):
         return () if node == 1 and event == "tick" else super().outcomes(node, state, event)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("node", "complaint"),
     [
@@ -184,6 +187,7 @@ class PartialPair(NondeterministicPair):
         return first, one, one if node == 2 else other
 
 
+@pytest.mark.expensive
 def test_outcomes_may_differ_only_in_a_fact() -> None:
     found = compiled(counters(NondeterministicPair(limit=1), Labels()), symmetry=True)
     assert found.orbits < found.states

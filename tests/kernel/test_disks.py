@@ -33,6 +33,7 @@ def figures(setup: Setup, engine: EngineName, *, symmetry: bool = True) -> tuple
     return found.states, found.transitions, found.depth
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("network", NETWORK_NAMES)
 def test_both_engines_find_the_same_with_and_without_symmetry(network: NetworkName) -> None:
     assert_engines_agree(Setup(bounds=replace(ELECTIONS, servers=2), network=network))
@@ -44,6 +45,7 @@ def assert_engines_agree(setup: Setup) -> None:
     assert figures(setup, "compiled", symmetry=False) == expected
 
 
+@pytest.mark.expensive
 def test_both_engines_find_the_same_with_several_writes() -> None:
     bounds = Bounds(
         disk="async", servers=2, max_term=2, max_log=0, restarts=True, only_timeout=(1,)
@@ -53,6 +55,7 @@ def test_both_engines_find_the_same_with_several_writes() -> None:
     assert figures(more, "reference") == figures(more, "compiled") > one
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("rules", [False, True])
 def test_a_renamed_step_is_a_step_also_while_messages_wait_for_a_write(*, rules: bool) -> None:
     """Symmetry reduction relies on it. Waiting messages are sorted, and renaming must keep that."""
@@ -120,6 +123,7 @@ def _at_once(
 _SUBMIT = raft_ref.disk.submit
 
 
+@pytest.mark.expensive
 def test_a_counterexample_is_shown_with_its_disks_and_replayed(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -149,6 +153,7 @@ def _term_first(
     return _SUBMIT(disk, persistent, messages)
 
 
+@pytest.mark.expensive
 def test_a_crash_between_term_and_vote_breaks_no_rule_if_no_vote_has_left(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
@@ -171,6 +176,7 @@ def _sends_a_copy(disk, persistent, messages):
     return _SUBMIT(disk, persistent, messages)[0], messages
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(("driver", "code"), [(_drops_acknowledgements, 0), (_sends_a_copy, 1)])
 def test_the_rules_see_the_messages_that_really_leave(monkeypatch, capsys, driver, code):
     monkeypatch.setattr(raft_ref.disk, "submit", driver)
@@ -179,6 +185,7 @@ def test_the_rules_see_the_messages_that_really_leave(monkeypatch, capsys, drive
     assert ("VOTE-REQUEST-DURABLE" in capsys.readouterr().out) == bool(code)
 
 
+@pytest.mark.expensive
 def test_a_leader_that_writes_in_parallel_breaks_no_rule() -> None:
     """It sends entries, and commits them by the acknowledgements of others, before its own write is
     completed."""

@@ -43,6 +43,7 @@ SYSTEMS = {
 }
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("name", "workers"), [("counters", 3), ("violated", 2), ("symmetric", None)]
 )
@@ -62,6 +63,7 @@ def test_actors_find_what_threads_find(name, workers, ray):
         assert_replays(system, found)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("spare", [-1, 0])
 def test_actors_together_keep_the_budget_of_states(spare, ray):
     system = SYSTEMS["counters"]()
@@ -75,6 +77,7 @@ def test_actors_keep_the_budget_of_memory(ray):
     assert (found.verdict, found.stopped_by[-6:]) == ("inconclusive", "memory")
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("lost_calls", "is_saved", "returns", "is_complete"),
     [

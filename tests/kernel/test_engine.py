@@ -67,11 +67,13 @@ def assert_agree(setup: Setup, ways: Iterable[tuple[int, bool | None]]) -> str:
 WAYS = (1, False), (2, None)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("setup", SAMPLE, ids=describe)
 def test_both_explorers_agree(setup: Setup) -> None:
     assert assert_agree(setup, WAYS) == "holds"
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("break_core", "setup"),
     [
@@ -101,12 +103,14 @@ SOME = Setup(bounds=Bounds(restarts=True))
 FEW = Setup(bounds=VOTES)
 
 
+@pytest.mark.expensive
 def test_figures_do_not_depend_on_the_number_of_workers() -> None:
     one, *others = (compiled(FEW.system(), workers=workers) for workers in (1, 2, 3))
     for other in others:
         assert (summary(other), other.orbits) == (summary(one), one.orbits)
 
 
+@pytest.mark.expensive
 def test_a_counterexample_is_reproducible(monkeypatch: pytest.MonkeyPatch) -> None:
     broken_cores.forget_vote_in_restart(monkeypatch)
     one, other = (compiled(TWO_LEADERS.system(), workers=2) for _ in range(2))
@@ -114,6 +118,7 @@ def test_a_counterexample_is_reproducible(monkeypatch: pytest.MonkeyPatch) -> No
     assert summary(one) == summary(other)
 
 
+@pytest.mark.expensive
 def test_a_state_of_three_servers_takes_at_most_24_bytes() -> None:
     found = compiled(SOME.system(), workers=2, symmetry=False)
     assert found.state_bytes is not None
@@ -123,6 +128,7 @@ def test_a_state_of_three_servers_takes_at_most_24_bytes() -> None:
 # --- budgets and interrupts --------------------------------------------------------------------
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("workers", [1, 2, 3])
 def test_a_budget_of_exactly_all_states_suffices(workers: int) -> None:
     system = Setup(bounds=VOTES).system()
@@ -134,6 +140,7 @@ def test_a_budget_of_exactly_all_states_suffices(workers: int) -> None:
     assert found.frontier > 0
 
 
+@pytest.mark.expensive
 def test_a_budget_of_states_limits_the_orbits_stored() -> None:
     found = explore(SOME.system(), Budget(max_states=100))
     assert (found.verdict, found.orbits) == ("inconclusive", 100)
@@ -161,6 +168,7 @@ def test_a_budget_of_memory_ends_the_exploration() -> None:
     assert 0 < found.states < 179_727
 
 
+@pytest.mark.expensive
 def test_an_interrupt_ends_the_exploration_with_a_report() -> None:
     def interrupt(found: Figures) -> None:
         if found.states > 100:

@@ -34,6 +34,7 @@ def test_a_few_rows_of_each_group_are_chosen() -> None:
     assert list(chosen(views, 9, np.random.default_rng(0))) == list(range(6))
 
 
+@pytest.mark.expensive
 def test_a_wide_beam_search_is_complete() -> None:
     whole = check(ELECTIONS, means=Means(eager=True)).exploration
     found = by_beam(ELECTIONS, width=10**6).exploration
@@ -42,6 +43,7 @@ def test_a_wide_beam_search_is_complete() -> None:
     assert found.depth == whole.depth
 
 
+@pytest.mark.expensive
 def test_a_narrow_beam_search_reports_the_states_it_skipped() -> None:
     found = by_beam(ELECTIONS, width=2).exploration
     assert found.verdict == "inconclusive"
@@ -50,6 +52,7 @@ def test_a_narrow_beam_search_reports_the_states_it_skipped() -> None:
     assert found.frontier > 0
 
 
+@pytest.mark.expensive
 def test_a_beam_search_finds_a_bug_with_few_states() -> None:
     result = by_beam(WITH_BUG, width=6)
     found = result.exploration
@@ -61,6 +64,7 @@ def test_a_beam_search_finds_a_bug_with_few_states() -> None:
     assert len(result.counterexample.moments) == found.depth
 
 
+@pytest.mark.expensive
 def test_the_seed_determines_the_result() -> None:
     once, again, other = (by_beam(ELECTIONS, 1, seed).exploration for seed in (7, 7, 8))
     assert (once.states, once.transitions) == (again.states, again.transitions)
@@ -73,6 +77,7 @@ def test_an_invalid_width_or_seed_is_refused(wrong: dict[str, int]) -> None:
         Beam(**wrong)
 
 
+@pytest.mark.expensive
 def test_the_command(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     arguments = ["check", "--max-log", "0", "--eager", "--search", "beam"]
     report = tmp_path / "report.json"
@@ -110,6 +115,7 @@ def test_a_usage_error_is_one_line(
 # --- scripts -------------------------------------------------------------------------------------
 
 
+@pytest.mark.expensive
 def test_a_script_restricts_the_environment(
     capsys: pytest.CaptureFixture[str],
 ) -> None:

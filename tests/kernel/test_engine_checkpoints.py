@@ -99,6 +99,7 @@ SMALL_CASES = {
 }
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("name", ["reduced", "beam", "violated", "global", "asymmetric"])
 def test_a_search_that_is_killed_while_it_saves_is_resumed(
     name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
@@ -137,6 +138,7 @@ def kill_and_resume(
             assert found.kernels.probes < expected.kernels.probes
 
 
+@pytest.mark.expensive
 def test_a_search_may_be_stopped_anywhere_again_and_again(tmp_path: Path) -> None:
     deadlines = (Deadline(ticks, clock=count().__next__) for ticks in count(1, sized(41, full=13)))
     parts = (explore(SMALL, Budget(deadline=each), saving(tmp_path)) for each in deadlines)
@@ -151,6 +153,7 @@ def saved(tmp_path: Path) -> Path:
     return tmp_path
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("workers", [1, 3])
 def test_workers_and_storage_may_change(saved: Path, workers: int) -> None:
     found = explore(SMALL, Budget(spill=saved), saving(saved, EngineOptions(workers=workers)))
@@ -168,6 +171,7 @@ class NeverApart(NeverFarApart):
         return "apart" if view != other_view else None
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     "changed",
     [
@@ -185,6 +189,7 @@ def test_another_system_is_refused_and_the_checkpoint_kept(saved: Path, changed:
     assert read_manifest(saved) == before
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("name", [MANIFEST, "journal.bin", "states-0.bin"])
 @pytest.mark.parametrize(
     "damage",
@@ -197,6 +202,7 @@ def test_damage_is_noticed(saved: Path, name: str, damage: Callable[[bytes], byt
         explore(SMALL, UNLIMITED, saving(saved))
 
 
+@pytest.mark.expensive
 def test_a_directory_serves_one_search_at_a_time(saved: Path) -> None:
     def start_another(_: Figures) -> None:
         explore(SMALL, UNLIMITED, saving(saved))
@@ -205,6 +211,7 @@ def test_a_directory_serves_one_search_at_a_time(saved: Path) -> None:
         explore(SMALL, UNLIMITED, saving(saved), on_progress=start_another)
 
 
+@pytest.mark.expensive
 def test_a_full_disk_leaves_the_checkpoint_before(saved: Path) -> None:
     def fail(_descriptor: int) -> None:
         raise OSError(errno.ENOSPC, "full")
@@ -245,6 +252,7 @@ def test_spilling_stops_before_the_disk_is_full_and_leaves_no_files(
     assert not list(tmp_path.iterdir())
 
 
+@pytest.mark.expensive
 def test_a_search_whose_only_renaming_is_the_identity_is_resumed(tmp_path: Path) -> None:
     system = Setup(bounds=Bounds(servers=1, values=1, restarts=True)).system()
     assert len([*system.node.renamings()]) == 1

@@ -37,6 +37,8 @@ from tests.support.random_systems import (
 from tests.support.sizes import each_value_once
 from tests.support.toys import NeverAtTen, Reminder, SelfReminding
 
+pytestmark = pytest.mark.expensive
+
 SMALL_ENOUGH = Budget(max_states=3000)
 
 

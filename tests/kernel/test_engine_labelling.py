@@ -53,6 +53,7 @@ def pointers(node: Pointers) -> ToySystem:
     return toy(node, milestone=Milestone("moved", "a node chose", lambda step: True))
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(("nodes", "unlabelled"), [(6, 130)])
 def test_functions_are_counted_up_to_isomorphism(nodes: int, unlabelled: int) -> None:
     found = compiled(pointers(Pointers(nodes)), symmetry=True, workers=2)
@@ -68,6 +69,7 @@ GROUPS: dict[str, Callable[[tuple[int, ...]], bool]] = {
 }
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("name", GROUPS)
 def test_any_group_can_be_used(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     label_all(monkeypatch)
@@ -90,6 +92,7 @@ def test_one_asymmetric_step_is_found_although_no_stored_state_may_have_it() -> 
         compiled(pointers(Shy(6)), symmetry=True)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(("system", "complaint"), ASYMMETRIC)
 def test_an_asymmetric_system_is_refused(
     system: ToySystem, complaint: str, monkeypatch: pytest.MonkeyPatch
@@ -99,6 +102,7 @@ def test_an_asymmetric_system_is_refused(
         compiled(system, symmetry=True)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("setup", sampled([SETUPS[2], SETUPS[5]], 2))
 def test_labelling_finds_the_same_orbits_as_tables(
     setup: Setup, monkeypatch: pytest.MonkeyPatch
@@ -109,6 +113,7 @@ def test_labelling_finds_the_same_orbits_as_tables(
     assert (summary(found), found.orbits) == (summary(expected), expected.orbits)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("bounds", "renamings"),
     [

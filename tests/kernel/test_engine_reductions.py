@@ -46,6 +46,7 @@ def explored(bounds: Bounds, means: Means) -> Exploration[Any, Any]:
     return check(Setup(bounds=bounds), UNLIMITED, means).exploration
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("reduction", REDUCED)
 @pytest.mark.parametrize("bounds", BOUNDS, ids=str)
 @each_value_once
@@ -64,11 +65,13 @@ def test_a_reduced_state_space_has_the_same_verdict_and_local_steps(
     assert found.orbits <= plain.orbits
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(("reduction", "times"), [("eager", 6), ("forget", 10), ("both", 11)])
 def test_reductions_save_states(reduction: str, times: int) -> None:
     assert times * explored(ENTRY, REDUCED[reduction]).states < explored(ENTRY, PLAIN).states
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("bounds", sampled([BOUNDS[0], Bounds(servers=2, values=1)], 2), ids=str)
 def test_states_that_differ_in_dead_messages_are_stored_once(
     bounds: Bounds,
@@ -134,6 +137,7 @@ BROKEN: list[tuple[Break, Bounds]] = [
 ]
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("reduction", REDUCED)
 @pytest.mark.parametrize(("break_core", "bounds"), BROKEN)
 @each_value_once

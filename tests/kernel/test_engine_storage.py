@@ -20,6 +20,7 @@ def offer(partition: StatePartition, rows: Int32s, hashed: int | None = None) ->
     return partition.insert(buffers, 0, 1 << 30, 1)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("width", [2, 4, 9])
 def test_rows_stay_the_same_while_they_widen(width: int, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(storage, "CHUNK", 64)

@@ -34,6 +34,7 @@ SETUPS = [
 ]
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("setup", one_for_each(SETUPS, lambda it: it.network), ids=str)
 def test_the_sizes_of_all_orbits_add_up_to_all_states(setup: Setup) -> None:
     plain, symmetric = by_reference(setup.system()), compiled(setup.system(), symmetry=True)
@@ -42,6 +43,7 @@ def test_the_sizes_of_all_orbits_add_up_to_all_states(setup: Setup) -> None:
     assert symmetric.renamings > 1
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     "setup",
     [
@@ -168,6 +170,7 @@ ASYMMETRIC = [
 ]
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(("system", "complaint"), ASYMMETRIC)
 def test_an_asymmetric_system_is_refused_or_explored_without_symmetry(
     system: ToySystem, complaint: str
@@ -189,6 +192,7 @@ def test_an_asymmetric_system_is_refused_or_explored_without_symmetry(
     assert any(note.endswith("which is slow") for note in found.notes) == is_slow
 
 
+@pytest.mark.expensive
 def test_a_symmetric_system_is_explored_with_symmetry() -> None:
     system = toy(Twins(count=2, limit=3), NeverFarApart())
     found = explore(system, UNLIMITED, EngineOptions(symmetry=True))

@@ -58,6 +58,7 @@ def test_a_row_determines_its_state() -> None:
 # --- misses --------------------------------------------------------------------------------------
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("group", ["small", "large"])
 @pytest.mark.parametrize("network", NETWORK_NAMES)
 def test_an_entry_that_was_filled_in_is_never_missed_again(
@@ -91,6 +92,7 @@ def test_an_entry_that_was_filled_in_is_never_missed_again(
     assert {miss[0] for miss in filled} == {"kernel", "base"}
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("network", NETWORK_NAMES)
 def test_a_derivation_that_misses_leaves_no_entries_behind(network: NetworkName) -> None:
     tables = tables_after(replace(ELECTION, network=network).system())
@@ -114,6 +116,7 @@ def test_dead_messages_are_sought_only_on_links_that_have_messages() -> None:
         assert known.inbox[component, tables._values.local_node.array[receiver]] != 0
 
 
+@pytest.mark.expensive
 def test_only_the_renamings_that_yield_the_least_image_of_a_component_are_tried() -> None:
     known = tables_after(Setup(bounds=Bounds(max_log=0)).system()).kernel_tables()
     components = np.flatnonzero(known.least_images[:, 0] != UNKNOWN)

@@ -23,6 +23,8 @@ from tests.kernel.test_engine_checkpoints import SMALL_CASES, result
 from tests.support.caught_within import script_of
 from tests.support.engines import first_shortest_run
 
+pytestmark = pytest.mark.expensive
+
 
 @pytest.mark.parametrize("network", NETWORK_NAMES)
 def test_the_counterexample_is_the_first_shortest_run(

@@ -158,6 +158,7 @@ def test_an_interrupt_ends_the_exploration_with_a_report() -> None:
     assert found.states > 1
 
 
+@pytest.mark.expensive
 def test_progress_reports_the_figures_so_far() -> None:
     seen: list[tuple[int, int]] = []
     system = InternedSystem(Setup(bounds=Bounds(max_log=0, restarts=True)).system())
@@ -179,6 +180,7 @@ CONFIGURATIONS = [
 ]
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     "setup",
     one_for_each(CONFIGURATIONS, lambda it: it.network),
@@ -196,6 +198,7 @@ def known(setup: Setup) -> tuple[int, int, int]:
     return found.states, found.transitions, found.depth
 
 
+@pytest.mark.expensive
 def test_one_term_and_one_entry_without_restarts() -> None:
     """An independent explorer of the same system counted these states."""
     setup = Setup(bounds=Bounds(values=1))

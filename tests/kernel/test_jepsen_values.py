@@ -42,6 +42,7 @@ def read(tmp_path):
     return history
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("form", [str, maps])
 @pytest.mark.parametrize("shape", ["%s", "[%s]", "#{%s}", "{%s 0}", "{0 %s}"])
 def test_only_equal_values_and_keys_are_equal(read, form, shape):

@@ -212,12 +212,14 @@ def test_unusual_histories_are_linearizable(name: str) -> None:
 # --- compared with brute force -------------------------------------------------------------------
 
 
+@pytest.mark.expensive
 @given(any_histories())
 @settings(max_examples=25)
 def test_the_search_agrees_with_brute_force(history: KeyValueHistory) -> None:
     assert found_linearizable(history) == is_linearizable(history)
 
 
+@pytest.mark.expensive
 @given(served_histories())
 @settings(max_examples=12)
 def test_the_results_of_a_store_are_linearizable(history: KeyValueHistory) -> None:
@@ -311,6 +313,7 @@ It does not help to assume that any of these took effect:
   b: GET x -> '1'                        |-|    cannot come next"""
 
 
+@pytest.mark.expensive
 @given(altered_histories())
 @settings(max_examples=15)
 def test_the_partial_linearization_is_correct(history: KeyValueHistory) -> None:
@@ -379,6 +382,7 @@ def test_a_register() -> None:
     assert headline(found).startswith("no order of its operations explains the answer 0 to read")
 
 
+@pytest.mark.expensive
 def test_a_long_history_needs_few_search_states() -> None:
     history = list(crowd(clients=10, operations=6000, keys=20, seed=1))
     found = check(history, STORE)
@@ -403,6 +407,7 @@ def hopeless() -> KeyValueHistory:
     return [*swaps, *writes, done("e", 3, 4, GET, "never")]
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("budget", "resource"),
     [(SearchBudget(max_states=1000), "states"), (SearchBudget(None, 0.1), "seconds")],

@@ -33,6 +33,7 @@ def compare(model, seeds, most, monkeypatch):
     return refuted / len(seeds)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("model", MODELS)
 def test_the_verdict_and_the_first_wrong_answer_are_those_of_the_definition(model, monkeypatch):
     assert 0.01 < compare(model, range(sized(100, full=200)), 10, monkeypatch) < 0.6
@@ -46,6 +47,7 @@ def accept(model, seeds, most, monkeypatch):
         assert not isinstance(check_lines(lines, None, SearchBudget(20_000)), RefutedLines), seed
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("model", MODELS)
 def test_a_correct_store_is_never_accused(model, monkeypatch):
     accept(model, range(40), 30, monkeypatch)
@@ -55,6 +57,7 @@ def lines_of(shape, count):
     return decoded(served(shape, count))
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("is_stale", [False, True])
 def test_unique_values_leave_little_choice_among_fifty_clients(is_stale):
     shape = HistoryShape("", 1, 50, operations=("get", "set"), unknown=0.02, is_stale=is_stale)

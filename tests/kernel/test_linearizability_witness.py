@@ -5,6 +5,8 @@ from __future__ import annotations
 from itertools import combinations, product
 from random import Random
 
+import pytest
+
 from model_check.linearizability.check import NotLinearizable, check
 from model_check.linearizability.explanation import SHOWN, diagram, explain
 from model_check.linearizability.history import Completed
@@ -42,6 +44,7 @@ def explains(history: list, order: tuple) -> bool:
     return True
 
 
+@pytest.mark.expensive
 def test_an_order_is_refuted_if_and_only_if_it_does_not_explain_the_history() -> None:
     accepted = 0
     for history, length in product((history_of(seed, 3) for seed in range(80)), range(5)):

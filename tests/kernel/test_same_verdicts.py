@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections import Counter
 from itertools import count
 
+import pytest
+
 from model_check.kernel.explore import UNLIMITED, Budget
 from model_check.raft.check import Means, explore_system
 from tests.support.engines import by_reference
@@ -39,5 +41,6 @@ def compare_worlds(first: int, worlds: int) -> None:
     assert min(verdicts["holds"], verdicts["violated"]) > worlds // 10
 
 
+@pytest.mark.expensive
 def test_random_worlds() -> None:
     compare_worlds(0, 9)

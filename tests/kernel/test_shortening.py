@@ -21,6 +21,7 @@ def keeping(is_violating):
     return without
 
 
+@pytest.mark.expensive
 @ORDERS
 @given(run=st.lists(st.integers(0, 9), min_size=2, max_size=14).map(tuple))
 def test_each_remaining_action_is_needed(order, run):

@@ -32,6 +32,7 @@ DEFAULT = Setup(bounds=Bounds(), network="fifo")
 TWO = Setup(bounds=Bounds(servers=2, restarts=True, values=1), network="fifo")
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("network", dict.fromkeys(EVERY_NETWORK), ids=str)
 def test_it_takes_the_same_steps_however_often_vertices_are_freed(
     network: Hashable, monkeypatch: pytest.MonkeyPatch
@@ -44,6 +45,7 @@ def test_it_takes_the_same_steps_however_often_vertices_are_freed(
     assert (found.core_calls, found.frontier) == (full.core_calls, 0)
 
 
+@pytest.mark.expensive
 def test_it_stores_far_less() -> None:
     found = explore(DEFAULT.system())
     assert (found.states, found.transitions) == (899_482, 7_360_407)
@@ -189,6 +191,7 @@ def test_systems_that_it_cannot_explore_are_refused() -> None:
 # --- the choice of reductions ------------------------------------------------------------------
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("options", "engine", "choice"),
     [
@@ -208,6 +211,7 @@ def test_reduce_says_what_it_chose(
     assert f"{engine} engine" in out
 
 
+@pytest.mark.expensive
 def test_reduce_keeps_messages_that_are_not_dead(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(RaftNode, "is_dead_message", lambda *_: True)
     found = check(Setup(bounds=Bounds(servers=2)), UNLIMITED, Means(reduce=True)).exploration

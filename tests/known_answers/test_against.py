@@ -12,6 +12,7 @@ from tests.oracle.test_against_runs import ELECTED, build, commits, lazy, lying,
 SCRIPT = f"{ELECTED} 1c 13 1c 12 21 1h 12 21"
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("base", ["same", "slower", "faster", "writing"])
 def test_the_variations_of_a_run(base, known):
     def note(_, step):

@@ -26,6 +26,8 @@ from spec.properties import PROPERTY_NAMES
 from tests.known_answers.answers import digest, listed
 from tests.support.conversations import setup_of
 
+pytestmark = pytest.mark.expensive
+
 ELECTIONS = {"noop", "pre_vote", "sticky", "check_quorum", "transfer"}
 SENDING = {"max_size_per_append", "conflict_hints", "pipelining", "async_disk"}
 CHANGES = {"single_server_changes", "joint_consensus", "auto_leave", "members_on_apply"}

@@ -16,6 +16,8 @@ from tests.known_answers.answers import digest, listed
 from tests.known_answers.test_playing import finding_of
 from tests.support.conversations import setup_of
 
+pytestmark = pytest.mark.expensive
+
 TWO = Bounds(servers=2, values=1)
 ELECTION = replace(TWO, max_log=0, heartbeats=False)
 

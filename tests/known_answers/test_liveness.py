@@ -15,6 +15,8 @@ from model_check.oracle.learn.learner import Learner
 from tests.known_answers.answers import digest
 from tests.support.conversations import setup_of
 
+pytestmark = pytest.mark.expensive
+
 
 @pytest.fixture(autouse=True)
 def _few_laps(monkeypatch):

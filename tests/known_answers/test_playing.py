@@ -37,6 +37,7 @@ BUGS = (
 )
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("kind", ["partitions", "elections", "snapshots", "reads", "membership"])
 def test_random_runs(kind, known):
     lines = []
@@ -70,6 +71,7 @@ def finding_of(finding):
     return f"{finding.violation.property} after {len(finding.run.moments)} actions, cause {cause}"
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("words", "network", "kind", "walks"),
     [
@@ -101,6 +103,7 @@ def test_a_campaign(words, network, kind, walks, known, conversations):
     )
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("words", "network", "kind", "bounds"),
     [
@@ -116,6 +119,7 @@ def test_a_run_of_the_core_is_translated(words, network, kind, bounds, known, co
     known(*figures(played.coverage), digest(conversations[0].requests))
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("words", "features"),
     [
@@ -139,6 +143,7 @@ def test_the_runs_of_bugs_on_a_correct_implementation(words, features, known, co
     known(*lines)
 
 
+@pytest.mark.expensive
 def test_the_runs_of_bugs_as_schedules(known):
     lines = []
     for name in BUGS:

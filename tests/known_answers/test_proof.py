@@ -3,11 +3,14 @@ run ``raft-ref prove`` before recording a change."""
 
 from collections import defaultdict
 
+import pytest
+
 from spec.proof.extended.obligations import ExtendedTheory
 from spec.proof.logic.smtlib import Printer
 from tests.known_answers.answers import digest
 
 
+@pytest.mark.expensive
 def test_the_obligations_of_the_extended_proof(known):
     formulas = defaultdict(dict)
     for obligation in ExtendedTheory().obligations():

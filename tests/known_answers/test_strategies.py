@@ -32,6 +32,7 @@ def on_offer(strategies):
     return [*strategies._preparations(), *strategies._violation_attempts()]
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     "more",
     [["read_index"], ["async_disk", "read_index"], ["lease_reads", "check_quorum"]],

@@ -23,6 +23,7 @@ from tests.support.general_situations import SCOPES, guards_without
 TWO = {"servers": 2, "values": 1, "only_timeout": (1,)}
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     "bounds",
     [
@@ -49,6 +50,7 @@ def test_dropping_dead_messages(bounds, known):
     known(*lines)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("scope", "without"),
     [
@@ -101,6 +103,7 @@ def test_the_events_at_any_state(membership, known):
     known(*lines)
 
 
+@pytest.mark.expensive
 def test_a_vector_suite(known):
     """Other bytes would make ``vectors check`` refuse the suites that were written before."""
     bugs = (
@@ -120,6 +123,7 @@ def test_a_vector_suite(known):
     )
 
 
+@pytest.mark.expensive
 def test_the_execution_of_the_proof(known):
     """The documentation shows it."""
     with patch("model_check.proof.replay.broken_invariants", lambda _: ()):

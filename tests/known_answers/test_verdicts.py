@@ -60,15 +60,18 @@ def by_rule(checker, steps):
     return [f"{rule}: {digest(each)}" for rule, each in sorted(verdicts.items())]
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("name", FEATURES)
 def test_the_rules_on_runs(name, known):
     known(*by_rule(RuleChecker(features=FEATURES[name]), observed_runs(name)))
 
 
+@pytest.mark.expensive
 def test_the_rules_on_steps_with_any_evidence(known):
     known(*by_rule(RuleChecker(features=frozenset({"snapshots", "read_index"})), drawn_steps()))
 
 
+@pytest.mark.expensive
 def test_the_rules_with_departures_and_hidden_fields(known):
     hidden = ("voted_for", "log", "role", "commit_index", "current_term", "applied")
     checkers = {
@@ -134,11 +137,13 @@ def any_steps():
     return [drawn.step() for _ in range(800)]
 
 
+@pytest.mark.expensive
 def test_the_properties(known):
     steps = any_steps()
     known(*(f"{each.name}: {digest(explanations(each, steps))}" for each in ALL_PROPERTIES))
 
 
+@pytest.mark.expensive
 def test_the_milestones(known):
     steps = any_steps()
     every = milestones_of(frozenset().union(*FEATURES.values()))

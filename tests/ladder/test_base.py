@@ -70,6 +70,7 @@ def finding_of(subject, name):
     return subject.with_signatures(subject.confirmed(run))
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("old", "name", "is_old"),
     [
@@ -91,6 +92,7 @@ def test_a_finding_and_its_breaches_are_compared_one_by_one(subject_of, old, nam
     assert (is_exact, bool(subject.base.old)) == (is_old and FORGETS in old, bool(old))
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("is_old", [False, True])
 def test_only_an_old_crash_excuses_that_of_the_self_test(subject_of, is_old):
     always = CRASHES, ("!= 3", "== 0")
@@ -157,6 +159,7 @@ def test_a_tested_release_has_only_its_own_known_bugs(base, known, monkeypatch, 
     assert ("nothing can be new" in capsys.readouterr().err) == (base == "2")
 
 
+@pytest.mark.expensive
 def test_an_interrupt_while_the_servers_are_closed_loses_no_finding(subject_of, monkeypatch):
     def interrupted(*arguments, **options):
         result_of(*arguments, **options)
@@ -170,6 +173,7 @@ def test_an_interrupt_while_the_servers_are_closed_loses_no_finding(subject_of, 
     assert result.incomplete.startswith("stopped by")
 
 
+@pytest.mark.expensive
 def test_played_runs_end_at_the_first_new_violation(subject_of):
     subject, rung = subject_of([], [FORGETS]), rung_named("adapter", "known-runs")
     result = subject.complete(rung, frozenset(), Deadline(), stop_at_first=True)

@@ -65,6 +65,7 @@ def conform(monkeypatch, capsys, known, shared_self_tests):
     return check
 
 
+@pytest.mark.expensive
 def test_a_known_finding_passes_in_every_report_but_does_not_conform(conform, tmp_path):
     report, junit = tmp_path / "report.json", tmp_path / "junit.xml"
     code, out = conform("votes-twice", "--github", f"--json={report}", f"--junit={junit}")
@@ -81,6 +82,7 @@ def test_a_known_finding_passes_in_every_report_but_does_not_conform(conform, tm
     )
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("options", [["--stop-at-first"], ["--schedules=mutants"]])
 def test_no_search_stops_at_a_known_finding(conform, options):
     code, out = conform("votes-twice", *options)
@@ -93,6 +95,7 @@ TWO_LEADERS = "timeout 1\ntimeout 2\n" + "".join(
 CRASH = "heartbeat 1\ndeliver AppendEntries 1 -> 2\n"
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("needs", "more", "code", "start"),
     [
@@ -112,12 +115,14 @@ def test_a_replay_goes_on_after_known_findings(*, needs, more, code, start, know
     assert capsys.readouterr().out.startswith(start)
 
 
+@pytest.mark.expensive
 def test_a_fixed_bug_is_named(conform):
     code, out = conform(None)
     assert (code, out.split(":")[0]) == (0, "conforms")
     assert "not seen     VOTE-ONCE" in out
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("options", [["--stop-at-first"], ["--schedules=mutants"]])
 @pytest.mark.parametrize(
     "other", [("[]", '["snapshot"]'), ("RequestVote", "AppendEntries"), ("the vote", "the log")]
@@ -130,6 +135,7 @@ def test_another_cause_of_the_same_rule_is_new(conform, known, other, options):
     assert "0 of 1 known finding seen again" in out
 
 
+@pytest.mark.expensive
 def test_an_update_appends_what_is_new(conform, known):
     code, out = conform("forgets-vote", "--update-baseline")
     assert code == 0
@@ -154,6 +160,7 @@ def test_an_unfinished_check_is_not_green(conform, monkeypatch):
     assert conform("votes-twice")[0] == 4
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("text", "complaint"),
     [
@@ -240,6 +247,7 @@ def test_a_run_with_the_conditions_of_two_causes_joins_only_one():
     assert {*cause_names.of(both)} == {"READ-LEADER", "READ-CONFIRMED"}
 
 
+@pytest.mark.expensive
 def test_a_candidate_that_forgets_its_vote_hides_no_follower_that_does(conform, known):
     entry = signature("RESTART-VOTE", "restart", role="candidate").generalized([])
     extend_baseline(known, [NewEntry(entry)])
@@ -294,6 +302,7 @@ def test_the_entry_of_a_rare_finding_fits_a_follower_that_has_timed_out(role, is
     assert seen_at("follower").generalized().covers(seen_at(role)) == is_known
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(("changed", "code"), [("conjunct", 0), ("key", 1)])
 @pytest.mark.parametrize("stored", [KNOWN, f'{KNOWN}key = "vote"\n'], ids=["0.4.0", "with a key"])
 def test_the_key_decides_and_not_the_message(conform, known, monkeypatch, stored, changed, code):

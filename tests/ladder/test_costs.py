@@ -93,6 +93,7 @@ def test_the_bug_of_2015_loses_a_commit_with_no_ops_and_pre_votes(cut):
     assert "LeaderCompleteness" in found
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("network", ["fifo", "once"])
 def test_a_commit_is_lost_on_every_network(network):
     found = violated_by("VOTE-UP-TO-DATE", network=network, cut=0, mutant="up-to-date-by-term-only")
@@ -124,6 +125,7 @@ def test_a_run_that_breaks_a_rule_of_liveness_is_healed_until_it_stalls():
     assert "Progress" in (each.violated for each in search.violating_runs(1500))
 
 
+@pytest.mark.expensive
 def test_the_search_finds_nothing_in_a_correct_raft():
     options = {"reads": "lease", "membership": "both", "snapshots": "true", "disk": "async"}
     assert [*violated_by("ACK-DURABLE", steps=700, **options)] == []
@@ -179,6 +181,7 @@ def step(config, state, event):
 """A voter overrates candidates, and a stale request makes a server leave its term."""
 
 
+@pytest.mark.expensive
 def test_a_harmless_fault_is_not_blamed_for_the_bug_beside_it(only, steps, monkeypatch, capsys):
     only(steps=400)
     steps(400)
@@ -215,6 +218,7 @@ def two_broken_rules(tmp_path_factory):
     return replace(found, results=(replace(found.results[0], findings=tuple(last)),))
 
 
+@pytest.mark.expensive
 def test_a_known_bug_is_not_searched_but_the_new_bug_beside_it_is(
     two_broken_rules, steps, monkeypatch
 ):
@@ -227,6 +231,7 @@ def test_a_known_bug_is_not_searched_but_the_new_bug_beside_it_is(
     assert (known.rules, known.steps, known.kind) == (("TERM-ADOPT",), 0, "unknown")
 
 
+@pytest.mark.expensive
 def test_workers_take_over_the_fruitless_searches_and_change_no_cost(two_broken_rules, steps):
     steps(400)
     found, pool = two_broken_rules, AtOnce()
@@ -239,6 +244,7 @@ def test_workers_take_over_the_fruitless_searches_and_change_no_cost(two_broken_
 # --- reports -------------------------------------------------------------------------------------
 
 
+@pytest.mark.expensive
 def test_the_consequence_is_in_every_report_and_can_be_replayed(only, steps, monkeypatch, capsys):
     steps(2000)
     monkeypatch.setattr(Adapter, "start", in_process.start)
@@ -258,6 +264,7 @@ def test_the_consequence_is_in_every_report_and_can_be_replayed(only, steps, mon
     assert json.loads(Path("again.json").read_text())["finding"]["property"] == "LeaderCompleteness"
 
 
+@pytest.mark.expensive
 def test_a_cause_has_one_annotation_that_replays_the_artifact(only, steps, monkeypatch, capsys):
     steps(2000)
     monkeypatch.setattr(Adapter, "start", in_process.start)
@@ -271,6 +278,7 @@ def test_a_cause_has_one_annotation_that_replays_the_artifact(only, steps, monke
     assert (len(saved), without_saved_runs(saved | own)) == (2, own)
 
 
+@pytest.mark.expensive
 def test_saved_runs_are_replayed_with_the_profile_that_the_check_chose(
     only, steps, monkeypatch, capsys
 ):
@@ -290,6 +298,7 @@ def test_saved_runs_are_replayed_with_the_profile_that_the_check_chose(
     assert f"saved: raft-ref {replay}" in err.splitlines()
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("options", "code"),
     [([], 1), (["--fail-on", "safety"], 0), (["--fail-on", "progress", "--stop-at-first"], 4)],
@@ -332,6 +341,7 @@ def test_the_skipped_search_of_a_known_bug_does_not_say_that_there_is_no_consequ
     assert brief.steps == 0 < full.steps
 
 
+@pytest.mark.expensive
 def test_a_unit_test_searches_briefly_only_if_it_fails_anyway(steps, monkeypatch):
     steps(5)
     monkeypatch.setattr(costs, "BRIEF_STEPS", 2)
@@ -345,6 +355,7 @@ def test_a_unit_test_searches_briefly_only_if_it_fails_anyway(steps, monkeypatch
     assert searched() < usual == searched("standard") == searched(fail_on="safety")
 
 
+@pytest.mark.expensive
 def test_stop_at_first_searches_briefly_unless_the_verdict_depends_on_it(steps, monkeypatch):
     steps(5)
     monkeypatch.setattr(costs, "STEPS_AT_FIRST", 2)
@@ -378,6 +389,7 @@ def first_finding(mutant, steps):
     return run_plan(CoreSubject(mutant=mutant), [rung], Deadline(), stop_at_first=True)
 
 
+@pytest.mark.expensive
 def test_nothing_is_called_harmless_if_commits_cannot_be_observed(steps):
     steps(5)
     found = first_finding("commit-by-half", 500)

@@ -26,6 +26,7 @@ from tests.support import in_process
 from tests.support.paths import PEERS
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("options", [(), (("bug", "ignores-logs"),)], ids=["correct", "wrong"])
 @pytest.mark.usefixtures("shared_self_tests")
 def test_shortcuts_that_lead_elsewhere_change_no_result(options, monkeypatch):
@@ -46,6 +47,7 @@ def test_shortcuts_that_lead_elsewhere_change_no_result(options, monkeypatch):
     assert (expected[0], bool(expected[2])) == (None, bool(options))
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("failing", [{1: "a"}, {1: "a", 3: "b"}], ids=["once", "elsewhere"])
 def test_a_failure_that_shortcuts_do_not_explain_is_reported(failing, monkeypatch):
     def flaky(servers, *arguments):
@@ -89,6 +91,7 @@ def toy(monkeypatch, shared_self_tests):
         yield subject
 
 
+@pytest.mark.expensive
 def test_a_large_search_is_freed_before_the_next_begins(toy, monkeypatch):
     def begin_large(search, *arguments, **options):
         assert [each() for each in searches] == [None] * len(searches)
@@ -105,6 +108,7 @@ def test_a_large_search_is_freed_before_the_next_begins(toy, monkeypatch):
     assert len(searches) == 2
 
 
+@pytest.mark.expensive
 def test_a_cut_exploration_says_so_and_does_not_depend_on_earlier_rungs(toy):
     def explored(steps):
         rung = replace(rung_named("adapter", "one-server"), max_adapter_steps=steps)
@@ -126,6 +130,7 @@ def test_deep_limits_every_exploration_and_mostly_simulates():
     assert estimated_seconds("adapter", simulated) > whole * 2 / 3
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("has_bug", [False, True])
 def test_quick_brings_a_leader_a_reply_of_its_earlier_term(has_bug):
     (rung,) = (it for it in WITH_SIMULATIONS if it.has_rivals and it.depth == "quick")

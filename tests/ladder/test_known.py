@@ -56,21 +56,25 @@ def check(subject_of, tmp_path):
     return check
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("release", [None, [CRASHES]])
 def test_the_stored_run_stands_in_and_is_not_shortened(check, release):
     assert check(release=release) == ("old", 5, True)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("case", [{"release": []}, {"needs": ["snapshot"]}])
 def test_a_new_bug_that_looks_like_a_known_bug_keeps_its_own_run(check, case):
     assert check(**case) == (None, 2, False)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("case", [{"names": ("old", "twin")}, {"stored": "timeout 1\n"}])
 def test_a_known_bug_is_shortened_unless_one_stored_run_fits(check, case):
     assert check(**case) == (None, 2, True)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(("term", "stands_in"), [(1, False), (99, True)])
 def test_a_stored_run_stands_in_only_if_its_age_would_be_saved(tmp_path, term, stands_in):
     (tmp_path / "old.txt").write_text(

@@ -179,6 +179,7 @@ class Copying(Executor):
         return future
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("mutant", "outcome"),
     [
@@ -338,6 +339,7 @@ def written(schema: str) -> tuple[Any, ElementTree.Element]:
 BASIC = [word for each in sorted(ALL_FEATURES) for word in ("--no-feature", each)]
 
 
+@pytest.mark.expensive
 def test_the_core_holds_with_what_was_reached(
     only: Callable[..., None], capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -370,6 +372,7 @@ def start_pre_vote(config, state):
 """
 
 
+@pytest.mark.expensive
 def test_a_function_of_any_feature_is_checked_without_naming_the_feature(only) -> None:
     only(steps=3000)
     Path("wipes.py").write_text(WIPES_VOTE)
@@ -380,6 +383,7 @@ def test_a_function_of_any_feature_is_checked_without_naming_the_feature(only) -
     assert run(["check", "replay", "report.json"]) == 1
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("options", [BASIC, ["--engine", "reference", "--servers", "1"]])
 def test_a_function_that_is_never_called_gives_no_verdict(only, options, capsys) -> None:
     only(steps=300)
@@ -402,6 +406,7 @@ def test_a_method_can_be_replaced(only) -> None:
     assert mutant_named(mutant).title == "in place of raft_ref.types.Members.is_quorum"
 
 
+@pytest.mark.expensive
 def test_one_violation_does_not_hide_the_next(only: Callable[..., None]) -> None:
     only(votes=TWO_CANDIDATES)
     arguments = ["check", "--mutant", "vote-forgets-voted-for", "--budget", "2m", *FILES]
@@ -465,6 +470,7 @@ def test_a_core_that_changes_members_on_apply_is_not_judged_on_append() -> None:
     assert result.incomplete == "skipped: this core changes members on apply"
 
 
+@pytest.mark.expensive
 def test_a_harmless_departure_is_a_note(
     only: Callable[..., None], capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -478,6 +484,7 @@ def test_a_harmless_departure_is_a_note(
     assert run([*arguments, "--profile", "paper"]) == 1
 
 
+@pytest.mark.expensive
 @pytest.mark.usefixtures("_few_runs_in_process")
 def test_a_finding_of_the_core_has_a_shortest_run_and_is_saved(only: Callable[..., None]) -> None:
     only(**{"four-servers": "timeout 1"})
@@ -487,6 +494,7 @@ def test_a_finding_of_the_core_has_a_shortest_run_and_is_saved(only: Callable[..
     assert run(["schedule", "run.txt", "--mutant", "quorum-is-half"]) == 1
 
 
+@pytest.mark.expensive
 @pytest.mark.usefixtures("_few_runs_in_process")
 def test_conforms_carries_its_detection_power_everywhere(
     only: Callable[..., None], capsys: pytest.CaptureFixture[str]
@@ -504,6 +512,7 @@ def test_conforms_carries_its_detection_power_everywhere(
     assert "vote-sent-before-it-is-durable" in power["missed"]
 
 
+@pytest.mark.expensive
 @pytest.mark.usefixtures("_few_runs_in_process")
 def test_a_finding_of_a_random_schedule_is_shortened(only: Callable[..., None]) -> None:
     only("partitions")
@@ -553,6 +562,7 @@ serve("deaf", Deaf)
 """
 
 
+@pytest.mark.expensive
 @pytest.mark.usefixtures("_few_runs_in_process")
 @pytest.mark.parametrize("event", ["restart", "compact"])
 def test_an_adapter_that_ignores_an_event_is_inconclusive(only, event) -> None:
@@ -603,6 +613,7 @@ def test_a_bug_does_not_count_if_its_situation_was_not_reached() -> None:
     assert cell.mutant in detection("core", rungs, situations=others).missed
 
 
+@pytest.mark.expensive
 def test_a_bug_does_not_count_if_its_rule_was_not_checked() -> None:
     cell = next(each for each in matrix("adapter") if each.found_by)
     assert cell.mutant in detection("adapter", {cell.rung: ()}).found

@@ -69,6 +69,7 @@ def stalls(*arguments, **options):
     return {stall.symptom: "limit" if stall.is_limit else "violation" for stall in found}
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("scenario", "name"),
     [(DEAF_LEADER, "leader-without-quorum"), (DEAF_FOLLOWER, "disruptive-server")],
@@ -83,6 +84,7 @@ def test_the_core_with_both_features_survives_every_directed_fault():
     assert not stalls(CORE, SCENARIOS, pre_vote="true", check_quorum="true", disk="async")
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("rule", "name"),
     [("QUORUM-CHECK", "leader-without-quorum"), ("PREVOTE-QUORUM", "disruptive-server")],
@@ -91,6 +93,7 @@ def test_a_declared_feature_that_does_not_work_is_a_violation(rule, name):
     assert stalls(BROKEN, [DEAF_LEADER], breaks=rule, sticky="false") == {name: "violation"}
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("habits", "scenario", "expected"),
     [
@@ -107,6 +110,7 @@ def test_real_ticks_and_write_errors_reach_the_library(habits, scenario, expecte
     assert stalls((*CLOCKED, *habits.split()), [scenario]) == expected
 
 
+@pytest.mark.expensive
 def test_a_late_recovery_is_no_violation(monkeypatch):
     monkeypatch.setattr("model_check.drive.availability.search.LONG_TIMEOUTS", LONG_TIMEOUTS)
     assert not stalls((*CLOCKED, "slow-watchdog", "promises"), [FAILING_LEADER])
@@ -117,6 +121,7 @@ def test_a_server_that_fails_under_a_fault_is_reported():
     assert "no space left" in run.failure
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("old", "new", "verdicts", "old_violations"),
     [
@@ -151,6 +156,7 @@ def _one_scenario(monkeypatch, tmp_path):
     monkeypatch.chdir(tmp_path)
 
 
+@pytest.mark.expensive
 @pytest.mark.usefixtures("_one_scenario")
 @pytest.mark.parametrize(
     ("habits", "code", "words"),
@@ -181,6 +187,7 @@ def test_a_promise_that_the_base_leaves_open_too_is_no_fault_of_a_change(old, is
     assert bool(search.inconclusive_reason) == is_inconclusive
 
 
+@pytest.mark.expensive
 @pytest.mark.usefixtures("_one_scenario")
 def test_a_limit_is_reported_and_replayed_without_failing(tmp_path, capsys):
     name, report = "leader-without-quorum", tmp_path / "report.json"

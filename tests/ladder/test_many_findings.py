@@ -34,6 +34,7 @@ from tests.oracle.test_guided import toy
 __all__ = ["toy"]  # fixtures
 
 
+@pytest.mark.expensive
 def test_shortening_from_memory_gives_the_same_run_with_fewer_steps(toy, monkeypatch):
     def shortened():
         steps.clear()
@@ -55,6 +56,7 @@ def test_shortening_from_memory_gives_the_same_run_with_fewer_steps(toy, monkeyp
     assert 0 < few < 0.7 * many
 
 
+@pytest.mark.expensive
 def test_a_run_from_memory_counts_only_if_the_servers_repeat_it(toy, monkeypatch):
     with (
         closing(AdapterServers(toy("forgets-vote"))) as wrong,
@@ -67,6 +69,7 @@ def test_a_run_from_memory_counts_only_if_the_servers_repeat_it(toy, monkeypatch
         assert shortened_within(run, Deadline())[0] is run
 
 
+@pytest.mark.expensive
 def test_an_exploration_does_not_blame_the_adapter_for_a_known_failure(toy, monkeypatch):
     def failing(cluster, requests, positions):
         for request, at in zip(requests, positions, strict=True):
@@ -85,6 +88,7 @@ def test_an_exploration_does_not_blame_the_adapter_for_a_known_failure(toy, monk
     assert findings("Totality: no timer") == ()
 
 
+@pytest.mark.expensive
 def test_an_adapter_that_fails_in_one_search_ends_no_other(monkeypatch):
     def violating_runs(search, steps):
         begun.append(search)

@@ -73,6 +73,7 @@ def assert_apart(costs, bugs):
     assert sorted(own) == [[each.cause] for each in costs]
 
 
+@pytest.mark.expensive
 def test_bugs_that_are_planted_together_stay_apart(monkeypatch):
     bugs = "vote-not-persisted", "vote-without-log-check", "vote-named-as-leader"
     monkeypatch.setattr("model_check.ladder.costs.STEPS", dict.fromkeys(DEPTHS, 60))
@@ -89,6 +90,7 @@ def test_a_message_ahead_of_its_write_is_blamed_only_after_a_crash(crashing, cou
     )
 
 
+@pytest.mark.expensive
 def test_a_later_rung_leaves_a_finding_to_an_earlier_rung():
     subject, rungs = (
         CoreSubject(mutant="vote-not-persisted"),
@@ -100,6 +102,7 @@ def test_a_later_rung_leaves_a_finding_to_an_earlier_rung():
     assert (second.violated, "RESTART-VOTE" in second.deferred) == ([], True)
 
 
+@pytest.mark.expensive
 def test_a_claim_that_is_not_kept_loses_no_finding(monkeypatch):
     monkeypatch.setattr("model_check.ladder.claims.FindingClaims.is_taken", lambda *_: True)
     subject, workers = CoreSubject(mutant="vote-not-persisted"), Workers(Copying(), 2)
@@ -107,6 +110,7 @@ def test_a_claim_that_is_not_kept_loses_no_finding(monkeypatch):
     assert "RESTART-VOTE" in found.results[0].violated
 
 
+@pytest.mark.expensive
 def test_a_rung_is_run_once_and_a_finding_is_shortened_once(monkeypatch):
     def counted(method):
         return lambda *arguments: calls.append(method.__name__) or method(*arguments)
@@ -124,6 +128,7 @@ def test_a_rung_is_run_once_and_a_finding_is_shortened_once(monkeypatch):
     )
 
 
+@pytest.mark.expensive
 def test_the_witnesses_so_far_are_reported_after_an_interrupt(monkeypatch):
     def interrupted(search, *plan):
         next(filter(None, discoveries(search, *plan)))
@@ -166,6 +171,7 @@ def failing(monkeypatch, how, *, is_alive=True):
     monkeypatch.setattr(Cluster, "perform", perform)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("is_alive", [True, False])
 def test_rungs_go_on_after_a_failure_and_report_each_kind_once(is_alive, monkeypatch):
     rungs = [rung_named("adapter", "known-runs"), guided("adapter", 150)]
@@ -177,6 +183,7 @@ def test_rungs_go_on_after_a_failure_and_report_each_kind_once(is_alive, monkeyp
     assert (len(result.rung_findings), result.steps >= 150) == (2, True)
 
 
+@pytest.mark.expensive
 def test_a_rung_whose_servers_hang_often_is_given_up(monkeypatch):
     with toy(monkeypatch) as subject:
         failing(monkeypatch, {ClientRequest: "no answer in 10 s"}, is_alive=False)
@@ -235,6 +242,7 @@ def test_a_rule_follows_from_one_that_other_runs_have_broken_before_it_too():
     assert rules_to_blame("Totality", run, (), [frozenset()]) == ()
 
 
+@pytest.mark.expensive
 def test_a_rule_that_is_broken_only_after_a_lost_commit_has_the_cause_of_that(monkeypatch):
     monkeypatch.setattr("model_check.ladder.costs.STEPS", dict.fromkeys(DEPTHS, 0))
     monkeypatch.setattr(
@@ -253,6 +261,7 @@ def test_a_run_with_two_bugs_goes_to_the_first_unless_the_other_does_as_much_har
     assert all_causes(blames) == [((one,), [0]), ((other,), [1, 2, 3])]
 
 
+@pytest.mark.expensive
 def test_a_stale_read_is_blamed_on_a_rule_on_reads_if_one_is_broken():
     run = breaches((1, 1, "VOTE-REQUEST-DURABLE"), (5, 2, "READ-CONFIRMED"))
     assert rules_to_blame("LinearizableReads", run, ()) == ("READ-CONFIRMED",)

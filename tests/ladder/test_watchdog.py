@@ -12,6 +12,8 @@ from model_check.raft.bounds import Bounds
 from model_check.raft.system import RaftNode
 from raft_ref import ElectionTimeout
 
+pytestmark = pytest.mark.expensive
+
 ENDLESS = """\
 def is_up_to_date(*arguments):
     while helper():

@@ -61,6 +61,7 @@ def test_topologies_are_as_many_as_unlabelled_graphs() -> None:
     assert all(Topology.parse(4, str(each)) == each for each in everything)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("features", ["transfer", "sticky,check-quorum,transfer", "all,transfer"])
 def test_every_step_with_true_terms_is_an_edge_of_the_quotient(features: str) -> None:
     assert_steps_are_edges(features, directed_topologies(3)[::5], steps=30)
@@ -84,6 +85,7 @@ def assert_steps_are_edges(features: str, topologies: list[Topology], steps: int
             state = after
 
 
+@pytest.mark.expensive
 def test_no_fair_run_approaches_a_constant_term_for_ever() -> None:
     """In the quotient, the isolated S3 can time out for ever and stay behind the stable leader."""
     assumed = Assumptions(dead="3", dead_before="1,2", max_log=0)
@@ -115,11 +117,13 @@ def test_every_unstable_cycle_is_of_some_kind() -> None:
         assert is_named == (cycle not in (marks.COMMITS, marks.STALLED | marks.DEAF))
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("name", SMALL_CASES)
 def test_a_known_case_is_reproduced(name: str) -> None:
     assert KNOWN_CASES[name].is_reproduced_by(KNOWN_CASES[name].check())
 
 
+@pytest.mark.expensive
 def test_a_livelock_is_replayed_with_rising_terms() -> None:
     (failure,) = checked("none", CHAIN).failures
     lasso = failure.lasso
@@ -158,16 +162,19 @@ def test_the_target_of_transfers_must_be_a_voter_in_every_configuration(members:
         Assumptions(members=members, transfer_to=3)
 
 
+@pytest.mark.expensive
 def test_no_feature_helps_without_a_quorum() -> None:
     assert checked("all", Assumptions(dead="1,2")).verdict == "violated"
 
 
+@pytest.mark.expensive
 def test_an_incomplete_search_is_never_live() -> None:
     assert core_column(3, "all").check(CHAIN, Budget(max_states=9)).result.verdict == "inconclusive"
     assert checked("noop", Assumptions(dead="3")).verdict == "inconclusive"
     assert checked("all,noop", Assumptions(dead="3")).verdict == "live"
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(("features", "live"), [(FEATURE_SETS[0], 5), (FEATURE_SETS[-1], 9)])
 def test_only_all_features_are_live_in_all_topologies(features: str, live: int) -> None:
     assert live_in(Assumptions(max_log=0), [features]) == ([live], 9)
@@ -197,6 +204,7 @@ def test_no_mutant_and_no_rule_of_a_feature_is_left_out() -> None:
     assert NEEDED_FOR_LIVENESS.keys() == {rule.id for rule in FEATURE_RULES if rule.serves_liveness}
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("name", [each for each in LIVENESS_BUGS if each in QUICK])
 def test_a_mutant_fails_as_expected(name: str) -> None:
     bug = LIVENESS_BUGS[name]
@@ -213,6 +221,7 @@ def test_a_mutant_without_a_cycle_is_killed_by_a_step() -> None:
     assert (run.verdict, run.broken) == ("killed", run.bug.breaks)
 
 
+@pytest.mark.expensive
 def test_a_bug_of_joint_configurations_survives_among_plain_voters() -> None:
     bug = STEP_BUGS["checkquorum-any-config"]
     bounds = replace(bug.bounds, membership="single", max_log=2, max_client_requests=1)
@@ -221,6 +230,7 @@ def test_a_bug_of_joint_configurations_survives_among_plain_voters() -> None:
     assert "configuration_committed" in run.found.reached
 
 
+@pytest.mark.expensive
 def test_a_mutant_is_not_killed_where_the_core_fails_too_or_neither_does() -> None:
     bug = LIVENESS_BUGS["votes-while-in-contact"]
     assert run_liveness_bug(replace(bug, features="none")).verdict == "inconclusive"
@@ -232,6 +242,7 @@ def test_a_mutant_is_not_killed_where_the_core_fails_too_or_neither_does() -> No
 TWO = Bounds(servers=2, max_term=2, max_log=2, values=1, restarts=True)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("mutant", "bounds"),
     [
@@ -258,6 +269,7 @@ def test_the_run_to_a_dead_end_reaches_it_in_the_fewest_actions() -> None:
     assert last == {(Candidate, 1), (Follower, 0)}
 
 
+@pytest.mark.expensive
 def test_dead_ends_need_the_whole_graph_and_a_state_with_room() -> None:
     assert find_dead_ends(Setup(bounds=TWO), max_edges=50).verdict == "inconclusive"
     assert find_dead_ends(Setup(bounds=replace(TWO, max_term=0))).verdict == "inconclusive"

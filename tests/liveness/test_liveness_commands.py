@@ -36,6 +36,7 @@ def validated(line: str, text: str) -> dict[str, Any]:
     return found
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("line", "code"),
     [
@@ -68,6 +69,7 @@ def test_a_verdict_has_its_code_and_its_assumptions(
     assert all(each in shown for each in needed)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(("target", "code"), [(2, 0), (3, 1)])
 def test_an_impossible_transfer_is_explained(capsys: Captured, target: int, code: int) -> None:
     line = f"liveness --dead 1-3 --max-log 0 --features all,transfer --transfer-to {target}"
@@ -119,6 +121,7 @@ def test_the_list_of_rules_says_what_liveness_needs(capsys: Captured) -> None:
     assert (rule["necessity"], rule["liveness"]["failure"]) == (None, "deaf leader")
 
 
+@pytest.mark.expensive
 def test_each_failure_of_a_table_has_a_page(tmp_path: Path) -> None:
     features = "--features", "none", "--features", "all"
     assert (
@@ -130,6 +133,7 @@ def test_each_failure_of_a_table_has_a_page(tmp_path: Path) -> None:
     assert "a cycle of 6" in page.read_text("utf-8")
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("options", "function", "kind"),
     [
@@ -149,6 +153,7 @@ def test_a_leader_that_commits_must_also_finish_the_rest(capsys, options, functi
     assert kinds(report(capsys, f"{line} --mutant {stalling.__file__}:{function}")[1]) == [[kind]]
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("options", "function", "kind"),
     [
@@ -169,6 +174,7 @@ def test_a_function_that_is_never_called_is_not_live(capsys, tmp_path) -> None:
     assert (code, "never called" in found["cells"][0]["stopped_by"]) == (4, True)
 
 
+@pytest.mark.expensive
 def test_the_failures_of_a_mutant_are_told_from_those_of_the_core(capsys, monkeypatch) -> None:
     small = (
         variations.Variation("", Assumptions(max_log=0), ("1-2",)),
@@ -184,6 +190,7 @@ def test_the_failures_of_a_mutant_are_told_from_those_of_the_core(capsys, monkey
     assert "lasso: raft-ref liveness --servers 2" in shown
 
 
+@pytest.mark.expensive
 def test_only_the_plain_command_has_variations(capsys, monkeypatch, tmp_path) -> None:
     small = variations.Variation("read-index", Assumptions(servers=2, max_losses=1), ("none",))
     monkeypatch.setattr(variations, "VARIATIONS", (small,))
@@ -205,6 +212,7 @@ def kinds(found: dict[str, Any]) -> list[list[str]]:
     return [[each["kind"] for each in cell["failures"]] for cell in found["cells"]]
 
 
+@pytest.mark.expensive
 def test_the_toy_has_the_livelock_of_figure_2(capsys: Captured, monkeypatch) -> None:
     monkeypatch.setattr(Adapter, "start", in_process.start)
     toy = sys.executable, str(ROOT / "tests/peers/toy/adapter.py")
@@ -216,5 +224,6 @@ def test_the_toy_has_the_livelock_of_figure_2(capsys: Captured, monkeypatch) -> 
     assert "does not provide transfer" in found["cells"][0]["stopped_by"]
 
 
+@pytest.mark.expensive
 def test_an_adapter_that_ends_has_failed(capsys: Captured) -> None:
     assert report(capsys, "conform liveness", sys.executable, "-c", "")[0] == 3

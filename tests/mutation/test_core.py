@@ -37,6 +37,7 @@ def test_a_run_without_mutants_fails() -> None:
     assert not report(0, [], [])
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("module", ["commit", "election", "replication", "wellformed"])
 def test_no_decorator_hides_a_function_from_mutmut(module, tmp_path):
     copy_for_mutmut(tmp_path)

@@ -225,6 +225,7 @@ def test_a_fault_is_followed_if_only_one_place_can_be_meant(files, found, projec
     assert (fault and (fault.change.file, fault.change.function)) == found
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("update", [(), ("--update", *NAMED)])
 @pytest.mark.parametrize(
     ("change", "code", "said"),

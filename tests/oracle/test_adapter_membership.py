@@ -142,6 +142,7 @@ def test_adjacent_changes_lead_to_any_goal(features: set[str]) -> None:
 # --- the self-test -------------------------------------------------------------------------------
 
 
+@pytest.mark.expensive
 def test_the_self_test_adds_a_learner_and_promotes_it(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("model_check.oracle.self_test.checks.RANDOM_RUNS", 0)
     result = self_test(setup_of(REFERENCE, f"{JOINT} {ON_APPLY} snapshots").adapter)
@@ -180,6 +181,7 @@ def test_the_self_test_names_a_mistake(mistake: str, complaint: str) -> None:
 # --- played runs ---------------------------------------------------------------------------------
 
 
+@pytest.mark.expensive
 def test_random_runs_change_the_members() -> None:
     result = run_campaign(
         setup_of(REFERENCE, JOINT), Plan(kinds=("membership",), walks=2, workers=1)
@@ -190,6 +192,7 @@ def test_random_runs_change_the_members() -> None:
 # --- explorations --------------------------------------------------------------------------------
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("features", "bounds"),
     [

@@ -203,6 +203,7 @@ def without_members(step):
     return replace(step, applied=applied)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("spoiled", "words"),
     [

@@ -134,6 +134,7 @@ PLACES = [
 ]
 
 
+@pytest.mark.expensive
 @given(st.sampled_from(PLACES), JSON)
 @settings(max_examples=40)
 def test_every_reply_that_is_decoded_is_valid_by_the_schema(path: str, value: object) -> None:
@@ -146,6 +147,7 @@ def test_every_reply_that_is_decoded_is_valid_by_the_schema(path: str, value: ob
     assert VALIDATOR.is_valid(json.loads(text)) != isinstance(found, ImpossibleReply)
 
 
+@pytest.mark.expensive
 @given(st.binary() | st.text().map(str.encode) | JSON.map(lambda data: json.dumps(data).encode()))
 def test_arbitrary_bytes_are_rejected(line: bytes) -> None:
     with pytest.raises(AdapterProtocolError):

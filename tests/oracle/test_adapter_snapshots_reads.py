@@ -140,6 +140,7 @@ def test_a_restart_may_return_to_a_base_that_was_committed_from_the_start() -> N
 # --- the self-test -------------------------------------------------------------------------------
 
 
+@pytest.mark.expensive
 def test_the_self_test_causes_the_events_and_an_install(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("model_check.oracle.self_test.checks.RANDOM_RUNS", 0)
     result = self_test(adapter(REFERENCE, "snapshots lease_reads"))
@@ -148,6 +149,7 @@ def test_the_self_test_causes_the_events_and_an_install(monkeypatch: pytest.Monk
     assert any(each.result.restored for each in result.steps)
 
 
+@pytest.mark.expensive
 def test_reads_and_transfers_may_wait_for_a_heartbeat(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("model_check.oracle.self_test.checks.RANDOM_RUNS", 0)
     result = self_test(adapter(CHUNKING, "lazy=true"))
@@ -178,6 +180,7 @@ def test_most_played_runs_install_a_snapshot_however_it_travels(sends: str, walk
     assert found["snapshot_installed"] > walks / 2
 
 
+@pytest.mark.expensive
 def test_played_runs_read_at_new_and_at_deposed_leaders() -> None:
     found = situations(REFERENCE, "read_index noop", "reads", walks=3)
     assert found.keys() >= {"read", "read_at_new_leader", "read_at_stale_leader"}
@@ -191,6 +194,7 @@ def test_runs_without_snapshots_and_reads_say_so() -> None:
 # --- explorations --------------------------------------------------------------------------------
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("feature", "bounds"),
     [

@@ -48,6 +48,7 @@ def limited(size, other):
     return [batching(max(1, size // 10)), BUG]
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("edits", "size", "evidence"),
     [
@@ -90,6 +91,7 @@ def not_all(sent, entries):
     return sent < entries
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("base", "size", "bug", "evidence"),
     [

@@ -219,6 +219,7 @@ def is_found_near(occurrence, base):
     return search.finds(base, 60, is_literal=is_literal)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("base", "is_old"),
     [
@@ -343,6 +344,7 @@ def evidence_between(script, base, changed):
     return [evidence for _, evidence in comparison.old]
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("script", "old", "changed", "evidence"),
     [
@@ -374,6 +376,7 @@ def test_a_new_breach_after_an_old_breach_of_the_same_rule_is_new(monkeypatch):
     assert evidence_for_last(f"{COMMITTED} 1c", *builds) == []
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(("event", "script"), [(ClientRequest, "1c"), (AppendEntriesReply, "21")])
 def test_it_is_also_new_if_the_base_cannot_follow_the_run(event, script, monkeypatch):
     def first_commit(step):

@@ -10,6 +10,7 @@ from tests.oracle.test_healing_exact import ABANDONED, COMPACTED, refusing
 FEATURES = "snapshots", "transfer"
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("base", "changed", "is_old"),
     [

@@ -73,6 +73,7 @@ def on_core(name, run):
     return played(core(features, required=True, core=f"{answering.__name__}:{name}"), run)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("name", "steps", "words"),
     [
@@ -93,6 +94,7 @@ def test_a_wrong_answer_is_found_and_confirmed(name, steps, words):
     assert any("answers that a write is" in each.text for each in story(again, None, {}))
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     "name", ["step", "refuses_what_is_lost", "accepts_once_committed", "redirects_readers"]
 )

@@ -120,6 +120,7 @@ def test_every_bug_of_the_catalogue_has_a_recorded_run() -> None:
     assert recorded_runs().keys() == BUGS.keys()
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("name", recorded_runs())
 def test_a_recorded_run_exposes_its_mutant(name: str) -> None:
     mutant = MUTANTS[name]
@@ -171,6 +172,7 @@ def test_of_equally_similar_messages_the_last_is_found() -> None:
     assert most_similar(reply, [one, other], 0) == (other, (True, 0))
 
 
+@pytest.mark.expensive
 def test_the_core_behind_an_adapter_takes_every_action_of_a_run() -> None:
     bounds = Bounds(servers=2, values=1)
     behind = replace(setup(REFERENCE).adapter, servers=2)
@@ -216,6 +218,7 @@ def _request_of_term(term: int) -> list[RaftAction]:
 # --- findings ------------------------------------------------------------------------------------
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("command", [TOY, REFERENCE], ids=["toy", "core"])
 def test_implementations_that_differ_from_the_core_conform(command: tuple[str, ...]) -> None:
     result = play_runs(command, "mutants", "random", walks=2)
@@ -226,6 +229,7 @@ def test_implementations_that_differ_from_the_core_conform(command: tuple[str, .
     assert progress.steps > progress.actions - progress.left_out - 2
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("bug", "found"),
     [
@@ -244,6 +248,7 @@ def test_every_bug_of_the_toy_is_found(bug: str, found: tuple[str, str | None]) 
     assert len(first.run.moments) <= 12
 
 
+@pytest.mark.expensive
 @escalating()
 def test_standard_output_has_one_diagram_only(capsys: pytest.CaptureFixture[str]) -> None:
     result = play_runs(TOY, "mutants", bug="ignores-logs")
@@ -257,6 +262,7 @@ def test_standard_output_has_one_diagram_only(capsys: pytest.CaptureFixture[str]
     assert "VOTE-UP-TO-DATE is violated" in shown.err
 
 
+@pytest.mark.expensive
 def test_the_findings_do_not_depend_on_the_workers(tmp_path: Path) -> None:
     results = []
     for workers in (1, 2):
@@ -323,6 +329,7 @@ def test_a_violation_that_does_not_occur_again_is_the_adapters_fault() -> None:
     player.close()
 
 
+@pytest.mark.expensive
 def test_a_violation_of_one_process_alone_is_the_adapters_fault(tmp_path: Path) -> None:
     command = (*MISBEHAVING, "falls-in-the-first-process", str(tmp_path / "was"))
     player = Player(setup(command).adapter, setup(command).space, PAPER)
@@ -344,6 +351,7 @@ def test_a_budget_that_runs_out_is_inconclusive() -> None:
     assert result.progress.steps == 0
 
 
+@pytest.mark.expensive
 def test_the_command_plays_runs_and_replays_a_finding(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

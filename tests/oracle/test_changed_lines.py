@@ -30,6 +30,7 @@ def answer(repository, raft_ref, monkeypatch):
     return lambda: raft_ref("conform", "--against=HEAD", "--workers=1", "--stop-at-first")[1]
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("file", ["myraft.py", "adapter.py"])
 def test_only_the_dead_line_of_a_module_or_a_script_is_named(file, answer):
     commit({"adapter.py": ADAPTER, file: RAFT, **project_file(adapter=COMMAND)})
@@ -37,12 +38,14 @@ def test_only_the_dead_line_of_a_module_or_a_script_is_named(file, answer):
     assert f"no run has reached these changed lines: {file}:{line} " in answer()
 
 
+@pytest.mark.expensive
 def test_a_module_that_gets_no_probes_is_not_called_unreached(answer):
     commit({"adapter.py": BY_PATH, "myraft.py": RAFT, **project_file(adapter=COMMAND)})
     plant("myraft.py", *DEAD)
     assert "not measured: myraft.py is not loaded by a plain import" in answer()
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(("body", "is_changed"), [("b()", True), ("a() /* b */", False)])
 def test_a_first_finding_waits_for_no_second_build(body, is_changed, answer, monkeypatch):
     monkeypatch.delattr("model_check.cli.changed_lines.with_probes")

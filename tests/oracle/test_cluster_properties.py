@@ -113,6 +113,7 @@ def violated_in(history: list[Shown]) -> list[set[str]]:
     return found
 
 
+@pytest.mark.expensive
 def test_the_first_violation_is_the_same() -> None:
     chance = random.Random(0)  # noqa: S311
     found = set().union(*(first_violations(random_history(chance)) for _ in range(250)))

@@ -48,6 +48,7 @@ def by_a_random_run(setup):
     return run_campaign(setup, Plan(kinds=("partitions",), walks=3, workers=1)).findings[0]
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("find", [by_a_run_of_the_core, by_a_schedule, by_a_random_run])
 def test_the_same_violation_after_another_step_is_not_confirmed(find, tmp_path):
     setup = setup_of("falls-and-greets-differently", str(tmp_path / "started"))
@@ -57,6 +58,7 @@ def test_the_same_violation_after_another_step_is_not_confirmed(find, tmp_path):
     assert find(setup).violation.property == "MonotonicTerm"
 
 
+@pytest.mark.expensive
 def test_a_played_run_does_not_depend_on_fingerprints():
     with player_of(setup_of("chance")) as player:
         run = player.take([TIMEOUT]).run
@@ -76,6 +78,7 @@ def test_a_played_run_does_not_depend_on_the_order_of_messages_to_different_serv
             player.confirm(with_last_outcome(run, outputs=(second, second, *rest)))
 
 
+@pytest.mark.expensive
 def test_a_played_step_must_fail_again_but_not_in_the_same_words():
     """The words may name an address or a process."""
     with player_of(setup_of("error-13")) as player:

@@ -64,6 +64,7 @@ CHANGES = {
 }
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("is_learnt", [False, True])
 @pytest.mark.parametrize("changed", CHANGES)
 def test_a_change_of_any_step_is_found_there_and_named(changed, is_learnt, learner, run) -> None:
@@ -104,6 +105,7 @@ def test_a_change_of_any_step_is_found_there_and_named(changed, is_learnt, learn
         assert all(each in str(refused.value) for each in said)
 
 
+@pytest.mark.expensive
 def test_different_steps_have_a_difference_that_names_few_fields() -> None:
     states = [observed(state, n % 3 or None) for n, (_, state, _) in enumerate(cases()[:25])]
     states += [replace(states[1], role=each.role) for each in states[:12]]
@@ -161,6 +163,7 @@ def test_a_table_that_is_opened_again_has_the_same_steps_and_histories(tmp_path)
             ] == moment.before
 
 
+@pytest.mark.expensive
 def test_a_table_is_kept_refused_or_begun_again_by_what_differs(learner, tmp_path) -> None:
     names, init = ("servers", "options", "contents", "command"), learner.table.init
     for number, differs in enumerate(product((False, True), repeat=len(names))):

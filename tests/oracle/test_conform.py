@@ -69,6 +69,7 @@ def valid(report: Report) -> bool:
 # --- the core itself -------------------------------------------------------------------------
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("engine", ["compiled"])
 @pytest.mark.parametrize(
     ("bounds", "network"),
@@ -100,6 +101,7 @@ FAILING = (*MISBEHAVING, "error-13")
 """Its servers fail on their second timeout."""
 
 
+@pytest.mark.expensive
 @pytest.mark.usefixtures("real_processes")
 def test_the_toy_conforms() -> None:
     result = explore(TOY, SAFE)
@@ -108,6 +110,7 @@ def test_the_toy_conforms() -> None:
     assert valid(conform_report(result))
 
 
+@pytest.mark.expensive
 def test_exploration_continues_after_a_failed_step() -> None:
     result = explore(FAILING, TWO_TIMEOUTS)
     assert result.verdict == "failed-step"
@@ -128,6 +131,7 @@ def misbehave(fault: str, *more: str, step_timeout: float = 10.0) -> Conformance
     return explore((*MISBEHAVING, fault, *more), COUNTING, step_timeout=step_timeout)
 
 
+@pytest.mark.expensive
 def test_without_a_fault_it_is_explored_to_the_end() -> None:
     """It is inconclusive all the same: its servers only count terms, and never lead."""
     result = misbehave("")
@@ -136,6 +140,7 @@ def test_without_a_fault_it_is_explored_to_the_end() -> None:
     assert [each.lack for each in result.shortfalls] == ["no leader was elected"]
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("fault", "reason"),
     [
@@ -181,6 +186,7 @@ def test_an_adapter_that_exits_on_a_reset_is_at_fault() -> None:
     assert json.loads(failed.value.request)["type"] == "reset"
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("fault", ["prints", "prints-a-number", "logs-json", "not-json"])
 def test_debug_output_among_the_replies_is_explained(fault: str) -> None:
     with pytest.raises(AdapterFailed) as failed:
@@ -189,6 +195,7 @@ def test_debug_output_among_the_replies_is_explained(fault: str) -> None:
     assert "debug output, to standard error" in failed.value.reason
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("fault", ["lacks-a-field", "wrong-type", "twice", "another-type"])
 def test_an_invalid_reply_is_not_taken_for_debug_output(fault: str) -> None:
     with pytest.raises(AdapterFailed) as failed:
@@ -270,6 +277,7 @@ def skip_waiting(monkeypatch: pytest.MonkeyPatch, *, is_alive: bool) -> None:
     monkeypatch.setattr(AdapterProcess, "_serve_pipe", serve)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("fault", "how"),
     [
@@ -292,11 +300,13 @@ def test_a_failure_that_occurs_each_time_is_a_finding(
     assert fault != "dies" or "about to die" in finding.violation.explanation
 
 
+@pytest.mark.expensive
 def test_a_failure_that_does_not_occur_again_is_the_adapters_fault(tmp_path: Path) -> None:
     with pytest.raises(AdapterFailed, match="but not when a new process repeated the same events"):
         misbehave("dies-once", str(tmp_path / "died"))
 
 
+@pytest.mark.expensive
 def test_hidden_state_is_reported_with_both_histories() -> None:
     with pytest.raises(
         AdapterFailed, match="the adapter hides state: two histories of server"
@@ -306,6 +316,7 @@ def test_hidden_state_is_reported_with_both_histories() -> None:
     assert "receives hello() from" in at.value.reason
 
 
+@pytest.mark.expensive
 def test_a_property_of_a_hidden_field_is_not_checked() -> None:
     result = misbehave("hides-votes")
     assert (result.exploration.verdict, result.findings) == ("holds", ())
@@ -316,6 +327,7 @@ def test_a_property_of_a_hidden_field_is_not_checked() -> None:
 # --- tables ----------------------------------------------------------------------------------
 
 
+@pytest.mark.expensive
 def test_failures_are_kept_in_the_table(tmp_path: Path) -> None:
     table = tmp_path / "table"
     for calls in (True, False):
@@ -324,6 +336,7 @@ def test_failures_are_kept_in_the_table(tmp_path: Path) -> None:
         assert (result.adapter_calls > 0) == calls
 
 
+@pytest.mark.expensive
 def test_the_table_of_other_options_or_another_adapter_is_not_used(tmp_path: Path) -> None:
     table = tmp_path / "table"
     explore(TOY, SAFE, table=table)

@@ -25,6 +25,7 @@ WITH_LEARNER = (sys.executable, str(SUPPORT / "with_learner.py"))
 NOTE = "messages to S9, not among the nodes of init, were checked but not delivered"
 
 
+@pytest.mark.expensive
 def test_the_exploration_does_not_depend_on_such_messages() -> None:
     found = explore(WITH_LEARNER, SAFE)
     assert found.verdict == "conforms"
@@ -33,6 +34,7 @@ def test_the_exploration_does_not_depend_on_such_messages() -> None:
     assert valid(conform_report(found))
 
 
+@pytest.mark.expensive
 def test_they_may_be_of_any_kind() -> None:
     found = explore((*MISBEHAVING, "to-others"), SAFE)
     assert NOTE in found.exploration.notes
@@ -45,6 +47,7 @@ def test_a_schedule_cannot_deliver_one() -> None:
         parse_schedule(text.encode())
 
 
+@pytest.mark.expensive
 def test_a_campaign_counts_them() -> None:
     result = play_runs(WITH_LEARNER, "mutants")
     assert result.findings == ()
@@ -54,6 +57,7 @@ def test_a_campaign_counts_them() -> None:
     assert f"note: {NOTE}" in text_of_campaign(result).notes
 
 
+@pytest.mark.expensive
 def test_they_are_checked_against_the_rules() -> None:
     result = play_runs((*WITH_LEARNER, "lies"), "mutants")
     assert result.verdict == "violates"

@@ -65,6 +65,7 @@ def rules_broken(player: Player) -> set[str]:
     return {each.breach.rule.id for each in played if each.breach is not None}
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("adapter", "options", "rules"),
     [
@@ -84,6 +85,7 @@ def test_applied_entries_and_redirections_are_checked(
         assert rules_broken(player) == rules
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("adapter", "fault", "verdict"),
     [(FAULTY, "names-former", "violates"), (FAULTY, "", "conforms")],

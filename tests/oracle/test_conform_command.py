@@ -57,6 +57,7 @@ def test_the_command_reports_conformance(capsys: pytest.CaptureFixture[str]) -> 
     assert "adapter      toy" in out
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("show", "shown"),
     [
@@ -77,6 +78,7 @@ def test_the_command_shows_a_finding(
         assert word.strip("S123") in out
 
 
+@pytest.mark.expensive
 def test_a_schedule_is_replayed(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     schedule = tmp_path / "schedule.json"
     command([*BUGGY, "--save-schedule", str(schedule), "--", *TOY], capsys)
@@ -93,6 +95,7 @@ def test_a_schedule_is_replayed(tmp_path: Path, capsys: pytest.CaptureFixture[st
     assert (code, out) == (0, "not reproduced: all 4 actions, and nothing is violated\n")
 
 
+@pytest.mark.expensive
 def test_the_report_of_a_replay_tells_a_failed_step_from_a_violation(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -121,6 +124,7 @@ def run_pytest_on(text: str, directory: Path) -> tuple[int, str]:
     return done.returncode, done.stdout
 
 
+@pytest.mark.expensive
 def test_the_pytest_file_it_shows_fails_with_the_finding(
     tmp_path: Path, capfd: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -141,6 +145,7 @@ exit "$(cat "$3")"
 """Takes the place of raft-ref, and exits with the code that the schedule file contains."""
 
 
+@pytest.mark.expensive
 def test_several_findings_become_one_file_with_several_tests(tmp_path: Path) -> None:
     stand_in = tmp_path / "raft-ref"
     stand_in.write_text(STAND_IN)
@@ -159,6 +164,7 @@ def test_several_findings_become_one_file_with_several_tests(tmp_path: Path) -> 
     assert "test_vote_once_2" in out
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("arguments", "code", "complaint"),
     [

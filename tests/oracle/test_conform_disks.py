@@ -32,6 +32,7 @@ EXPOSED_BY = {"acknowledged-once-index-is-durable": 10, "commit-index-stored-bef
 """The number of the random run that exposes a bug, unless it is the first."""
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("options", [{"disk": "async"}, {"mutant": "leader-writes-in-parallel"}])
 def test_a_correct_use_of_the_disk_conforms(options: dict[str, str]) -> None:
     played = play_runs(COMMAND, "mutants", "partitions", walks=1, **options)
@@ -39,6 +40,7 @@ def test_a_correct_use_of_the_disk_conforms(options: dict[str, str]) -> None:
     assert {"outstanding_write", "lost_write", "truncation"} <= played.progress.reached.keys()
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("bug", BUGS)
 def test_each_misuse_of_the_disk_breaks_its_rule(bug: str) -> None:
     chosen = setup(COMMAND, mutant=bug)
@@ -49,6 +51,7 @@ def test_each_misuse_of_the_disk_breaks_its_rule(bug: str) -> None:
     assert breach.rule.id == MUTANTS[bug].breaks
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("writes", "limits"), [(2, {"max_log": 0, "only_timeout": (1,), "heartbeats": False})]
 )
@@ -70,6 +73,7 @@ def test_the_core_has_the_same_states_behind_an_adapter(
     )
 
 
+@pytest.mark.expensive
 def test_a_finding_is_explored_shown_and_replayed(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -90,6 +90,7 @@ def replayed(tmp_path_factory: pytest.TempPathFactory, played: Judgement) -> Jud
 # --- contents ------------------------------------------------------------------------------------
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("arguments", "says"),
     [
@@ -125,6 +126,7 @@ def test_the_page_of_an_implementation_that_conforms(
     assert "Not judged" not in page.text
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("how", ["played", "explored", "replayed"])
 def test_a_finding_is_shown_with_its_run_and_diagnosis(
     how: str, request: pytest.FixtureRequest
@@ -202,6 +204,7 @@ def test_the_command_on_the_page_replays_the_finding(
     assert run(shlex.split(command)[1:]) == 1
 
 
+@pytest.mark.expensive
 def test_the_command_has_the_options_that_the_schedule_lacks(tmp_path: Path) -> None:
     chosen = ["--property", "LogMatching", "--no-rules", "--profile", "etcd"]
     judgement = judge(
@@ -217,6 +220,7 @@ def test_the_command_has_the_options_that_the_schedule_lacks(tmp_path: Path) -> 
     assert "RuntimeError" in page.text
 
 
+@pytest.mark.expensive
 def test_a_run_that_violates_nothing_any_more(tmp_path: Path) -> None:
     mended = ["--option", "bug=crashes"]
     kept = judge(tmp_path, *EXPLORED, "--option", "bug=votes-twice").schedule
@@ -230,6 +234,7 @@ def test_a_run_that_violates_nothing_any_more(tmp_path: Path) -> None:
 # --- unusual adapters ----------------------------------------------------------------------------
 
 
+@pytest.mark.expensive
 def test_text_from_an_adapter_is_escaped(tmp_path: Path) -> None:
     name, kind, argument = "<script>alert(1)</script>", "<u>Ballot</u>", "<img src='x'>"
     adapter = changed_toy(

@@ -80,6 +80,7 @@ def found(result: Conformance) -> list[tuple[str, str | None]]:
     ]
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("command", [TOY, REFERENCE], ids=["toy", "core"])
 @pytest.mark.parametrize("bounds", [ONE_TERM])
 def test_correct_implementations_conform(command: tuple[str, ...], bounds: Bounds) -> None:
@@ -90,6 +91,7 @@ def test_correct_implementations_conform(command: tuple[str, ...], bounds: Bound
     assert result.unjudged == {}
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("bug", "bounds", "violated", "broken"),
     [
@@ -107,6 +109,7 @@ def test_the_first_rule_broken_is_the_diagnosis(
     assert found(result)[0] == (violated, broken)
 
 
+@pytest.mark.expensive
 @escalating()
 def test_the_escalation_of_a_broken_rule_goes_beyond_the_bounds(
     monkeypatch: pytest.MonkeyPatch,
@@ -165,6 +168,7 @@ def test_running_out_of_time_after_the_exploration_is_inconclusive(phase: str) -
     assert (result.findings, result.verdict) == ((), "inconclusive")
 
 
+@pytest.mark.expensive
 def test_a_profile_does_not_hide_violated_properties() -> None:
     everything = Profile(
         "everything",
@@ -179,6 +183,7 @@ def test_a_profile_does_not_hide_violated_properties() -> None:
     assert explore(TOY, RESTARTS, profile=everything, properties=("LogMatching",)).findings == ()
 
 
+@pytest.mark.expensive
 def test_a_search_for_a_witness_may_find_none_or_run_out_of_budget() -> None:
     with Learner(adapter(TOY), 1) as learner:
         space = Setup(bounds=following("timeout 1"))
@@ -219,6 +224,7 @@ FORGOTTEN_VOTE = [
 ]
 
 
+@pytest.mark.expensive
 def test_the_command_reports_the_broken_rule_and_replays_the_run(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -237,6 +243,7 @@ def test_the_command_reports_the_broken_rule_and_replays_the_run(
     assert run([*again, "--no-rules", "--", *TOY]) == 0
 
 
+@pytest.mark.expensive
 def test_without_rules_the_command_reports_only_the_later_failure(capsys) -> None:
     assert run(["conform", "explore", "--no-rules", *FORGOTTEN_VOTE]) == 1
     out = capsys.readouterr().out
@@ -285,6 +292,7 @@ def test_a_cut_exploration_never_conforms_and_still_finds_bugs() -> None:
     assert "RESTART-VOTE" in [rule for _, rule in found(cut(bug="forgets-vote"))]
 
 
+@pytest.mark.expensive
 def test_only_rules_with_varying_evidence_get_their_own_pass(monkeypatch) -> None:
     passes: list[list[str]] = []
     monkeypatch.setattr(f"{check_rules.__module__}.MOST_REPEATS", 1)

@@ -30,6 +30,7 @@ class WorkClock:
         return call
 
 
+@pytest.mark.expensive
 def test_a_cover_ends_soon_after_its_deadline(monkeypatch: pytest.MonkeyPatch) -> None:
     clock = WorkClock()
     for name in ("step", "rename"):

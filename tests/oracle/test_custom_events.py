@@ -72,6 +72,7 @@ def searched(setup: ForeignSetup, steps: int, until: str = "") -> ContinuingSear
 # --- rules and promises --------------------------------------------------------------------------
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("bug", "text", "label"),
     [
@@ -103,6 +104,7 @@ def test_a_due_event_without_effect_is_the_fault_of_the_adapter():
 # --- searches ------------------------------------------------------------------------------------
 
 
+@pytest.mark.expensive
 def test_a_search_causes_custom_events_as_a_small_share_and_reports_no_correct_library():
     search = searched(setup_with("none"), 1200)
     counts = search.coverage.custom_events
@@ -147,12 +149,14 @@ def test_shortening_prefers_standard_events_and_low_numbers():
     assert "# Batch: more commands follow" in lines
 
 
+@pytest.mark.expensive
 def test_the_self_test_causes_custom_events():
     tested = self_test(setup_with("none").adapter)
     assert tested.verdict == "passed"
     assert {"custom Campaign", "custom Stop", "custom Status"} <= tested.events.keys()
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     "words", ["play --schedules mutants", "explore --servers 2 --max-term 1 --max-log 1"]
 )
@@ -235,6 +239,7 @@ def test_a_malformed_line_is_refused(rest):
         parse_text_schedule(f"custom 1 {rest}")
 
 
+@pytest.mark.expensive
 def test_the_explorer_opens_a_run_with_custom_events():
     text = f"option bugs=long-batch\ncustom 2 Stop\n{FETCHING}custom 1 Batch 2 as request v2"
     schedule = parse_text_schedule(text)

@@ -80,6 +80,7 @@ def test_a_difference_that_does_not_recur_is_called_rare():
     assert (type(found), "it is rare" in found.reason) == (NotDeterministic, True)
 
 
+@pytest.mark.expensive
 def test_five_servers_show_it_and_the_saved_run_does_until_it_is_fixed(capsys):
     command = "--", sys.executable, str(SUPPORT / "careless_adapter.py")
     assert run(["adapter", "test", "--option", "mistake=random-at-five", *command]) == 3
@@ -106,6 +107,7 @@ class BusyFirstWorker(Executor):
         return future
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("has_workers", [False, True])
 def test_a_guided_run_ends_the_plan_without_waiting_for_other_workers(has_workers):
     workers = Workers(BusyFirstWorker(), 2) if has_workers else None
@@ -126,6 +128,7 @@ def test_a_learnt_step_that_differs_has_its_history():
     assert "step 1 (S5 times out) differs after a reset" in diagnosed(failed.value).reason
 
 
+@pytest.mark.expensive
 def test_a_finding_that_the_same_search_has_confirmed_is_kept(monkeypatch):
     def once(*arguments):
         monkeypatch.setattr(foreign_searches, "confirmed", meet_nondeterminism)

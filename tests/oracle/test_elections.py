@@ -101,6 +101,7 @@ def switched_on(features: Sequence[str]) -> tuple[tuple[str, str], ...]:
 # --- each rule can be broken ---------------------------------------------------------------------
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("rule", RULE_IDS)
 def test_a_rule_is_broken_behind_an_adapter_and_in_its_trace(rule: str) -> None:
     assert [each.violation.property for each in exposed(rule).replay.findings] == [rule]
@@ -115,6 +116,7 @@ def test_a_rule_is_broken_behind_an_adapter_and_in_its_trace(rule: str) -> None:
 # --- the core behind an adapter ------------------------------------------------------------------
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(("command", "features", "terms"), [(REFERENCE, ALL[1:], 1)])
 def test_the_counts_are_those_of_the_core(
     command: tuple[str, ...], features: Sequence[str], terms: int
@@ -136,12 +138,14 @@ def test_the_counts_are_those_of_the_core(
 TWO_BROKEN = Adapter(command=BROKEN, servers=2, step_timeout=30)
 
 
+@pytest.mark.expensive
 def test_the_self_test_causes_the_events() -> None:
     result = self_test(TWO_BROKEN)
     assert result.verdict == "passed"
     assert result.events.keys() >= {*events_of(ALL)}
 
 
+@pytest.mark.expensive
 def test_the_self_test_misses_a_declared_feature() -> None:
     (shortfall,) = self_test(
         replace(TWO_BROKEN, options=(("breaks", "PREVOTE-QUORUM"),))
@@ -203,6 +207,7 @@ def core_run(servers: int, number: int, length: int | None) -> list[RaftStep]:
 RUNS = pytest.mark.parametrize(("servers", "number", "length"), [pytest.param(3, 0, 40, id="3-0")])
 
 
+@pytest.mark.expensive
 @RUNS
 def test_a_random_run_conforms_and_no_gap_accuses_it(
     servers: int, number: int, length: int | None

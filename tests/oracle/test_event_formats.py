@@ -130,6 +130,7 @@ NEW_TIMER = {
 """By file of the core: the changes that declare an event."""
 
 
+@pytest.mark.expensive
 def test_a_new_timer_needs_no_edit_in_any_format(tmp_path: Path) -> None:
     core = tmp_path / "raft_ref"
     shutil.copytree(Path(raft_ref.__file__).parent, core)

@@ -130,6 +130,7 @@ def free_read(reads: Reads) -> int:
     return min({1, 2, 3} - {each.id for each in reads.waiting})
 
 
+@pytest.mark.expensive
 def test_the_core_gets_the_events_of_its_bounds() -> None:
     for bounds, state, _ in cases():
         role, log, leads = state.role, state.log, isinstance(state.role, Leader)
@@ -160,6 +161,7 @@ def test_the_core_gets_the_events_of_its_bounds() -> None:
         )
 
 
+@pytest.mark.expensive
 def test_a_learnt_server_gets_the_events_of_its_bounds_that_its_adapter_provides() -> None:
     for number, (bounds, state, provided) in enumerate(cases()):
         role, log, leads = state.role, state.log, isinstance(state.role, Leader)

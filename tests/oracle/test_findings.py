@@ -69,6 +69,7 @@ def test_no_rule_judges_a_step_that_failed() -> None:
     assert first_rule_violation(replace(run, moments=(first, failed)), RuleChecker()) is None
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("first", "second", "words"),
     [
@@ -93,6 +94,7 @@ def with_last_outcome(run: ForeignReplay, **changes: object) -> ForeignReplay:
     return replace(run, moments=(*earlier, replace(last, outcome=replace(last.outcome, **changes))))
 
 
+@pytest.mark.expensive
 def test_failures_are_the_same_if_their_first_lines_are() -> None:
     space = Setup(bounds=Bounds())
     with Learner(adapter((*MISBEHAVING, "error-13")), 1) as learner:

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import sys
 
+import pytest
+
 from model_check.kernel.explore import Budget
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.adapter.process import AdapterFailed
@@ -48,6 +50,7 @@ def played(kind: str, seed: int, share: float) -> ConformanceVerdict:
         return "adapter-failed"
 
 
+@pytest.mark.expensive
 def test_an_adapter_with_impossible_states_never_conforms() -> None:
     assert explored("log", 0, 1.0, following("timeout 1", max_log=1)) == "violates"
     assert played("term", 0, 1.0) == "violates"

@@ -41,6 +41,7 @@ def rarely_reached(kind: RandomKind, count: int, bounds: Bounds, **fewest: int) 
     return {name: counts[name] for name in fewest if counts[name] < fewest[name]}
 
 
+@pytest.mark.expensive
 def test_partitions_depose_leaders_and_make_logs_diverge() -> None:
     """With these features, a server votes only once its timers have ended its contact."""
     bounds = Bounds(sticky=True, check_quorum=True)
@@ -59,6 +60,7 @@ def test_partitions_depose_leaders_and_make_logs_diverge() -> None:
     )
 
 
+@pytest.mark.expensive
 def test_snapshots_reach_followers_whose_logs_are_shorter_or_longer() -> None:
     assert not rarely_reached(
         "snapshots",
@@ -72,10 +74,12 @@ def test_snapshots_reach_followers_whose_logs_are_shorter_or_longer() -> None:
     )
 
 
+@pytest.mark.expensive
 def test_there_are_runs_with_snapshots_where_no_follower_can_be_left_behind() -> None:
     assert not rarely_reached("snapshots", 10, Bounds(servers=2, snapshots=True), compaction=5)
 
 
+@pytest.mark.expensive
 def test_members_change_while_some_servers_are_cut_off() -> None:
     """Such a server misses an election, and later campaigns in a term that has a leader."""
     assert not rarely_reached(

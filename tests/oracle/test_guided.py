@@ -121,6 +121,7 @@ def test_a_situation_includes_one_with_less_that_is_pending():
 # --- runs ----------------------------------------------------------------------------------------
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("network", ["replayable", "once", "fifo"])
 @pytest.mark.parametrize(("servers", "voters"), [(1, None), (3, None), (4, 2)])
 @pytest.mark.parametrize("seed", range(sized(1, full=3)))
@@ -132,6 +133,7 @@ def test_every_run_is_one_of_the_kernels_system(network, servers, voters, seed):
     assert [each.persistent for each in again.last] == [each.persistent for each in run.states]
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("seed", range(sized(1, full=4)))
 def test_no_server_times_out_before_a_lease_that_depends_on_it_has_expired(seed):
     run = random_run(core({"lease_reads"}, required=True), seed, moves=200)
@@ -147,6 +149,7 @@ def test_a_copy_of_a_run_is_not_changed_by_the_run():
     assert copy.states == [*run.servers.initial] != run.states
 
 
+@pytest.mark.expensive
 def test_the_same_seed_gives_the_same_runs_and_another_seed_others():
     def situations(seed):
         search = GuidedSearch(core(), seed)
@@ -263,6 +266,7 @@ def test_most_partitions_cut_one_server_off_from_both_others():
 # --- findings ------------------------------------------------------------------------------------
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     "bug",
     ["vote-without-log-check", "vote-not-persisted", "follower-answers-read", "commit-by-half"],
@@ -275,6 +279,7 @@ def test_a_bug_is_found_and_its_run_shortened(bug):
     assert (shortest.violated, len(shortest.moves) <= 14) == (run.violated, True)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("name", "bug"),
     [
@@ -360,6 +365,7 @@ def toy(monkeypatch):
     return setup
 
 
+@pytest.mark.expensive
 def test_a_correct_implementation_is_not_accused_and_its_runs_are_extended(toy):
     with closing(AdapterServers(toy())) as servers:
         search = GuidedSearch(servers, "0")
@@ -368,6 +374,7 @@ def test_a_correct_implementation_is_not_accused_and_its_runs_are_extended(toy):
     assert {"election", "commit"} <= search.coverage.milestones.keys()
 
 
+@pytest.mark.expensive
 def test_a_finding_is_confirmed_on_a_new_process(toy):
     with closing(AdapterServers(toy("ignores-logs"))) as servers:
         run = shortened(GuidedSearch(servers, "0").violating_run(2000))
@@ -387,6 +394,7 @@ def test_servers_that_do_not_repeat_a_run_are_the_adapters_fault(toy):
             run.resume()
 
 
+@pytest.mark.expensive
 def test_shortcuts_give_the_same_runs_with_fewer_requests(toy, monkeypatch):
     def searched(shortcuts):
         requests.clear()
@@ -414,6 +422,7 @@ def test_a_shortcut_is_the_shortest_way_that_was_seen():
     assert shortcuts.to(1, "a") == []
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(("small_steps", "has_burst"), [(0, True), (10**6, False)])
 def test_later_runs_draw_the_size_of_a_burst(small_steps, has_burst, monkeypatch):
     monkeypatch.setattr("model_check.drive.guided.search.SMALL_STEPS", small_steps)

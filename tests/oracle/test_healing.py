@@ -153,6 +153,7 @@ CASES = {
 }
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("case", CASES)
 def test_each_goal_shows_a_bug_and_the_core_reaches_it(case):
     mutant, features, steps, down, words = CASES[case]
@@ -191,6 +192,7 @@ def test_a_cycle_of_a_core_is_certain_and_other_findings_are_bounded():
     assert "repeat with other numbers; this is a bounded finding" in rising.explanation
 
 
+@pytest.mark.expensive
 def test_a_leader_that_sends_one_entry_for_each_heartbeat_has_the_time():
     servers = core((), required=True, mutant=SLOW)
     setup = servers.setup
@@ -208,6 +210,7 @@ def test_a_removed_server_that_would_depose_every_leader_is_stopped():
     assert (healing.run.violated, healing.undecided) == (None, None)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("feature", "timer"), [("transfer", TransferTimeout()), ("check_quorum", QuorumCheck())]
 )
@@ -254,6 +257,7 @@ def test_the_dead_end_of_configurations_on_apply_is_no_finding(on_apply, undecid
     assert (healing.run.violated, healing.undecided) == (None, undecided)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("network", ["replayable", "once", "fifo"])
 def test_the_core_makes_progress_and_healing_does_not_change_the_runs(network):
     def coverage(heals):
@@ -291,6 +295,7 @@ def opaque(setup, features=()):
 START = (1, ElectionTimeout(), ALL), (1, COMMAND_1, ALL)
 
 
+@pytest.mark.expensive
 def test_a_library_may_wait_to_be_told_that_a_snapshot_has_failed(adapter):
     with opaque(
         adapter(mutant=NO_RETRY, snapshots="true", pre_vote="true"), ["snapshots", "pre_vote"]
@@ -330,6 +335,7 @@ def test_an_adapter_owes_only_the_reads_for_which_it_has_sent_a_round(adapter):
         assert heal(run.resume()).run.violated is None
 
 
+@pytest.mark.expensive
 def test_a_finding_of_an_adapter_is_bounded_shortened_and_replayed(adapter):
     setup = adapter(mutant=NO_RETRY)
     with opaque(setup) as servers:
@@ -344,6 +350,7 @@ def test_a_finding_of_an_adapter_is_bounded_shortened_and_replayed(adapter):
     assert replay_healed_schedule(adapter(), schedule).verdict is None
 
 
+@pytest.mark.expensive
 def test_a_saved_run_shows_the_stall_of_its_workload(adapter):
     setup = adapter(mutant=NO_RETRY)
     with opaque(setup) as servers:
@@ -355,6 +362,7 @@ def test_a_saved_run_shows_the_stall_of_its_workload(adapter):
     assert (stall.workload, stall.cycle) == ("none", found.stall.cycle)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("phase", "code", "verdict"),
     [({"workload": "transfer"}, 4, "inconclusive"), ({"without": [2, 3]}, 0, "not_reproduced")],
@@ -367,6 +375,7 @@ def test_a_replay_passes_only_if_no_progress_is_left_unjudged(adapter, phase, co
     assert json.loads(Path("report.json").read_text())["verdict"] == verdict
 
 
+@pytest.mark.expensive
 def test_each_form_of_a_finding_keeps_its_workload(finding, adapter):
     setup, stall, workload = finding.setup, finding.counterexample.violation, "command"
     actions = [moment.action for moment in finding.counterexample.moments[: stall.begins]]
@@ -389,6 +398,7 @@ def test_a_workload_that_passes_hides_no_other():
     assert heal(run.resume(), frozenset(down), first="none").stall.workload == "all"
 
 
+@pytest.mark.expensive
 def test_the_toy_commits_as_the_only_server(tmp_path):
     (schedule := tmp_path / "alone.txt").write_text("servers 1\nheal\nexpect commit 1 > 0\n")
     assert command(["schedule", str(schedule), "--", sys.executable, toy.__file__]) == 0
@@ -436,6 +446,7 @@ def test_the_run_shows_where_healing_and_its_cycle_begin(finding):
     assert "cycle: " in rows[stall.cycle].happens
 
 
+@pytest.mark.expensive
 def test_each_form_of_a_finding_is_replayed_and_passes_once_the_bug_is_mended(finding, adapter):
     run, mutant = finding.counterexample, finding.setup.mutant
     Path("run.txt").write_text(core_schedule_text(finding.setup, run))
@@ -452,6 +463,7 @@ def test_each_form_of_a_finding_is_replayed_and_passes_once_the_bug_is_mended(fi
     runpy.run_path("passing.py")["test_progress"]()
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("lines", "code"),
     [

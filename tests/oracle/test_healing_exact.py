@@ -51,6 +51,7 @@ def outcome(run, down=(), **options):
     return healing.run.ending.key if healing.stall else healing.undecided
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("name", "features", "steps", "key"),
     [
@@ -70,6 +71,7 @@ def test_a_stall_that_only_an_idle_cluster_keeps(name, features, steps, key):
     assert outcome(refusing(None, features, *steps)) is None
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("is_library", [False, True])
 @pytest.mark.parametrize(
     ("name", "features", "steps", "down", "key"),
@@ -99,6 +101,7 @@ def test_a_stall_that_no_timer_ends(name, features, steps, down, key, is_library
     assert outcome(refusing(None, features, *steps, is_library=is_library), down) is None
 
 
+@pytest.mark.expensive
 def test_a_quorum_check_that_counts_learners_is_found_despite_the_allowed_half():
     servers = core(
         [SINGLE, "check_quorum"],
@@ -264,6 +267,7 @@ def test_a_stall_that_is_not_judged_is_no_pass(why):
     assert result.outcome == ("inconclusive" if why in exemptions.REMEDIES else "passed")
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("known", "found"),
     [

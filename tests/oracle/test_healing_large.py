@@ -36,6 +36,7 @@ def behind(entries, mutant=None, *steps):
     return played(servers, (1, ElectionTimeout(), ALL), *commands, *steps)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("mutant", [None, SLOW], ids=["at once", "by heartbeats"])
 def test_a_new_leader_may_go_back_and_forward_by_single_entries(mutant):
     healing = heal(behind(70, mutant, (2, ElectionTimeout(), (1, 2))))
@@ -53,6 +54,7 @@ def test_a_rejected_request_is_progress_only_at_a_new_index():
     assert (run.states[2].log.last_index, progress) == (0, [[True, False]] * 6)
 
 
+@pytest.mark.expensive
 def test_a_stall_waits_one_more_heartbeat_for_each_entry_that_a_window_may_hold():
     short, long = (heal(behind(entries, NO_RETRY, (1, COMMAND_1, ()))) for entries in (5, 50))
     assert 3 * (long.stall.timeouts - short.stall.timeouts) == 50 - 5

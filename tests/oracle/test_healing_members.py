@@ -6,6 +6,8 @@ from model_check.drive.healing.phase import heal
 from raft_ref import ElectionTimeout
 from tests.oracle.test_healing import ALL, change, led
 
+pytestmark = pytest.mark.expensive
+
 SINGLE, READS = "single_server_changes", ("read_index", "follower_reads")
 FOUR = 1, 2, 3, 4
 LEARNER = [(1, change([1, 2], learners=[3]), ALL)]

@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
+import pytest
+
 from model_check.drive.healing import exemptions
 from model_check.drive.healing.phase import heal
 from raft_ref import Compact
 from tests.oracle.test_guided import core
 from tests.oracle.test_healing import ALL, START, change, played
+
+pytestmark = pytest.mark.expensive
 
 REFUSING = """
 from raft_ref import AppendEntries, InstallSnapshot, step as core

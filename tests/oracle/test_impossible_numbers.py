@@ -141,6 +141,7 @@ def test_the_self_test_does_not_blame_the_adapter(tmp_path: Path) -> None:
     assert result.shortfalls[0].endswith(EITHER)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     "mode",
     [

@@ -51,6 +51,7 @@ def test_the_plain_plan_has_every_load_and_steps_for_its_size(kind):
     assert all(each.steps > 1.2 * each.size for each in strata)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("network", ["replayable", "once", "fifo"])
 def test_a_burst_becomes_one_batch(network):
     run, extent = searched(loads.ENTRIES, 40, 150, network=network)
@@ -77,6 +78,7 @@ def test_a_commit_by_four_of_nine_is_found(monkeypatch):
     assert (run.violated, extent.voters) == ("COMMIT-QUORUM", 9)
 
 
+@pytest.mark.expensive
 def test_a_burst_is_bisected_and_shown_as_one_move(monkeypatch):
     merge = replication.merge
     monkeypatch.setattr(replication, "merge", lambda log, at, new: merge(log, at, new[:24]))
@@ -98,6 +100,7 @@ def test_a_burst_is_bisected_and_shown_as_one_move(monkeypatch):
     scope["test_ack_confirmed"]()
 
 
+@pytest.mark.expensive
 def test_a_finding_stands_if_it_is_too_large_to_be_shortened(monkeypatch):
     merge = replication.merge
     monkeypatch.setattr(replication, "merge", lambda log, at, new: merge(log, at, new[:100]))

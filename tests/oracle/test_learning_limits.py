@@ -90,6 +90,7 @@ def connections(monkeypatch):
             each.execute("SELECT 1")
 
 
+@pytest.mark.expensive
 @pytest.mark.usefixtures("connections", "conversations")
 def test_steps_are_saved_when_they_are_learnt_and_at_the_end(tmp_path):
     def saved():
@@ -166,6 +167,7 @@ def test_a_failure_counts_only_if_a_new_process_repeats_it(
     assert len(conversations) == processes
 
 
+@pytest.mark.expensive
 def test_an_adapter_on_actors_gives_the_results_that_it_gives_here(ray, monkeypatch):
     def figures(**means):
         found = exploration.conform(TOY, Budget(), Means(workers=1, **means))
@@ -218,6 +220,7 @@ def test_only_a_complete_exploration_with_a_leader_and_no_doubt_conforms(
     assert (result.verdict, len(result.shortfalls)) == (verdict, shortfalls)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("words", "escalates", "tried"),
     [

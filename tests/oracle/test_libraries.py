@@ -70,6 +70,7 @@ def of_fork():
     return Path(built(choose("toy", Path("fork")))[0])
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("library", libraries().values(), ids=libraries())
 def test_a_shipped_adapter_is_complete_and_listed(library, capsys):
     assert library.has_threads or profile_named(library.profile).departures
@@ -180,6 +181,7 @@ def test_a_copy_follows_deletions_and_leaves_equal_files_alone(tmp_path):
     assert (read_files(tmp_path), (tmp_path / "same").stat().st_mtime) == (files, 1)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("arguments", "complaint"),
     [
@@ -203,6 +205,7 @@ def test_an_error_gives_no_verdict_and_is_not_cached(compiled, capsys, arguments
         assert (out, complaint in err) == ("", True)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("flags", "settings"),
     [("", ("etcd", "once")), ("--network replayable --profile paper", ("paper", "replayable"))],
@@ -223,6 +226,7 @@ def test_a_seed_keeps_the_ladder(compiled, capsys, monkeypatch):
         run(["conform", "--library", "toy", "--seed", "7"])
 
 
+@pytest.mark.expensive
 def test_printed_commands_name_the_library(compiled, capsys):
     Path("run").write_text("option bug=forgets-vote\ntimeout 1\ncrash 1\n")
     assert (
@@ -235,6 +239,7 @@ def test_printed_commands_name_the_library(compiled, capsys):
     assert str(cache.cache_directory()) not in test + summary + page
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("command", ["conform replay", "schedule"])
 def test_a_shipped_schedule_is_found_by_name_unless_it_is_a_file(compiled, capsys, command):
     schedules = {"forgets.txt": b"option bug=forgets-vote\ntimeout 1\ncrash 1\n", "other.txt": b""}

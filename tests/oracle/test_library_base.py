@@ -42,6 +42,7 @@ def times(directory):
     return {path: path.lstat().st_mtime_ns for path in Path(directory).rglob("*")}
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("library", ["etcd-raft", "raft-rs"])
 def test_a_revision_is_copied_and_nothing_is_written(library):
     before, copy = times("."), Path(base_of("HEAD~", "lib", library).choice.source)
@@ -50,6 +51,7 @@ def test_a_revision_is_copied_and_nothing_is_written(library):
     assert times(".") == before
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("source", ["../tree/lib", "../link"])
 def test_a_folder_of_a_linked_worktree_has_the_revisions_of_that_worktree(source):
     git("worktree", "add", "--detach", "../tree", "HEAD~")
@@ -79,6 +81,7 @@ def test_a_tag_precedes_a_release():
     assert base_of("lib").choice.source == "lib"
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("text", "source", "remedy"),
     [
@@ -97,6 +100,7 @@ def test_an_unknown_base_gets_a_remedy(text, source, remedy):
         base_of(text, source)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("option", "remedy"),
     [("--depth=1", "fetch-depth: 0"), ("--filter=blob:none", "without --filter")],

@@ -29,6 +29,7 @@ def correct():
     return played("none")
 
 
+@pytest.mark.expensive
 def test_a_rule_that_saw_no_message_of_its_kind_is_not_counted(correct):
     def counted(campaign):
         return int(dict(text_of_campaign(campaign).rows)["rules"].split()[0])

@@ -45,6 +45,7 @@ def needless(setup, finding):
     return (place for place in range(len(schedule.actions)) if violates(place))
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("network", ["replayable", "once", "fifo"])
 def test_a_guided_run(network, monkeypatch):
     monkeypatch.setattr(shortening, "COSTLY_LENGTH", 5)
@@ -77,6 +78,7 @@ def test_only_a_hasty_shortening_of_a_long_run_has_a_budget(
     assert any(literal_attempts) != is_cut
 
 
+@pytest.mark.expensive
 def test_a_run_whose_progress_stops():
     setup = setup_of(f"core mutant={NO_RETRY}")
     with opaque(setup) as servers:
@@ -86,6 +88,7 @@ def test_a_run_whose_progress_stops():
     assert [*needless(setup, confirmed(setup, shortest))] == []
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("is_misled", [False, True])
 def test_a_played_run_in_which_each_action_is_followed_by_writes(is_misled, monkeypatch):
     bug = "truncate-without-conflict"

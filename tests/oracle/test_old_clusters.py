@@ -112,6 +112,7 @@ def test_the_core_crosses_a_boundary_and_heals(boundary):
     assert (healing.run.violated, healing.undecided) == (None, None)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("mutant", "age"),
     [
@@ -143,6 +144,7 @@ def wrapping_at_64_bits(config, state, event):
     return Transition(NodeState()) if taken.state.current_term == 2**64 else taken
 
 
+@pytest.mark.expensive
 def test_a_finding_begins_just_below_its_boundary_in_every_form():
     servers = core(ClusterAge(term=2**64 - 3), core=f"{__name__}:wrapping_at_64_bits")
     short = shortened(after(servers, *[TIMEOUT, Restart()] * 3))
@@ -170,6 +172,7 @@ def test_runs_of_several_ages_share_a_process(shortcuts, conversations):
     assert len(conversations) == 1
 
 
+@pytest.mark.expensive
 def test_the_finding_of_an_adapter_keeps_its_age():
     setup = setup_of(f"core snapshots=true mutant={age_bugs.__file__}:append_entries_for")
     with closing(AdapterServers(setup)) as servers:

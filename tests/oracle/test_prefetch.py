@@ -74,6 +74,7 @@ def test_the_next_run_gets_no_reply_of_an_abandoned_run(election):
     assert taken(election.servers, [TIMEOUT]).states[0].current_term == 1
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("fault", ["exits", "error-13"])
 def test_a_step_fails_only_if_the_run_takes_it(fault):
     def failure(moves, expected=()):

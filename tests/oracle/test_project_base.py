@@ -43,6 +43,7 @@ def test_the_base_has_its_own_commands_and_nothing_is_written(repository):
     assert {path: path.lstat().st_mtime_ns for path in repository.rglob("*")} == before
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("command", ["cat {}/raft", "sh run.sh", "cat link", "cat $RAFT/raft"])
 def test_an_absolute_path_leads_to_the_base(repository, monkeypatch, command):
     monkeypatch.setenv("RAFT", str(repository))
@@ -62,6 +63,7 @@ sys.meta_path.append(Finder)
 """
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("way", ["path", "finder", "wheel"])
 @pytest.mark.parametrize("prefix", ["", "PYTHONPATH=other "])
 def test_an_installed_python_package_comes_from_the_base(repository, way, prefix):
@@ -98,6 +100,7 @@ def test_a_script_or_a_link_does_not_hide_an_adapter_outside(tmp_path, command):
     assert out.read_text() == "new"
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("pattern", ["*.jar", "lib/"])
 def test_the_base_gets_ignored_jars_but_not_todays_raft(pattern):
     write({".gitignore": pattern, "src/my/Raft.java": ""})
@@ -122,6 +125,7 @@ def test_a_build_that_fetches_its_dependencies_gets_none_of_today():
     assert of_base() == "1"
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("python", [".venv/bin/python", ". .venv/bin/activate; python"])
 def test_a_script_finds_the_virtual_environment(repository, python):
     write({"run.sh": f"{python} main.py", "main.py": "import sys; print('old', sys.prefix)"})
@@ -131,6 +135,7 @@ def test_a_script_finds_the_virtual_environment(repository, python):
     assert of_base() == f"old {repository}/.venv"
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("paths", ["../json/code ../repo/raft", "$(cat check/go.mod) raft"])
 def test_a_sibling_checkout_is_shared_but_no_output(paths, capsys):
     write({"../json/go.mod": "", "../json/code": "json ", "../out": "new"})
@@ -141,6 +146,7 @@ def test_a_sibling_checkout_is_shared_but_no_output(paths, capsys):
     assert "the base uses today's ../json/code, so" in capsys.readouterr().out
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("folder", ["../raft", "vendor"])
 def test_a_raft_in_shared_code_is_refused(folder):
     write(
@@ -159,6 +165,7 @@ def test_a_base_without_an_adapter_gets_no_other_file_of_today():
     assert of_base() == "aboldold"
 
 
+@pytest.mark.expensive
 def test_only_a_declared_adapter_replaces_a_file_of_the_base():
     commit({"raft": "old", "adapter.c": "1"})
     write({"raft": "new", "adapter.c": "2"} | project_file(adapter="cat raft adapter.c"))
@@ -170,6 +177,7 @@ def test_only_a_declared_adapter_replaces_a_file_of_the_base():
         of_base()
 
 
+@pytest.mark.expensive
 def test_an_adapter_that_holds_the_raft_is_not_lent():
     commit({"README": ""})
     write({"adapter.py": "print('new')"} | project_file(adapter=f"{sys.executable} adapter.py"))
@@ -186,6 +194,7 @@ def test_a_raft_that_has_moved_to_the_adapter_is_not_lent():
         of_base()
 
 
+@pytest.mark.expensive
 def test_a_submodule_has_its_commit_of_that_time(monkeypatch):
     def commit_inside(text):
         with monkeypatch.context() as inside:
@@ -201,6 +210,7 @@ def test_a_submodule_has_its_commit_of_that_time(monkeypatch):
     assert of_base() == "old"
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("base", ["HEAD", "../../other", "../../other/check"])
 def test_a_project_below_the_root_has_the_whole_base(repository, monkeypatch, base):
     write({"raft": "old", "check/file": ""})
@@ -212,6 +222,7 @@ def test_a_project_below_the_root_has_the_whole_base(repository, monkeypatch, ba
     assert not Path("../../other/check/out").exists()
 
 
+@pytest.mark.expensive
 def test_outputs_are_kept_only_for_the_same_files(tmp_path, monkeypatch):
     def unlocked(name):  # as if each build were in a process of its own
         (tmp_path / name).mkdir(exist_ok=True)

@@ -21,6 +21,7 @@ repository, raft_ref = projects.repository, projects.raft_ref
 pytestmark = pytest.mark.usefixtures("repository")
 
 
+@pytest.mark.expensive
 def test_a_changed_function_comes_first_and_coverage_is_written(monkeypatch):
     use_only(monkeypatch, lambda plan: [rung for rung in plan if rung.name == "known-runs"])
     monkeypatch.setattr("model_check.ladder.costs.STEPS", {"quick": 0})
@@ -48,6 +49,7 @@ def test_a_changed_function_comes_first_and_coverage_is_written(monkeypatch):
     assert f"warning: no run has reached these changed lines: {file}:{dead}" in report["notes"]
 
 
+@pytest.mark.expensive
 def test_a_script_needs_no_project_file_for_the_line_of_an_exception():
     write({"adapter.py": RAFT})
     line = plant("adapter.py", "self.vote = source", "self.vote = self.log[9]")
@@ -74,6 +76,7 @@ def test_locating_ends_with_the_budget(raft_ref, monkeypatch):
     assert (code, "located in the source: the budget has ended" in printed) == (1, True)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("keys", "reason"),
     [
@@ -94,6 +97,7 @@ def test_without_probes_the_verdict_stands_and_coverage_is_refused(keys, reason,
     assert (code, reason in printed) == (2, True)
 
 
+@pytest.mark.expensive
 def test_a_long_build_shows_progress_and_the_verdict_comes_before_probes(
     raft_ref, monkeypatch, tmp_path_factory
 ):

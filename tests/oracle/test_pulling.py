@@ -35,12 +35,14 @@ def message(kind, **fields):
     return ForeignMessage(1, 2, kind, json.dumps(fields), "")
 
 
+@pytest.mark.expensive
 def test_scripted_deliveries_match():
     result = campaign(style="no-noop")
     assert (result.verdict, result.progress.deliveries_left_out) == ("conforms", 0)
     assert result.progress.sent["raft.FetchDiverged"]
 
 
+@pytest.mark.expensive
 def test_the_known_runs_find_a_truncation_to_the_commit_index():
     result = campaign(bug="truncates-to-commit", style="batches")
     (finding,) = result.findings

@@ -17,6 +17,7 @@ from tests.oracle.small import SAMPLE
 from tests.support.conversations import setup_of
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("words", ["prevote", "toy bug=crashes"])
 def test_the_same_runs_need_fewer_requests(words, conversations):
     def played(kind):

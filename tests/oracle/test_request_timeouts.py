@@ -61,6 +61,7 @@ def with_lost_entry(servers):
     return run
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("habits", "term"),
     [
@@ -78,15 +79,18 @@ def test_a_lost_answer_to_a_fetch_is_no_stall(start, habits, term):
     assert {state.current_term for state in healing.run.states} == {term}
 
 
+@pytest.mark.expensive
 def test_a_backoff_that_elections_would_interrupt_is_no_stall(start):
     healing = heal(with_lost_entry(start("paced,backs-off")))
     assert (healing.run.violated, healing.undecided) == (None, None)
 
 
+@pytest.mark.expensive
 def test_the_self_test_commits_if_followers_fetch_only_on_their_timer():
     assert self_test(setup_with("paced").adapter, is_brief=True).verdict == "passed"
 
 
+@pytest.mark.expensive
 def test_scripted_deliveries_match_without_an_announcement():
     setup = setup_with("unannounced", "asks-around,no-noop")
     result = run_campaign(setup, Plan(kinds=("mutants",), workers=1))
@@ -100,6 +104,7 @@ def test_with_unknown_kinds_a_cure_by_an_election_cannot_be_judged(start):
     assert (healing.run.violated, healing.undecided) == (None, UNKNOWN_KINDS)
 
 
+@pytest.mark.expensive
 def test_with_unknown_kinds_a_stall_that_no_timer_ends_is_reported(start):
     assert heal(with_lost_entry(start("own-kinds,refuses-3"))).stall.key == "not-caught-up"
 
@@ -131,6 +136,7 @@ def test_the_symptom_names_a_deposed_leader_that_nobody_talks_to(start):
     assert symptom == ("", "S1 still acts as the leader, although S3 is in a later term", "")
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("features", [["noop"], ["noop", "pre_vote"], []])
 def test_a_library_that_pushes_must_resend(features):
     servers = core(features, required=True, mutant=NO_RETRY)
@@ -140,11 +146,13 @@ def test_a_library_that_pushes_must_resend(features):
     assert heal(run).stall.key == "not-committed"
 
 
+@pytest.mark.expensive
 def test_a_fetch_that_is_always_refused_is_a_stall(start):
     healing = heal(with_lost_entry(start("refuses-3")))
     assert healing.run.ending.key == "not-caught-up/fetch-refused"
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("space", [{}, {"network": "fifo", "loss": False, "max_in_flight": 8}])
 def test_a_cluster_that_never_stops_fetching_recovers(start, space):
     run = Run(start("incessant", "polls", **space)).resume()
@@ -177,6 +185,7 @@ def test_retries_that_change_nothing_end(start):
     assert take_moves(run, retrying(run, ALL), limit=50) is Stabilized.QUIET
 
 
+@pytest.mark.expensive
 def test_guided_runs_commit_despite_endless_fetches(start):
     with recorded_steps() as steps:
         assert GuidedSearch(start("incessant", "polls"), "0").violating_run(600) is None

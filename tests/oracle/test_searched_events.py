@@ -210,6 +210,7 @@ OMITTED: Mapping[Callable[[], Iterable[object]], Mapping[type, str]] = {
 """For each search, the kinds of events that it never generates, with the reasons."""
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("search", OMITTED)
 def test_a_search_omits_exactly_the_declared_events(search):
     """The core never times out a request; see ``test_request_timeouts.py`` for that event."""

@@ -29,6 +29,7 @@ def result_of(program: Path, servers: int = 3, **options: str) -> SelfTest:
     )
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("mistake", "check", "words"),
     [
@@ -53,6 +54,7 @@ def test_a_mistake_fails_its_own_check(mistake: str, check: str, words: str) -> 
     assert result.can_be_played == (check in ("isolation", "fingerprint"))
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("mistake", "words"),
     [("deaf", "no leader"), ("never-replicates", "no entry"), ("raises", "no heartbeat")],
@@ -64,12 +66,14 @@ def test_runs_that_test_too_little_are_inconclusive(mistake: str, words: str) ->
     assert ("may be a bug of the Raft" in describe_self_test(result, None)) == (mistake == "raises")
 
 
+@pytest.mark.expensive
 def test_a_counter_in_the_fingerprint_is_a_warning() -> None:
     result = result_of(CARELESS, mistake="counts")
     assert result.verdict == "passed"
     assert "may never end" in result.warnings[0]
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("lacks", ["", "heartbeat_timeout"])
 def test_a_counter_of_restarts_is_a_warning_with_or_without_heartbeats(lacks: str) -> None:
     result = result_of(CARELESS, servers=1, mistake="counts-restarts", lacks=lacks)
@@ -78,6 +82,7 @@ def test_a_counter_of_restarts_is_a_warning_with_or_without_heartbeats(lacks: st
     assert "restarts, the fingerprint is new each" in warning
 
 
+@pytest.mark.expensive
 @pytest.mark.usefixtures("real_processes")
 def test_printing_does_no_harm_with_a_single_server() -> None:
     result = result_of(CARELESS, servers=1, mistake="prints")
@@ -88,6 +93,7 @@ def test_a_bug_of_the_raft_is_no_fault_of_the_adapter() -> None:
     assert result_of(PEERS / "toy/adapter.py", bug="forgets-vote").verdict == "passed"
 
 
+@pytest.mark.expensive
 def test_an_adapter_that_provides_everything_can_show_every_bug() -> None:
     assert visibility({*BASIC_NAMES, "applied", "redirect", "disk"}).invisible == ()
     blind = visibility(())
@@ -100,6 +106,7 @@ def test_a_bug_is_invisible_without_an_event_that_its_run_needs():
     assert "vote-not-recorded" not in hidden
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("name", ["restart", "commit_index"])
 def test_the_cost_of_a_lack_is_reported(name: str, capsys: pytest.CaptureFixture[str]) -> None:
     options = ["--json", "-", "--option", f"mistake=no-{name}"]
@@ -121,12 +128,14 @@ def test_a_skeleton_overwrites_nothing(tmp_path: Path) -> None:
     assert [each.read_text() for each in tmp_path.iterdir()] == ["mine"]
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("counter", ["heartbeat-tokens", "restart-tokens"])
 def test_a_counter_of_tokens_is_no_warning(counter: str) -> None:
     result = result_of(CARELESS, servers=2, mistake=counter)
     assert (result.verdict, result.warnings) == ("passed", ())
 
 
+@pytest.mark.expensive
 def test_an_adapter_for_three_servers_passes_and_claims_no_bug_of_five() -> None:
     three = result_of(CARELESS, mistake="only-three")
     both = with_five_servers(three)
@@ -136,6 +145,7 @@ def test_an_adapter_for_three_servers_passes_and_claims_no_bug_of_five() -> None
     assert all(MUTANTS[bug].bounds.servers > 3 for bug in lost)
 
 
+@pytest.mark.expensive
 def test_a_bug_is_not_claimed_without_the_messages_of_its_run() -> None:
     named, own = (result_of(CARELESS, servers=2, mistake=it) for it in ("none", "own-kinds"))
     assert visibility_after(named) == visibility(named.init.provided)

@@ -76,6 +76,7 @@ def draws(words, count):
 # --- drawing -----------------------------------------------------------------------------------
 
 
+@pytest.mark.expensive
 def test_one_process_has_the_defaults_a_preset_and_mixed_clusters(conversations):
     drawn = draws("settings", 60)
     phrases = {phrase(servers).partition(";")[0] for servers in drawn}
@@ -100,6 +101,7 @@ def test_an_adapter_without_settings_gets_one_init(conversations):
     assert "init" not in conversations[0].types
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("shortcuts", [False, True])
 def test_a_correct_raft_passes_while_runs_of_many_settings_are_resumed(shortcuts, monkeypatch):
     monkeypatch.setattr("model_check.drive.guided.search.STEPS_PER_SERVER", 6)
@@ -137,6 +139,7 @@ def test_a_refused_preset_is_inconclusive():
 # --- shortening --------------------------------------------------------------------------------
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("words", "left"),
     [
@@ -157,6 +160,7 @@ def test_only_needed_and_pinned_settings_remain(words, left):
     assert shortest.label == run.label
 
 
+@pytest.mark.expensive
 def test_a_replay_adds_the_messages_that_smaller_batches_need():
     mutant = f"{Path(__file__).parents[1]}/support/settings_bug.py:step"
     with closing(AdapterServers(setup_of(f"settings mutant={mutant}"))) as servers:
@@ -166,6 +170,7 @@ def test_a_replay_adds_the_messages_that_smaller_batches_need():
         assert phrase(shortened_within(run, Deadline())[0].servers) == "with default settings"
 
 
+@pytest.mark.expensive
 def test_the_plan_simplifies_fixed_settings_and_judges_each_run_by_its_own_rules():
     with closing(AdapterServers(setup := setup_of(BUGGY))) as servers:
         fixed = confirmed(setup, after(Run(servers), TIMEOUT))

@@ -131,6 +131,7 @@ def test_surprising_runs_get_more_steps_and_no_suspect_is_lost(adapter, surprise
     assert (simulation.coverage.runs, simulation.unreplayed_suspects) == (replayed, left)
 
 
+@pytest.mark.expensive
 def test_a_search_is_inconclusive_only_if_suspect_runs_are_left(adapter):
     def reason(suspects):
         adapter.replies = [[], [run_of(CAMPAIGN, surprise=2 * SUSPECT)] * suspects]

@@ -28,6 +28,7 @@ def findings(*options, steps=EVERY_CAUSE, command=ADAPTER):
     return [(finding.label, finding.breach.mismatch.key) for finding in result.findings]
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("writes", WRITES)
 @pytest.mark.parametrize("cause", ["election", "vote", "append", "heartbeat"])
 @each_value_once
@@ -36,6 +37,7 @@ def test_a_missing_reset_is_reported(cause, writes):
     assert findings(f"omits={cause}", writes) == [("TIMER-RESET", key)]
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("writes", WRITES)
 @pytest.mark.parametrize(
     ("cause", "event"),
@@ -54,6 +56,7 @@ def test_a_reset_without_a_cause_is_reported(cause, event, writes):
     assert findings(f"adds={cause}", writes, steps=steps) == [("TIMER-KEEP", key)]
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("writes", WRITES)
 @pytest.mark.parametrize(
     "habit",
@@ -102,6 +105,7 @@ def test_the_core_obeys_the_rules():
     assert findings("disk=async", command=CORE) == []
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("option", "rule"), [("omits=vote", "TIMER-RESET"), ("adds=refusal", "TIMER-KEEP")]
 )

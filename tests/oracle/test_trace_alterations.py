@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 
+import pytest
+
 from model_check.oracle.traces.judge import judge_trace
 from model_check.oracle.traces.native.reader import read as read_native
 from model_check.oracle.traces.steps import PlacedLines, TraceError
@@ -73,6 +75,7 @@ def require_reasons(steps: int, seed: int, servers: int = 3) -> None:
     assert len(found) < len(list(alterations(lines, NATIVE))) / 5, "most alterations violate"
 
 
+@pytest.mark.expensive
 def test_accepted_alterations_have_reasons() -> None:
     require_reasons(10, 1, servers=2)
 

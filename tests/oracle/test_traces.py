@@ -46,6 +46,7 @@ VALIDATOR = Draft202012Validator(formats.schema("trace"))
 # --- traces that conform -------------------------------------------------------------------------
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("seed", SEEDS)
 def test_random_runs_of_the_core_conform(seed: int) -> None:
     found = verdict_on(random_trace(3, 200, seed))
@@ -78,6 +79,7 @@ def test_servers_may_have_names() -> None:
 # --- traces that violate -------------------------------------------------------------------------
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("name", one_for_each(recorded_runs(), lambda name: MUTANTS[name].breaks))
 def test_the_run_of_each_bug_breaks_its_rule(name: str) -> None:
     found = verdict_on(list(lines_of(name)))
@@ -104,6 +106,7 @@ BY_PROPERTY = {
 """One bug for each violated property."""
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     "name",
     sorted({*BY_PROPERTY.values(), "candidacy-in-the-same-term", "conflict-appended-not-replaced"}),
@@ -115,6 +118,7 @@ def test_no_profile_tolerates_a_violated_property(name: str) -> None:
     assert found.violation.name in (*PROPERTY_NAMES, NEVER_SENT)
 
 
+@pytest.mark.expensive
 def test_a_message_that_was_never_sent_is_a_violation() -> None:
     lines = random_trace(3, 20, 1)
     sent = [number for number, line in enumerate(lines) if b'"event":"send"' in line]
@@ -232,6 +236,7 @@ RECORDED = {
 and for OVSDB tests/peers/ovsdb."""
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("name", RECORDED)
 def test_recorded_traces_of_other_implementations(name: str) -> None:
     profile, rule = RECORDED[name]
@@ -248,6 +253,7 @@ def test_every_recorded_trace_is_judged() -> None:
 # --- the format ----------------------------------------------------------------------------------
 
 
+@pytest.mark.expensive
 def test_recorded_lines_match_the_schema() -> None:
     for line in random_trace(3, 20, 1):
         VALIDATOR.validate(json.loads(line))
@@ -358,12 +364,14 @@ def verdict_or_refusal(lines: list[bytes]) -> TraceVerdict | str:
         return str(error)
 
 
+@pytest.mark.expensive
 @given(st.lists(st.binary(max_size=60), max_size=8), st.booleans())
 def test_garbage_is_refused(garbage: list[bytes], has_header: bool) -> None:
     lines = [json.dumps(HEAD).encode() + b"\n"] * has_header + garbage
     assert isinstance(verdict_or_refusal(lines), str)
 
 
+@pytest.mark.expensive
 @given(st.integers(0, 99), st.data())
 @settings(max_examples=25, deadline=None)
 def test_a_garbled_trace_gets_a_verdict_or_is_refused(seed: int, data: st.DataObject) -> None:

@@ -71,6 +71,7 @@ def test_it_is_a_violation_if_each_line_shows_a_whole_step(name: str) -> None:
     assert verdict_on([*encoded([json.loads(header) | claims]), *lines]).verdict == "violates"
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("change", CHANGES, ids=[change.__name__ for change in CHANGES])
 def test_servers_with_threads_conform(change: Change) -> None:
     assert conforms_with_threads(change, steps=50, seed=16), "the change must alter this trace"
@@ -108,6 +109,7 @@ LED = [showing(TIMEOUT, current_term=1), showing(granted(1), current_term=1, rol
 REPLACED = [{"term": 1, "command": "x"}, {"term": 2, "command": "y"}]
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("claims", [{}, {"complete": list(EVENTS)}], ids=["", "complete"])
 @pytest.mark.parametrize(
     ("servers", "lines"),
@@ -222,11 +224,13 @@ def require_no_line(traces: Iterable[list[bytes]]) -> None:
             assert found.violation is None, lines[number]
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("name", APART)
 def test_any_line_of_a_step_that_comes_apart_may_be_missing(name: str) -> None:
     require_no_line([lines_of(name)])
 
 
+@pytest.mark.expensive
 def test_any_line_of_servers_with_threads_may_be_missing() -> None:
     header, *lines = parsed(random_trace(2, 11, 3, CALM))
     apart = list(all_threads(lines, random.Random(4)))  # noqa: S311
@@ -288,6 +292,7 @@ def test_a_server_keeps_what_it_has_promised(lines: list[Json], rule: str) -> No
     assert found.name == rule
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     "lost",
     [{"current_term": 0}, {"current_term": 1, "voted_for": None}, {"current_term": 1, **LOST}],

@@ -243,6 +243,7 @@ def test_traces_of_the_core_claim_to_be_complete() -> None:
     assert set(json.loads(random_trace(3, 1, 1)[0])["complete"]) == set(EVENTS)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("seed", range(2))
 def test_entries_may_be_applied_later_in_the_same_order(seed: int) -> None:
     """A state machine on its own thread writes each line some lines later."""
@@ -264,6 +265,7 @@ def test_entries_may_be_applied_later_in_the_same_order(seed: int) -> None:
     assert verdict_on(delayed).verdict == "conforms"
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("seed", range(2))
 def test_a_missing_line_of_an_applied_entry(seed: int) -> None:
     header, *lines = random_trace(3, 150, seed, STORMY)

@@ -171,6 +171,7 @@ HEARTBEAT: Json = {"prev_log_index": 0, "prev_log_term": 0, "entries": [], "lead
 SNAPSHOT: Json = {"last_included_index": 1, "last_included_term": 1}
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("late", "verdict"),
     [

@@ -40,6 +40,7 @@ FEATURE_SETS = (
 )
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("logger", LOGGERS)
 def test_random_runs_of_the_core_are_not_accused(logger: str) -> None:
     assert b'"event":"change"' in b"".join(not_accused(6, 60, logger))
@@ -129,6 +130,7 @@ CASES: dict[str, tuple[list[Json], str]] = {
 }
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("name", CASES)
 def test_quorums_and_changes_are_judged_by_the_log(name: str) -> None:
     lines, expected = CASES[name]
@@ -176,6 +178,7 @@ def recorded(name: str) -> list[bytes]:
     return gzip.decompress((TRACES / f"{name}_changes.ndjson.gz").read_bytes()).splitlines()
 
 
+@pytest.mark.expensive
 def test_servers_of_ovsdb_join_and_leave() -> None:
     lines = [json.loads(each) for each in recorded("ovsdb")]
     assert outcome(lines) == "conforms"
@@ -189,6 +192,7 @@ def test_two_servers_of_ovsdb_cannot_join_at_once() -> None:
     assert outcome(json.loads(tampered)) == "MEMBERS-ADJACENT"
 
 
+@pytest.mark.expensive
 def test_hashicorp_conforms_only_with_its_profile() -> None:
     trace = read(placed(recorded("hashicorp")[:150]))
     assert judge_trace(trace, PROFILES["hashicorp"]).verdict == "conforms"

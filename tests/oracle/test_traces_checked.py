@@ -44,6 +44,7 @@ def violation(*lines: Json) -> str | None:
 # --- requests without their entries ---------------------------------------------------------------
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("fields", "rule"),
     [

@@ -56,6 +56,7 @@ def test_all_entries_applied_in_the_next_term_were_committed_before() -> None:
     assert after_start(first, others, *ends).verdict == "inconclusive"
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("applied", [[1], [1, 2, 3]])
 @pytest.mark.parametrize("shown", [{}, {"commit_index": 0}], ids=["hidden", "shown"])
 @each_value_once
@@ -138,6 +139,7 @@ def test_the_highest_commit_index_that_the_rules_allow_is_taken(
     assert after_start(*lines, says, *one_by_one).verdict == verdict
 
 
+@pytest.mark.expensive
 def test_an_undecided_rule_of_another_group_does_not_make_the_commit_index_a_guess() -> None:
     """The server acknowledges more than the known messages of its term confirm."""
     says = request(2, [], 2, {"prev_log_index": 2, "prev_log_term": 1})

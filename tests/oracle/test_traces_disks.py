@@ -93,6 +93,7 @@ def line_of(server: int, event: ServerEvent, state: NodeState, log: str) -> Trac
     return {"event": "persist", "server": server, "durable": durable}
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(("seed", "steps"), [(1, 60), (2, 60)])
 def test_a_correct_use_of_the_disk_is_not_accused(seed: int, steps: int) -> None:
     mutant = "leader-writes-in-parallel" if seed & 1 else None
@@ -100,6 +101,7 @@ def test_a_correct_use_of_the_disk_is_not_accused(seed: int, steps: int) -> None
     require_conformance(lines)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(("seed", "steps"), [(0, 130)])
 def test_snapshots_that_a_crash_may_lose_are_not_accused(seed: int, steps: int) -> None:
     log = "log" if seed & 1 else "last_log_index"
@@ -119,6 +121,7 @@ def require_conformance(lines: list[TracePart]) -> None:
         assert (found.violation, found.reason) == (None, None)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("bug", "seed", "rule"),
     [
@@ -147,6 +150,7 @@ COMMITS = showing(acknowledgement(2), commit_index=1, **LEADER)
 FOLLOWS = showing(request(1, [ENTRY], 1), current_term=1, commit_index=1, **ONE)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("lines", "rule"),
     [
@@ -269,6 +273,7 @@ def test_a_restart_that_shows_no_vote_keeps_the_stored_vote_of_its_term(stored, 
     assert (found.violation and found.violation.name) == rule
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("hidden", [["voted_for"], ["role"], [*ONE], [*LEADER]], ids=str)
 @pytest.mark.parametrize("is_written", [False, True])
 def test_a_commit_needs_the_leaders_write_whatever_else_the_line_hides(hidden, is_written):

@@ -48,6 +48,7 @@ def where(lines: list[bytes], name: str, **fields: Any) -> list[int]:
     return found
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("seed", SEEDS)
 def test_random_runs_of_the_core_conform(seed: int) -> None:
     found = verdict_on(random_etcd_trace(3, 150, seed))
@@ -55,6 +56,7 @@ def test_random_runs_of_the_core_conform(seed: int) -> None:
     assert found.inconclusive is None
 
 
+@pytest.mark.expensive
 def test_entries_are_inferred() -> None:
     """The terms of entries are inferred from the leaders that append them."""
     lines = random_etcd_trace(3, 80, 3)
@@ -65,6 +67,7 @@ def test_entries_are_inferred() -> None:
     assert found.violation.name == "APPEND-TRUTHFUL"
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("name", "change", "expected"),
     [
@@ -87,6 +90,7 @@ def test_altered_events_are_violations(
     assert found.step.place.number <= number + 1
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("name", "number", "shown"),
     [
@@ -210,6 +214,7 @@ def verdict_or_refusal(lines: list[bytes]) -> TraceVerdict | str:
         return str(error)
 
 
+@pytest.mark.expensive
 @given(st.integers(0, 99), st.data())
 @settings(max_examples=25, deadline=None)
 def test_a_garbled_trace_gets_a_verdict_or_is_refused(seed: int, data: st.DataObject) -> None:
@@ -273,6 +278,7 @@ LONGEST = 250
 """Longer traces are cut after so many lines; a slow test has them whole."""
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("name", BY_ETCD)
 def test_traces_by_etcd_conform_to_their_end(name: str) -> None:
     require_conformance(written_by_etcd(name)[:LONGEST])
@@ -284,6 +290,7 @@ def require_conformance(lines: list[bytes]) -> None:
     assert found.matched == len(found.trace.steps) > 0
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("line", "part", "fields", "fault"),
     [
@@ -325,6 +332,7 @@ def test_only_a_pre_candidate_learns_a_term_without_a_line(server: str, verdict:
     assert found.verdict == verdict, found.reason
 
 
+@pytest.mark.expensive
 def test_any_line_may_be_missing_if_the_user_says_so() -> None:
     lines = random_etcd_trace(3, 7, 1)
     for number in range(len(lines)):

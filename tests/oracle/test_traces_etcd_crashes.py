@@ -168,6 +168,7 @@ CASES = {
 }
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(("lines", "broken"), CASES.values(), ids=CASES)
 @pytest.mark.parametrize("is_complete", [True, False])
 def test_a_crash_after_ready(lines: list[Json], broken: str | None, is_complete: bool) -> None:

@@ -6,6 +6,8 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import Any
 
+import pytest
+
 from raft_ref import (
     Candidate,
     Entry,
@@ -66,6 +68,7 @@ def first_broken_rule(length, seed, changes):
     return expected and expected[1]
 
 
+@pytest.mark.expensive
 def test_the_first_step_that_breaks_a_rule_is_found():
     """Each variation is made early and late; a second one follows, which must not be reported."""
     found = [

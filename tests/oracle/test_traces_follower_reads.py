@@ -85,11 +85,13 @@ CASES = {
 HEADER = HEAD | {"servers": [1, 2, 3], "complete": [*COMPLETE, "send"], "features": ["read_index"]}
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(("lines", "expected"), CASES.values(), ids=CASES)
 def test_reads_of_a_follower(lines: list[Json], expected: str) -> None:
     assert outcome([HEADER, *COMMITTED, *lines]) == expected
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("name", [name for name in CASES if CASES[name][1] == "conforms"])
 @pytest.mark.parametrize("first", [1, 2])
 @each_value_once
@@ -107,6 +109,7 @@ def test_messages_with_other_fields_leave_only_the_property(name: str, expected:
     assert outcome([HEADER | {"chronological": True}, *lines]) == expected
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("logger", LOGGERS)
 def test_random_runs_of_the_core_are_not_accused(logger: str) -> None:
     assert not_accused(seed=3, steps=90, logger=logger)

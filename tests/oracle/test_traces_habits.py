@@ -65,6 +65,7 @@ LOADING = {
 }
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(("lines", "expected"), LOADING.values(), ids=LOADING)
 @pytest.mark.parametrize(
     "header", [claiming("apply", "restore"), claiming("apply", synchronous=False), claiming()]
@@ -103,6 +104,7 @@ def test_a_read_waits_until_the_snapshot_is_loaded() -> None:
 BASE = {"snapshot_index": 5, "snapshot_term": 1, "log": {"from": 6, "entries": []}}
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("header", [UNCLAIMED, claiming(synchronous=False)])
 @pytest.mark.parametrize(
     ("lines", "expected"),

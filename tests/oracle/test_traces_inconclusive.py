@@ -245,12 +245,14 @@ EITHER: list[Json] = [
 """Server 1 has taken an entry, or not. As leader, it sends that entry, or one of its own."""
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("entry", [ENTRY, {"term": 2, "command": "y"}])
 def test_a_message_that_may_be_either_of_two_may_arrive_as_either(entry: Json) -> None:
     arrives = at_second("AppendEntries", **REQUEST, entries=[entry])
     assert verdict_on(lines_of(*EITHER, arrives)).violation is None
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("term", [1, 2])
 def test_a_message_that_may_be_either_of_two_is_inconclusive_without_its_entries(term: int) -> None:
     arrives = at_second("AppendEntries", **REQUEST, entry_count=1)

@@ -26,6 +26,7 @@ from tests.support.trace_lines import (
 )
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     "end",
     [
@@ -48,6 +49,7 @@ def test_entries_of_a_leader_may_show_after_its_term(end: list[Json]) -> None:
 FOLLOWER = showing(BEAT, role="follower")
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("number", [3, 30])
 @pytest.mark.parametrize("at_once", [True, False], ids=["at-once", "one-by-one"])
 def test_entries_of_a_leader_may_show_one_by_one(at_once: bool, number: int) -> None:
@@ -59,6 +61,7 @@ def test_entries_of_a_leader_may_show_one_by_one(at_once: bool, number: int) -> 
     assert after_start(*LEADS, crash, FOLLOWER, *shows).verdict == "violates"
 
 
+@pytest.mark.expensive
 def test_entries_of_a_leader_show_by_where_the_next_leader_continues() -> None:
     """The request replaces the entries after them, many steps later."""
     ends = [showing(RESTART, role="follower"), FOLLOWER, FOLLOWER]
@@ -83,6 +86,7 @@ COMMITTING = [
 ]
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     "shows",
     [
@@ -170,6 +174,7 @@ def at_second(line: Json) -> Json:
     return line
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     "elsewhere",
     [
@@ -196,6 +201,7 @@ def test_an_entry_known_only_by_its_index_is_the_one_observed_elsewhere(
 MANY = 70_000
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     "shows",
     [
@@ -227,6 +233,7 @@ def rejects(term: int) -> Json:
 ASKS = sends("RequestVote", term=2, last_log_index=0, last_log_term=0)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     "shows",
     [

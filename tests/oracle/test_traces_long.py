@@ -19,6 +19,8 @@ from tests.support.etcd_traces import random_etcd_trace, written_by_etcd
 from tests.support.paths import TRACES
 from tests.support.recorded_runs import CALM, placed, random_trace
 
+pytestmark = pytest.mark.expensive
+
 
 def spill_early(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(spilling, "ITEMS_IN_MEMORY", 2)

@@ -46,6 +46,7 @@ def listed(lines: list[bytes]) -> list[bytes]:
 # --- cases ---------------------------------------------------------------------------------------
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("name", "arguments", "code", "verdict", "unlisted"),
     [
@@ -130,6 +131,7 @@ def test_random_runs_with_a_learner_without_lines_conform(seed: int) -> None:
     assert found.trace.unlisted == {4}
 
 
+@pytest.mark.expensive
 def test_the_states_of_a_learner_may_be_missing() -> None:
     def without_state(_: int, line: Json) -> Json:
         if line["server"] == 4 and line["event"] != "start":
@@ -151,6 +153,7 @@ def test_a_vote_for_a_server_without_a_vote_is_allowed() -> None:
     assert verdict_on([*lines[:-1], *encoded([voted, sent])]).verdict == "conforms"
 
 
+@pytest.mark.expensive
 def test_a_learner_may_vote() -> None:
     """It may have been promoted without knowing it; etcd allows its vote for that reason."""
     found = verdict_on(of_four(300, 0))

@@ -53,6 +53,7 @@ HAS_ENTRY = [
 FOUR = {"servers": [1, 2, 3, 4]}
 
 
+@pytest.mark.expensive
 def test_a_departure_that_shows_under_another_rule_is_taken_up():
     lines = [*HAS_ENTRY, acknowledged(2, 1), showing(BEAT, role="leader"), applies(1)]
     assert judged(*lines, **FOUR)[1] == "even-quorum"
@@ -60,6 +61,7 @@ def test_a_departure_that_shows_under_another_rule_is_taken_up():
     assert judged(*HAS_ENTRY, applies(1), **FOUR) == ("APPLY-COMMITTED", "paper")
 
 
+@pytest.mark.expensive
 def test_a_trace_is_not_checked_again_for_a_departure_that_cannot_help(monkeypatch):
     profiles, judge = [], fallbacks.judge_trace
     monkeypatch.setattr(fallbacks, "judge_trace", lambda *it: profiles.append(it[1]) or judge(*it))
@@ -68,6 +70,7 @@ def test_a_trace_is_not_checked_again_for_a_departure_that_cannot_help(monkeypat
     assert not any("half-commits" in {it.id for it in each.departures} for each in profiles)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("synchronous", [True, False])
 def test_a_crash_may_lose_the_term_of_an_answer_that_acknowledges_nothing(synchronous):
     def outcome(index, *written):

@@ -31,6 +31,7 @@ from tests.support.trace_writer import recorded
 SEEDS = range(2)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("seed", SEEDS)
 @pytest.mark.parametrize("field", ["current_term", "voted_for", "role", "commit_index"])
 @each_value_once
@@ -65,6 +66,7 @@ def test_only_the_ends_of_logs_may_be_logged(seed: int) -> None:
     assert verdict_on(changed(random_trace(3, 50, seed), shorten)).verdict == "conforms"
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("share", [0.1, 0.5, 1.0])
 @pytest.mark.parametrize("seed", SEEDS)
 @each_value_once
@@ -82,6 +84,7 @@ def test_missing_fields_never_cause_a_violation(seed: int, share: float) -> None
     assert verdict_on(changed(random_trace(3, 30, seed), hide)).verdict == "conforms"
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("seed", SEEDS)
 def test_sends_and_whole_states_may_be_missing(seed: int) -> None:
     def hide(number: int, line: Json) -> Json | None:
@@ -102,6 +105,7 @@ def test_only_the_lines_of_each_server_must_be_in_order() -> None:
     assert verdict_on([lines[0], *by_server]).verdict == "conforms"
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("seed", SEEDS)
 def test_a_trace_may_begin_anywhere(seed: int) -> None:
     """The messages that arrived before, in that term, are unknown, which may be inconclusive."""
@@ -114,6 +118,7 @@ def test_a_trace_may_begin_anywhere(seed: int) -> None:
     assert found.matched == 103
 
 
+@pytest.mark.expensive
 def test_an_unobserved_commit_happened_in_time() -> None:
     """After a change of term, requests of the last term commit nothing."""
     lines: list[Json] = [
@@ -164,6 +169,7 @@ def verdict_after_campaign(*lines: Json) -> TraceVerdict:
     return verdict_on(encoded([*CAMPAIGN, *lines]))
 
 
+@pytest.mark.expensive
 def test_entries_are_found_where_another_server_shows_them() -> None:
     """The leader logs only the end of its log, the follower the entries that it receives."""
     leads = {"event": "heartbeat_timeout", "server": 1, "state": {"last_log_index": 1}}
@@ -191,6 +197,7 @@ def test_entries_that_no_line_shows_are_inconclusive() -> None:
     assert found.verdict == "conforms"
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     "reason",
     [
@@ -207,6 +214,7 @@ def test_entries_of_a_leader_may_show_when_it_ceases_to_lead(reason: Json) -> No
     assert verdict_after_campaign(reason, back, too_late).verdict == "violates"
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("number", [1, 3])
 def test_a_change_of_a_log_shows_how_long_it_was(number: int) -> None:
     """A new leader may append entries at once, or for client requests without a line."""
@@ -220,6 +228,7 @@ def test_a_change_of_a_log_shows_how_long_it_was(number: int) -> None:
     assert verdict_after_campaign(ended, shows).verdict == "violates"
 
 
+@pytest.mark.expensive
 def test_rejected_requests_do_not_hide_the_log_of_a_former_leader() -> None:
     """A new leader tries earlier and earlier entries until the follower's log matches."""
     leads = {"event": "heartbeat_timeout", "server": 1, "state": {"role": "leader"}}
@@ -355,6 +364,7 @@ def test_entries_from_before_the_trace_may_be_applied() -> None:
     assert early.explanation == "the index applied: expected at most 5, applied before, observed 6"
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("shown", "verdict"),
     [

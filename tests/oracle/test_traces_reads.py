@@ -46,6 +46,7 @@ def ready(index: int) -> Json:
     return {"event": "read_ready", "server": 1, "read": 7, "index": index}
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("feature", "lines", "whole", "apart"),
     [
@@ -83,6 +84,7 @@ TELLS = HEARS | {"event": "send", "server": 2}
 IN_TIME, ALL_SENDS = {"chronological": True}, {"complete": ["send"]}
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("claims", "lines", "is_stale"),
     [

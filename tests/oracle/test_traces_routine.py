@@ -57,11 +57,13 @@ def test_a_rule_that_is_not_implied_leaves_all_steps_to_the_rules(monkeypatch):
     assert checked_by_rules(monkeypatch, placed(random_trace(3, 60, 1, CALM))) == 63
 
 
+@pytest.mark.expensive
 def test_nearly_all_steps_under_a_stable_leader_are_routine(monkeypatch):
     lines = random_trace(3, 300, 1, CALM)
     assert checked_by_rules(monkeypatch, placed(lines)) < 80
 
 
+@pytest.mark.expensive
 def test_so_they_are_with_a_file_for_each_server(monkeypatch):
     first, *rest = random_trace(3, 300, 1, CALM)
 
@@ -76,6 +78,7 @@ def test_so_they_are_with_a_file_for_each_server(monkeypatch):
     assert checked_by_rules(monkeypatch, lines) < 80
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("name", FEATURE_SETS)
 def test_a_step_that_is_routine_obeys_the_rules_and_leads_to_their_belief(name):
     routine, others = compare_steps(trace_with(FEATURE_SETS[name], 60, seed=1), seed=1)
@@ -83,6 +86,7 @@ def test_a_step_that_is_routine_obeys_the_rules_and_leads_to_their_belief(name):
     assert others > 100
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("name", FEATURE_SETS)
 def test_the_monitor_knows_the_same_with_routine_steps_and_without(monkeypatch, name):
     for setting, value in (("ITEMS_IN_MEMORY", 4), ("PAGE", 3), ("BLOCK", 2)):
@@ -93,6 +97,7 @@ def test_the_monitor_knows_the_same_with_routine_steps_and_without(monkeypatch, 
     assert found[1].matched == 93
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("name", ["reads", "leases"])
 def test_reads_under_a_stable_leader_are_routine(monkeypatch, name):
     lines = trace_with(FEATURE_SETS[name], 300, seed=1, weather=CALM)
@@ -100,6 +105,7 @@ def test_reads_under_a_stable_leader_are_routine(monkeypatch, name):
     assert checked_by_rules(monkeypatch, placed(lines)) < 100
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("name", ["reads", "leases"])
 def test_a_routine_answer_obeys_the_rules_on_reads(name):
     routine, _ = compare_steps(trace_with(FEATURE_SETS[name], 70, seed=4, weather=CALM), seed=1)
@@ -133,6 +139,7 @@ def test_also_under_a_profile():
     assert outcome(lines, ETCD) == outcome(lines, ETCD, by_rules_alone=True)
 
 
+@pytest.mark.expensive
 def test_a_trace_with_a_fault_gets_the_same_verdict_both_ways():
     verdicts = compare_traces(random_trace(3, 45, 1, CALM), seed=1, count=12)
     assert len({each.name for each in verdicts if each and each != "malformed"}) >= 2
@@ -202,6 +209,7 @@ def test_a_routine_commit_is_compared_with_those_of_other_terms(roles):
     assert found.violation.name == "StateMachineSafety"
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(("name", "is_routine"), [("hashicorp", True), ("ra", False)])
 def test_only_a_promise_about_replication_ends_routine_steps(name, is_routine, monkeypatch):
     lines = placed(random_trace(3, 60, 1, CALM))

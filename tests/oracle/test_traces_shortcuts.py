@@ -65,6 +65,7 @@ def test_a_vote_may_change_once_the_leader_is_heard(lines, claims) -> None:
     assert judged(*lines, **claims)[0] == "conforms"
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("claims", CLAIMS.values(), ids=CLAIMS)
 @pytest.mark.parametrize(
     "lines",
@@ -80,6 +81,7 @@ def test_no_other_change_of_a_vote_is_taken_for_that(lines, claims) -> None:
     assert judged(*lines, **claims)[0] in ("VOTE-ONCE", "VOTE-TRUTHFUL", "VoteOncePerTerm")
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("holders", "verdict"), [((2, 3), "conforms"), ((2,), "COMMIT-CURRENT-TERM")]
 )
@@ -93,6 +95,7 @@ def test_an_earlier_entry_is_committed_only_if_all_hold_it(holders, verdict) -> 
     assert judged(has_entry, *elected, *acks, commits)[0] == verdict
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(("named", "verdict"), [(2, "conforms"), (3, "REDIRECT-LEADER")])
 def test_an_earlier_leader_may_be_named_but_no_mere_candidate(named, verdict) -> None:
     lines = showing(HEARS, current_term=1), showing(asks(3, term=2), current_term=2, voted_for=3)
@@ -109,6 +112,7 @@ def given(index, number=1):
     return receives("raft.ReadIndexReply", term=1, id=number, index=index)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(("index", "verdict"), [(1, "conforms"), (0, "COMMIT-CLAIMED")])
 def test_a_follower_commits_no_further_than_its_read_index(index, verdict) -> None:
     lines = FOLLOWS, READ, ASKS_LEADER, showing(given(index), commit_index=1)
@@ -118,6 +122,7 @@ def test_a_follower_commits_no_further_than_its_read_index(index, verdict) -> No
 ASKED = receives("raft.ReadIndex", 3, term=1, id=7)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("lines", "index", "verdict"),
     [
@@ -132,6 +137,7 @@ def test_a_read_index_may_be_passed_on(lines, index, verdict) -> None:
     assert judged(FOLLOWS, *lines, reply, **WITH_READS)[0] == verdict
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("profile", "applied", "is_accused"),
     [("paper", (), True), ("applied-reads", (), False), ("applied-reads", (applies(1),), True)],

@@ -40,6 +40,7 @@ FEATURE_SETS = (
 )
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("logger", LOGGERS)
 @pytest.mark.parametrize("seed", [1, 2])
 @each_value_once
@@ -160,6 +161,7 @@ CASES: dict[str, tuple[list[Json], str, str]] = {
 """The lines after `HAS_THREE`, and the outcomes with and without the claim ``synchronous``."""
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("name", CASES)
 def test_steps_with_snapshots(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     if name == "stored-late":
@@ -176,6 +178,7 @@ def test_a_compaction_is_not_compared_with_applied_entries_that_may_lack_lines()
     assert verdict_on(encoded([SPARSE, START, *HAS_THREE])).trace.unjudged == {}
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("durable", "expected"),
     [
@@ -200,6 +203,7 @@ def at_third(line: Json) -> Json:
     )
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("lines", "fault"),
     [
@@ -253,6 +257,7 @@ CORRUPTIONS = [
 ]
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("name", [OVSDB])
 @pytest.mark.parametrize(("fields", "expected"), CORRUPTIONS[1:])
 def test_a_corrupted_message_is_caught(name: str, fields: Json, expected: tuple[str, ...]) -> None:
@@ -263,6 +268,7 @@ def test_a_corrupted_message_is_caught(name: str, fields: Json, expected: tuple[
     assert outcome(lines) in expected
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("name", "event", "fault"),
     [(OVSDB, "restart", "RESTART-LOG"), (HASHICORP, "compact", "SnapshotsAreCommitted")],

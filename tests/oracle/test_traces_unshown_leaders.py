@@ -47,6 +47,7 @@ CHANGES = {
 }
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("name", CHANGES)
 def test_a_changed_vote_is_inconclusive_only_if_an_arrival_may_lack_its_line(name):
     lines, rule = CHANGES[name]
@@ -54,6 +55,7 @@ def test_a_changed_vote_is_inconclusive_only_if_an_arrival_may_lack_its_line(nam
     assert judged(*lines, HEARS, **LOSSY | FIVE | {"complete": ["receive"]})[0] == rule
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("synchronous", [True, False])
 @pytest.mark.parametrize("name", CHANGES)
 @each_value_once
@@ -63,6 +65,7 @@ def test_a_message_of_an_unknown_kind_may_be_the_leaders(name, synchronous):
     assert judged(*lines, **FIVE, synchronous=synchronous)[0] == "inconclusive"
 
 
+@pytest.mark.expensive
 def test_such_a_message_excuses_only_what_it_may_have_changed():
     lost = voting(RESTART, None)
     assert judged(*STANDS, voting(UNKNOWN_MESSAGE, None))[0] == "inconclusive"
@@ -131,6 +134,7 @@ def under(profile, *lines, **header):
     return found.violation.name if found.violation else found.verdict
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("order", [1, -1])
 @pytest.mark.parametrize(
     ("profile", "candidates", "leader", "verdict"),

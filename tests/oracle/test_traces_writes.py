@@ -98,6 +98,7 @@ def outcome(header: Json, *lines: Json) -> str:
     return found.violation.name if found.violation else found.verdict
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("name", "claims"),
     [
@@ -135,11 +136,13 @@ LEGAL = {
 }
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("name", LEGAL)
 def test_writes_may_be_late_or_outstanding(name):
     assert outcome(WRITES, *LEGAL[name]) == "conforms"
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("header", "lines"),
     [
@@ -162,6 +165,7 @@ def test_a_restart_without_a_state_keeps_what_is_written_and_may_lose_the_rest()
     assert outcome(SPARSE, ASKED, STORES_VOTE, RESTART, asks(1), grants).startswith("VOTE-")
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("claims", ["all-writes", "some-writes-synchronous"])
 def test_a_departure_may_change_what_is_stored(claims):
     header = {"synchronous": False} | HEADERS[claims]
@@ -210,6 +214,7 @@ LOST_VOTES = {
 }
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("synchronous", [True, False])
 @pytest.mark.parametrize("name", HIDDEN_DEPARTURES)
 @each_value_once
@@ -219,6 +224,7 @@ def test_a_departure_may_change_a_vote_that_its_step_hides(name, synchronous):
     assert profile != "paper"
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("synchronous", [True, False])
 @pytest.mark.parametrize("name", LOST_VOTES)
 @each_value_once

@@ -13,6 +13,8 @@ from model_check.cli.main import run
 from spec import formats
 from tests.support.deadlines import out_of_time_when, use_deadline
 
+pytestmark = pytest.mark.expensive
+
 TOY = (sys.executable, "tests/peers/toy/adapter.py")
 BOUNDS = (
     "--max-term",

@@ -78,6 +78,7 @@ def found_in(command: tuple[str, ...]) -> tuple[Coverage, tuple[Shortfall, ...]]
 SKIPPED = "most deliveries were skipped"
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("how", "lacking", "advice"),
     [
@@ -128,6 +129,7 @@ def test_votes_and_acknowledgements_may_have_an_unknown_kind(
     assert coverage.undecided[rule] == (kind,)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("servers", [1, 2])
 def test_one_or_two_servers_can_elect_and_commit(servers: int) -> None:
     one = setup(REFERENCE)
@@ -159,6 +161,7 @@ def test_most_deliveries_must_not_be_skipped() -> None:
     assert half.reached == {"election": 1, "commit": 1}
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("how", ["supports-nothing", "ignores-deliver"])
 def test_an_exploration_without_a_leader_is_inconclusive(
     how: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
@@ -177,6 +180,7 @@ def test_an_exploration_without_a_leader_is_inconclusive(
         assert "check that election_timeout starts an election" in text
 
 
+@pytest.mark.expensive
 def test_an_exploration_without_entries_conforms(tmp_path: Path) -> None:
     """Its bounds exclude every commit, of which the report has a warning."""
     report = tmp_path / "report.json"
@@ -208,6 +212,7 @@ def test_a_shortfall_is_in_the_text_the_report_and_the_page(
     assert "not reached" in html
 
 
+@pytest.mark.expensive
 def test_the_coverage_does_not_depend_on_the_workers(monkeypatch: pytest.MonkeyPatch) -> None:
     """A thread stands for the worker processes, and gets one run at a time."""
     results = [run_campaign(setup(TOY), Plan(kinds=("mutants",), workers=1))]
@@ -244,6 +249,7 @@ IN_PYTHON = Means(engine="reference", workers=1)
 """For state spaces so small that compiling costs more than it saves."""
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("bounds", SMALL, ids=lambda bounds: f"{bounds.servers}-{bounds.max_term}")
 def test_no_mutant_violates_a_property_that_holds_vacuously(bounds: Bounds) -> None:
     """The warning "nothing could have broken ..." is true of its bugs, one for each rule."""
@@ -260,6 +266,7 @@ def test_no_mutant_violates_a_property_that_holds_vacuously(bounds: Bounds) -> N
 # --- events that an adapter cannot cause ---------------------------------------------------------
 
 
+@pytest.mark.expensive
 def test_unsupported_events_are_not_played(capsys: pytest.CaptureFixture[str]) -> None:
     result = play_runs(UNSUPPORTED, "mutants", "random", walks=1)
     assert result.verdict == "conforms"
@@ -313,6 +320,7 @@ def test_a_replay_stops_before_an_unsupported_event(
 # --- elections that begin with a pre-vote --------------------------------------------------------
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("network", ["replayable", "once", "fifo"])
 def test_elections_with_pre_votes_complete(network: NetworkName) -> None:
     result = play_runs(PREVOTE, "mutants", "random", walks=2, network=network)
@@ -324,6 +332,7 @@ def test_elections_with_pre_votes_complete(network: NetworkName) -> None:
     assert result.progress.unknown == ("PreVote", "PreVoteReply")
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("bug", "found"),
     [

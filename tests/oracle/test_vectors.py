@@ -88,6 +88,7 @@ def copied(tiny: Suite, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path
 # --- contents --------------------------------------------------------------------------------
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("every", [30])
 def test_files_match_the_schema_and_are_read_as_written(suite: Suite, every: int) -> None:
     validator = Draft202012Validator(formats.schema("vectors"))
@@ -113,6 +114,7 @@ def test_ids_are_unique_and_made_of_the_case(suite: Suite) -> None:
         assert ids == [vectors.id_of(case) for case in file.cases]
 
 
+@pytest.mark.expensive
 def test_cases_keep_their_ids_in_another_suite(suite: Suite, tiny: Suite) -> None:
     fewer = tiny.steps
     covering = {case.id for case in fewer.cases[: fewer.counts.covering]}
@@ -202,6 +204,7 @@ def test_every_message_names_the_output_that_sent_it(suite: Suite) -> None:
     assert arrived > len(suite.traces.cases)
 
 
+@pytest.mark.expensive
 @given(st.data())
 @settings(max_examples=10)
 def test_the_types_match_the_codec(data: st.DataObject) -> None:
@@ -255,6 +258,7 @@ def valid(report: object) -> bool:
     return Draft202012Validator(formats.schema("vectors_report")).is_valid(report)
 
 
+@pytest.mark.expensive
 def test_the_command_reports_the_files_written(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -274,6 +278,7 @@ def test_the_command_reports_the_files_written(
 # --- the check -------------------------------------------------------------------------------
 
 
+@pytest.mark.expensive
 def test_a_suite_as_it_was_written_holds(
     tiny: Suite, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -309,6 +314,7 @@ CASE = ("cases", 1)
 APPEND = {"type": "Appended", "index": 9, "term": 9}
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("name", ["step.json", "trace.json"])
 @pytest.mark.parametrize(
     ("way", "value", "complaint"),
@@ -334,6 +340,7 @@ def test_a_wrong_answer_is_reported_with_its_case(
     assert complaint in out
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("name", ["step.json", "trace.json"])
 @pytest.mark.parametrize(
     ("way", "value", "complaint"),
@@ -370,6 +377,7 @@ def test_missing_and_duplicate_cases_are_reported(
     assert "2 cases have this id" in capsys.readouterr().out
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("name", ["step.json", "vectors.schema.json", "README.md"])
 def test_different_bytes_are_reported(
     name: str, copied: Path, capsys: pytest.CaptureFixture[str]
@@ -382,6 +390,7 @@ def test_different_bytes_are_reported(
     )
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("name", FAILING)
 def test_a_core_with_a_bug_fails_the_cases_with_its_flag(name: str, suite: Suite) -> None:
     written = Written({"step.json": suite.steps, "trace.json": suite.traces}, {})
@@ -449,6 +458,7 @@ ANYTHING = st.sampled_from([*ROLES, {"type": "Restart"}, [1, 1], [2, 1], 2**53 -
 )
 
 
+@pytest.mark.expensive
 @given(
     name=st.sampled_from(["step.json", "trace.json"]),
     way=st.sampled_from(SOMEWHERE),

@@ -30,6 +30,7 @@ def problems_of(suite: Suite) -> list[str]:
     return [str(each) for each in check_suite(Written(suite.files, suite.texts))]
 
 
+@pytest.mark.expensive
 def test_the_envelope_is_indented_evenly_and_has_no_escapes(suite: Suite) -> None:
     """Other bytes would make `vectors check` refuse every suite that was written before."""
     for name in suite.files:
@@ -42,6 +43,7 @@ def test_the_envelope_is_indented_evenly_and_has_no_escapes(suite: Suite) -> Non
         assert text.endswith("}\n  ]\n}\n")
 
 
+@pytest.mark.expensive
 def test_the_traces_are_read_as_the_runs_that_they_were_made_of(
     suite: Suite, tmp_path: Path
 ) -> None:
@@ -50,10 +52,12 @@ def test_the_traces_are_read_as_the_runs_that_they_were_made_of(
     assert list(read_traces(tmp_path)) == [(case.id, 2, run) for case, run in runs]
 
 
+@pytest.mark.expensive
 def test_a_suite_as_it_was_made_has_no_problems(suite: Suite) -> None:
     assert problems_of(suite) == []
 
 
+@pytest.mark.expensive
 def test_a_missing_case_is_not_also_reported_as_different_bytes(suite: Suite) -> None:
     first, *others = suite.steps.cases
     changed = replace(suite, steps=msgspec.structs.replace(suite.steps, cases=others))

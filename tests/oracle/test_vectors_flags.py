@@ -36,6 +36,7 @@ def seen(answer) -> tuple:
     return state.persistent, state.role, state.commit_index, state.last_applied, answer.outputs
 
 
+@pytest.mark.expensive
 def test_a_trace_has_the_flags_of_the_bugs_that_answer_any_of_its_actions_otherwise(suite) -> None:
     for trace in suite.traces.cases:
         differing = set()
@@ -65,6 +66,7 @@ def test_a_step_has_the_flags_and_the_forbidden_answers_that_the_bugs_give(suite
             assert set(each.flags) == {b for b in AT_ONCE if answers[b] == seen(answer_of(each))}
 
 
+@pytest.mark.expensive
 def test_the_counts_are_those_of_the_cases_and_the_covering_ones_come_first(suite) -> None:
     with with_bugs():
         covering = make_suite(TINY)
@@ -76,6 +78,7 @@ def test_the_counts_are_those_of_the_cases_and_the_covering_ones_come_first(suit
         assert [case.id for case in file.cases[: len(first)]] == [case.id for case in first]
 
 
+@pytest.mark.expensive
 def test_a_run_that_several_bugs_share_is_one_case(monkeypatch) -> None:
     run = suites.recorded_runs()[AT_ONCE[0]]
     monkeypatch.setattr(suites, "recorded_runs", lambda: dict.fromkeys(AT_ONCE[:3], run))

@@ -34,6 +34,7 @@ def problems(suite, due):
     return [(each.file, each.case, each.what) for each in found]
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(("part", "file"), [("steps", "step.json"), ("traces", "trace.json")])
 def test_every_case_that_is_missing_extra_or_other_is_reported(part, file, suite):
     def having(*cases):

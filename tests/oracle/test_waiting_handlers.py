@@ -9,6 +9,8 @@ from model_check.oracle.adapter.process import AdapterFailed
 from tests.support.schedules import played
 from tests.support.sizes import sized
 
+pytestmark = pytest.mark.expensive
+
 ADAPTER = (sys.executable, "-m", "tests.support.waiting_adapter")
 STEPS = (
     "timeout 1; timeout 2; deliver RequestVote 1 -> 3; custom 3 Resume; deliver RequestVote 2 -> 3;"

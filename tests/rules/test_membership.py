@@ -18,6 +18,7 @@ def needed() -> RuleRun:
     return find_need(RULES_BY_ID["LOG-SOURCE"], searches=(scope,))
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("is_needed", [True, False])
 def test_the_command_fails_if_a_search_contradicts_what_is_known(
     is_needed: bool, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch

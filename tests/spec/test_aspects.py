@@ -29,6 +29,7 @@ def broken_unconcerned(steps):
     }
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("seed", range(sized(1, full=4)))
 def test_no_random_step_breaks_a_rule_that_it_does_not_concern(seed):
     assert broken_unconcerned(random_steps(seed, 600)) == set()

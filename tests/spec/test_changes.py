@@ -38,6 +38,7 @@ def with_each_change_alone(seen):
     yield from (Step(1, before, HeartbeatTimeout(), each, ()) for each in states)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("seed", range(sized(1, full=3)))
 def test_a_step_that_matters_to_a_property_affects_it(seed):
     steps = [each for seen in random_steps(seed, 250) for each in with_each_change_alone(seen)]

@@ -67,6 +67,7 @@ EVERYTHING = Evidence(
 )
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("rule_id", "seen"),
     BREACHES,

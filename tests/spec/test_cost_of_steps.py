@@ -177,6 +177,7 @@ def lines_of(scenario, size):
     return lines
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("scenario", "size"),
     [

@@ -89,6 +89,7 @@ def test_a_claim_cannot_be_tied_to_the_state_before() -> None:
         parse_profile("", RAFT_RS.replace("keeps = [", 'keeps = ["before.vote == none", '))
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("name", [name for name in PROFILES if PROFILES[name].safety_departures])
 def test_every_built_in_profile_was_explored(name: str) -> None:
     assert profile_named(name) is PROFILES[name]
@@ -159,6 +160,7 @@ def test_what_only_larger_scopes_would_refute_is_refused(text: str, words: str) 
         parse_profile("", text)
 
 
+@pytest.mark.expensive
 def test_the_file_in_the_current_directory_is_the_default(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -218,6 +220,7 @@ def test_a_file_counts_only_with_its_lock(
     assert run(command) == 2
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("bug", "rule"), [("votes-twice", "VOTE-ONCE"), ("forgets-vote", "RESTART-VOTE")]
 )

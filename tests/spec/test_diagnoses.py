@@ -160,6 +160,7 @@ def assert_diagnoses_read_well(seen: ObservedStep) -> None:
             assert broken.expected != broken.observed, rule.id
 
 
+@pytest.mark.expensive
 @given(conducts())
 @settings(max_examples=40, deadline=None)
 def test_the_diagnosis_of_any_broken_rule_reads_well(seen: ObservedStep) -> None:
@@ -196,6 +197,7 @@ SHOWN: list[Shown] = [
 ]
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(("shown", "values"), SHOWN, ids=lambda each: getattr(each, "__name__", ""))
 @given(data=st.data())
 @settings(max_examples=50)

@@ -124,6 +124,7 @@ def test_there_is_a_sample_of_each_kind(name: str) -> None:
     )
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("consumer", CONSUMERS)
 def test_no_message_and_no_field_of_one_is_forgotten(consumer: str) -> None:
     reasons = LEFT_OUT.get(consumer, {})

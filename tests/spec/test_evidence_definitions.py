@@ -13,6 +13,8 @@ from spec.extensions.reads.evidence import ALL_ROUNDS, PendingRead
 from spec.extensions.snapshots.compaction import before_compaction
 from tests.support.arbitrary_observations import EVERYONE, ObservedFacts, observed_facts
 
+pytestmark = pytest.mark.expensive
+
 DEFINITIONS = {}
 
 

@@ -36,6 +36,7 @@ CORNERS = {
 }
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("corner", CORNERS)
 def test_a_step_that_does_several_things_obeys_the_rules(corner: str) -> None:
     found = check(Setup(bounds=CORNERS[corner], rules=True), means=Means(engine="reference"))

@@ -106,6 +106,7 @@ def chosen(*names: str, features: frozenset[str] = frozenset()) -> set[str] | No
 ON_REQUEST = {"reads-at-the-applied-index", *(name for name in DEPARTURES if "reported" in name)}
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("name", sorted({*DEPARTURES} - ON_REQUEST))
 def test_every_built_in_departure_is_a_fallback_and_goes_with_those_of_liveness(name: str) -> None:
     wanted = {name, STAYS, "names-an-earlier-leader"}

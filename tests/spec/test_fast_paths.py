@@ -158,6 +158,7 @@ def test_state_machine_safety_step_by_step(dice):
     assert seen >= {(SortedSet, True), (SortedSet, False)}
 
 
+@pytest.mark.expensive
 def test_all_short_logs():
     entries = Entry(1, "a"), Entry(1, "b"), Entry(2, "a")
     whole = [Log(each) for length in range(4) for each in product(entries, repeat=length)]

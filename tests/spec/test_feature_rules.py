@@ -293,6 +293,7 @@ def test_a_feature_brings_its_rules() -> None:
     assert [rule.id for rule in added] == ["CONTACT-VOTE", "REJOIN"]
 
 
+@pytest.mark.expensive
 def test_the_core_obeys_them_in_runs_where_each_could_be_broken() -> None:
     bounds = replace(ALL, max_term=9, max_log=9, leader_timeouts=True)
     runs = [walk(bounds, Random(seed), attempts=300) for seed in range(4)]  # noqa: S311 - no secret

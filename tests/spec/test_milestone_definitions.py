@@ -184,6 +184,7 @@ MILESTONES = {
 }
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("name", milestones.DESCRIPTIONS)
 def test_a_milestone_is_reached_by_the_steps_that_it_describes(name: str) -> None:
     is_one, reached_by = (DEFINITIONS | OF_COMMITS)[name], MILESTONES[name].reached_by

@@ -101,6 +101,7 @@ def messages() -> Iterator[Message]:
     )
 
 
+@pytest.mark.expensive
 def test_with_snapshots_it_tries_all_logs_that_the_rules_allow() -> None:
     scope = replace(WORLD, max_log=2, snapshots=True)
     # Under another id, a rule justifies no shortcut.
@@ -114,6 +115,7 @@ def test_with_snapshots_it_tries_all_logs_that_the_rules_allow() -> None:
             assert {*quick.choices(before, event)} == {*plain.choices(before, event)}
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("rule", BASIC_GUARDS, ids=lambda rule: rule.id)
 def test_more_evidence_forbids_nothing(rule: Rule) -> None:
     """On this rests that evidence may arrive at once. COMMIT-CURRENT-TERM is held against what is
@@ -141,12 +143,14 @@ def sent() -> tuple[Send, ...]:
     return (Send(reply),)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("rule", [*RULES], ids=lambda rule: rule.id)
 def test_a_rule_looks_at_nothing_but_what_it_says(rule: Rule) -> None:
     """Two steps that differ in nothing that it observes are the same to it."""
     assert not tells_apart(rule, frozenset(FIELDS) - rule.observes)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("rule_id", "field"),
     [
@@ -207,6 +211,7 @@ def mixed(state: NodeState, other: NodeState, hidden: frozenset[str]) -> NodeSta
 # --- claims --------------------------------------------------------------------------------------
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     "scope",
     [
@@ -231,6 +236,7 @@ def test_both_explorers_find_as_much(scope: Scope) -> None:
 ONE_LEADER = SearchScope(servers=2, max_term=1, restarts=False, candidates=(1,))
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("bounds", "milestone"),
     [
@@ -249,6 +255,7 @@ def test_the_rules_are_enough(bounds: dict[str, Any], milestone: str) -> None:
     assert (found.verdict, found.notes, [*found.reached]) == ("holds", [], [milestone])
 
 
+@pytest.mark.expensive
 def test_the_rules_are_found_to_be_enough() -> None:
     assert find_sufficiency(replace(ONE_LEADER, max_log=0)).exploration.verdict == "holds"
 
@@ -262,6 +269,7 @@ SMALLEST = {
 """By rule: how a scope that shows the need for it differs from `ONE_LEADER`."""
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("rule_id", SMALLEST)
 def test_a_rule_is_needed(rule_id: str) -> None:
     found = find_need(RULES_BY_ID[rule_id], searches=(replace(ONE_LEADER, **SMALLEST[rule_id]),))
@@ -276,6 +284,7 @@ def test_something_is_known_of_each_rule_and_redundancy_was_searched_for_widely(
         assert known.need == "needed" or (5, 4) in widest
 
 
+@pytest.mark.expensive
 def test_without_several_rules_a_property_of_one_server_breaks_too() -> None:
     """So that the sufficiency of all of them is no accident of the search."""
     guards = [rule for rule in GUARDS if rule.id not in {"COMMIT-MONOTONIC", "TERM-MONOTONIC"}]
@@ -325,6 +334,7 @@ def small_searches(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("model_check.cli.rules.SUFFICIENT", searches)
 
 
+@pytest.mark.expensive
 @pytest.mark.usefixtures("small_searches")
 def test_an_interrupt_ends_it_all(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
@@ -337,6 +347,7 @@ def test_an_interrupt_ends_it_all(
     assert len(validated(capsys.readouterr().out)["searches"]) == 1
 
 
+@pytest.mark.expensive
 @pytest.mark.usefixtures("small_searches")
 def test_necessary_fails_where_something_else_is_known(
     capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
@@ -370,6 +381,7 @@ def test_what_does_not_go_together_is_refused(arguments: list[str]) -> None:
     assert run(["rules", *arguments]) == 2
 
 
+@pytest.mark.expensive
 def test_what_is_known_is_said_in_words() -> None:
     assert str(NECESSITY["VOTE-ONCE"]) == "needed: ElectionSafety breaks in 7 steps"
     assert str(NECESSITY["APPEND-COMMIT"]).endswith("in ≤ 14 steps")

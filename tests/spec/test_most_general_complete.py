@@ -109,6 +109,7 @@ def test_a_scope_may_have_the_least_of_each_bound_and_no_less(servers: int) -> N
             replace(least, **{field: ((1,), (1, wrong))})
 
 
+@pytest.mark.expensive
 @each_scope
 def test_the_events_are_all_that_the_scope_has(name: str) -> None:
     scope = SCOPES[name]
@@ -195,6 +196,7 @@ def kind_of(situation: Situation) -> object:
     return type(getattr(event, "message", event)), frozenset(changes)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("name", "without"),
     [
@@ -235,6 +237,7 @@ def test_a_leader_may_append_any_one_configuration_that_the_rules_allow(name: st
     assert appended == {False, True}
 
 
+@pytest.mark.expensive
 @each_scope
 def test_every_step_obeys_the_rules_and_remembers_what_a_monitor_does(name: str) -> None:
     for before, event, choices in situations(name, STEPS[name]):
@@ -281,6 +284,7 @@ def allowed_messages(name: str, without: str | None, server: MonitorState, event
 OF_MESSAGES = [rule.id for rule in GUARDS if "outputs" in rule.observes and rule.group != "disk"]
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("name", "without"),
     [
@@ -368,6 +372,7 @@ def test_each_round_answer_and_transfer_is_a_step_of_its_own(name: str) -> None:
 # --- dead messages -------------------------------------------------------------------------------
 
 
+@pytest.mark.expensive
 @each_scope
 def test_a_message_is_dead_only_if_it_allows_nothing_now_or_later(name: str) -> None:
     general, found = general_server(name), situations(name, STEPS[name])

@@ -82,6 +82,7 @@ def assert_expected_verdict(each: Mutant) -> None:
         assert len(kept.run.moments) == found.result.exploration.depth
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("name", sampled(SEARCHED, 2))
 def test_the_checker_gives_the_expected_verdict(name: str) -> None:
     each = MUTANTS[name]
@@ -110,6 +111,7 @@ def test_the_catalogue_has_every_mutant_under_an_id_of_its_own() -> None:
     assert sorted(defined) == sorted(catalogue.ALL_MUTANTS)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("each", MUTANTS.values(), ids=list(MUTANTS))
 def test_each_mutant_is_described_and_has_the_signature_it_replaces(each: Mutant) -> None:
     assert each.title.endswith((".", ":"))
@@ -146,6 +148,7 @@ def test_the_core_is_restored_after_a_step() -> None:
     assert election.adopt_term is original
 
 
+@pytest.mark.expensive
 def test_the_extra_state_of_a_mutant_is_renamed_under_symmetry() -> None:
     each = MUTANTS["acknowledged-before-sync"]
     means = Means(symmetry=True), Means(symmetry=False)
@@ -196,6 +199,7 @@ def wrong_catalogue(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("model_check.cli.mutants.MUTANTS", wrong)
 
 
+@pytest.mark.expensive
 @pytest.mark.usefixtures("wrong_catalogue")
 @pytest.mark.parametrize(
     ("name", "verdict"), [("no-mutant-at-all", "survived"), ("no-control-at-all", "killed")]
@@ -230,6 +234,7 @@ def small_catalogue(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("model_check.cli.mutants.MUTANTS", small)
 
 
+@pytest.mark.expensive
 @pytest.mark.usefixtures("small_catalogue")
 def test_the_report(capsys: pytest.CaptureFixture[str]) -> None:
     ids = ["vote-not-recorded", "follower-commit-falls", "candidate-clears-its-vote"]
@@ -255,6 +260,7 @@ def test_an_interrupt_reports_what_was_done_so_far(
     assert [row["verdict"] for row in valid(capsys.readouterr().out)] == ["inconclusive"]
 
 
+@pytest.mark.expensive
 @pytest.mark.usefixtures("small_catalogue")
 def test_the_table(capsys: pytest.CaptureFixture[str]) -> None:
     assert run(["mutants", "--id", "vote-not-recorded", "--id", "follower-commit-falls"]) == 0
@@ -265,12 +271,14 @@ def test_the_table(capsys: pytest.CaptureFixture[str]) -> None:
     assert "2 mutants: 2 killed" in out
 
 
+@pytest.mark.expensive
 def test_the_list(capsys: pytest.CaptureFixture[str]) -> None:
     assert run(["mutants", "list"]) == 0
     out = capsys.readouterr().out
     assert all(name in out for name in MUTANTS)
 
 
+@pytest.mark.expensive
 def test_the_list_as_json(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert run(["mutants", "list", "--json", "-"]) == 0
     rows = valid(capsys.readouterr().out)
@@ -294,6 +302,7 @@ def test_a_budget_that_runs_out_is_inconclusive(capsys: pytest.CaptureFixture[st
     assert str(row["stopped_by"]).startswith("the budget of 0.01 seconds")
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("name", "without", "code", "violated"),
     [
@@ -332,6 +341,7 @@ def test_a_usage_error_is_one_line(
 # --- raft-ref check --mutant ---------------------------------------------------------------------
 
 
+@pytest.mark.expensive
 def test_a_beam_on_a_mutant_without_one_has_the_usual_width(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
@@ -339,6 +349,7 @@ def test_a_beam_on_a_mutant_without_one_has_the_usual_width(
     assert json.loads(capsys.readouterr().out)["beam"] == {"width": 100, "seed": 0}
 
 
+@pytest.mark.expensive
 def test_check_uses_the_bounds_of_a_mutant_by_default(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
@@ -351,6 +362,7 @@ def test_check_uses_the_bounds_of_a_mutant_by_default(
     assert json.loads(capsys.readouterr().out)["bounds"]["servers"] == 3
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("elsewhere", [["--network", "fifo"], ["--engine", "reference"]])
 def test_eager_sends_are_off_where_they_are_not_supported(
     elsewhere: list[str], capsys: pytest.CaptureFixture[str]
@@ -362,6 +374,7 @@ def test_eager_sends_are_off_where_they_are_not_supported(
         assert json.loads(capsys.readouterr().out)["reduced"] is is_reduced
 
 
+@pytest.mark.expensive
 def test_a_run_of_a_mutant_is_replayed_on_the_mutant(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -377,6 +390,7 @@ def test_a_run_of_a_mutant_is_replayed_on_the_mutant(
     assert "no mutant 'nothing'" in capsys.readouterr().err
 
 
+@pytest.mark.expensive
 def test_the_generated_test_fails_on_the_mutant(
     capsys: pytest.CaptureFixture[str],
 ) -> None:

@@ -66,12 +66,14 @@ def test_there_are_obligations_for_every_property() -> None:
     assert list(PROPERTY_LAYERS) == [each for each in PROPERTY_NAMES if each not in not_proved]
 
 
+@pytest.mark.expensive
 def test_every_obligation_has_an_unsat_core() -> None:
     assert all_obligations().keys() == set(UNSAT_CORES)
     for obligation in all_obligations().values():
         assert set(UNSAT_CORES[obligation.name]) <= set(obligation.hypotheses)
 
 
+@pytest.mark.expensive
 def test_a_missing_or_insufficient_unsat_core_is_found_anew() -> None:
     name = "lemma/one-leader-per-term/0"
     lemma = [all_obligations()[name]]
@@ -89,6 +91,7 @@ def test_what_is_not_proved_has_no_unsat_core() -> None:
         find_cores([WRONG], {})
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("of_decomposition", [False, True])
 def test_election_safety_is_proved(of_decomposition: bool) -> None:
     """Most obligations belong to the decomposition, so only a sample of those is proved."""
@@ -100,6 +103,7 @@ def test_election_safety_is_proved(of_decomposition: bool) -> None:
         assert is_proved("z3", text, Attempt(0, 60_000)), each.name
 
 
+@pytest.mark.expensive
 @pytest.mark.usefixtures("few_obligations")
 def test_the_command_reports_a_proof(capsys: pytest.CaptureFixture[str]) -> None:
     assert run(["prove", "--property", "ElectionSafety", "--jobs", "1", "--json", "-"]) == 0
@@ -124,6 +128,7 @@ def test_a_wrong_obligation_is_unknown() -> None:
     assert [each.name for each in proof.unknown] == ["lemma/wrong/0"]
 
 
+@pytest.mark.expensive
 def test_without_results_the_verdict_is_unknown() -> None:
     assert ProofResult((), 0, 0.0).verdict == "unknown"
 
@@ -158,6 +163,7 @@ def no_time_to_prove(monkeypatch: pytest.MonkeyPatch, few_obligations: None) -> 
     monkeypatch.setattr(command, "deadline_of", lambda _: out_of_time_when("proving"))
 
 
+@pytest.mark.expensive
 @pytest.mark.usefixtures("no_time_to_prove")
 def test_what_is_proved_of_which_rules_is_told(capsys: pytest.CaptureFixture[str]) -> None:
     arguments = ["prove", "--property", "MonotonicTerm", "--without", "TERM-ADOPT"]
@@ -192,6 +198,7 @@ def test_a_rule_that_is_never_assumed_cannot_be_left_out(
     assert f"{rule} is never assumed, since {reason}" in capsys.readouterr().err
 
 
+@pytest.mark.expensive
 @pytest.mark.usefixtures("no_time_to_prove")
 def test_what_is_not_done_in_time_is_unknown(capsys: pytest.CaptureFixture[str]) -> None:
     arguments = ["prove", "--property", "MonotonicTerm"]
@@ -217,6 +224,7 @@ def test_without_z3_no_counterexample_is_looked_for(monkeypatch: pytest.MonkeyPa
     assert "z3 would search for a counterexample" in "".join(lines)
 
 
+@pytest.mark.expensive
 def test_what_follows_from_other_rules_is_proved_without_the_one_that_says_it() -> None:
     without = Theory(without=frozenset({"COMMIT-STABLE"}))
     found = [

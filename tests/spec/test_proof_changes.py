@@ -84,6 +84,7 @@ def test_the_facts_about_received_messages_rest_on_invariants_of_the_extended_pr
             assert name == "delivery" or is_alpha_equivalent(formula, known[name]), name
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("name", [HEAD, "leave_joint at a Leader", "answer_reads at a Follower"])
 def test_a_case_with_changes_is_proved(name):
     assert prove_case(case_named(name), CORE).open_goals == ()
@@ -106,6 +107,7 @@ FOLLOW_UP = """
 JOINED = "transition.followed_by(first)"
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("end", "is_right"),
     [
@@ -140,6 +142,7 @@ def test_a_step_must_pass_on_the_results_of_its_stages(end, is_right, tmp_path):
     assert (found == set()) if is_right else (CHAIN in found)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("function", "source", "goal"),
     [
@@ -165,6 +168,7 @@ def test_a_stage_must_keep_its_promise(function, source, goal, tmp_path):
     assert open_goals(f"{function} at a Leader", subject_of(function, source, tmp_path)) == {goal}
 
 
+@pytest.mark.expensive
 def test_a_contract_is_used_only_if_it_is_proved(tmp_path):
     assert proved_contracts(CORE, CHANGES, ("z3",), 0).keys() == CONTRACTS.keys()
     source = "def members_as_of(config, log, index): return Members(config.servers)"
@@ -178,11 +182,13 @@ KNOWS = "all configurations but the last are committed"
 RESTART = "Restart at a Follower, with changes"
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("name", [RESTART, "leave_joint at a Leader", "commit_again at a Leader"])
 def test_a_case_on_apply_is_proved(name):
     assert open_goals(f"{name}, on apply", CORE) == set()
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("index", "goal"), [("state.commit_index", KNOWS), ("state.log.last_index", "COMMIT-CLAIMED")]
 )
@@ -198,6 +204,7 @@ def test_a_restart_on_apply_must_recover_just_what_is_committed(index, goal, tmp
     assert goal in open_goals(f"{RESTART}, on apply", subject)
 
 
+@pytest.mark.expensive
 def test_requests_commit_earlier_configurations_only_by_their_guard():
     every = {each.action: each for each in on_apply.on_apply_obligations()}
     assert {discharge(ProofQuestion.of(it), "z3", 0).verdict for it in every.values()} == {"proved"}
@@ -211,6 +218,7 @@ def test_requests_commit_earlier_configurations_only_by_their_guard():
 DISK = "from raft_ref.disk import AsyncDisk, Write\n"
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("function", "source", "goal"),
     [
@@ -243,6 +251,7 @@ def test_a_restart_may_keep_nothing_volatile():
     assert prove_case(crash, ProofSubject("commit-index-stored-before-entries")).open_goals
 
 
+@pytest.mark.expensive
 def test_a_violation_on_a_disk_is_shown_reported_and_written_as_a_test(
     tmp_path, capsys, monkeypatch
 ):
@@ -308,6 +317,7 @@ def remaining_steps(seed, size):
     return list(filter(None, steps)), steps.count(None)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("size", [1, 2, 3])
 def test_a_run_without_its_undone_steps_is_a_run_with_synchronous_disks(size):
     undone = applied = 0

@@ -17,6 +17,8 @@ from tests.spec import test_proof_changes as changes
 from tests.spec.test_proof_changes import subject_of
 from tests.spec.test_proof_core import case_named
 
+pytestmark = pytest.mark.expensive
+
 REQUEST, INSTALL = "ClientRequest at a Leader", "InstallSnapshot at a Follower"
 NAMES, APPENDS = "Appended names a new entry", "a leader appends a request only"
 ONCE, BASE = "only a request is answered", "the log's base is the driver's snapshot"

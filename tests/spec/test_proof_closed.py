@@ -51,6 +51,7 @@ def proof_of(name, monkeypatch, subject=CORE):
     return prove_core(subject, frozenset(), jobs=1)
 
 
+@pytest.mark.expensive
 def test_the_core_has_nothing_that_the_proof_does_not_model():
     assert unmodelled(EVERY_FEATURE) is None
     assert module_state.varying_global() is None
@@ -83,10 +84,12 @@ def test_a_restart_with_a_synchronous_disk_may_keep_nothing_volatile(monkeypatch
     assert proof.verdict == "unknown"
 
 
+@pytest.mark.expensive
 def test_a_crash_is_one_case_of_the_proof(monkeypatch):
     assert [each.name for each in proof_of(VOTE, monkeypatch).cases].count("a crash") == 1
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(("none", "rule"), [(None, None), (0, "VOTE-TRUTHFUL")])
 def test_a_wrapper_of_a_constructor_is_interpreted(none, rule, monkeypatch):
     init = PersistentState.__init__
@@ -147,10 +150,12 @@ def test_a_global_that_may_vary_is_named(source, reason, tmp_path, monkeypatch):
     assert found is None if reason is None else found.endswith(reason)
 
 
+@pytest.mark.expensive
 def test_a_new_program_gets_the_code_that_was_read():
     assert other_than_imported() is None
 
 
+@pytest.mark.expensive
 def test_code_that_a_new_program_does_not_get_is_named(monkeypatch):
     monkeypatch.setattr(raft_ref.Log, "last_term", property(lambda _: 0))
     assert other_than_imported().startswith("in a new program, raft_ref.types.Log is not")

@@ -78,12 +78,14 @@ def test_every_guard_is_a_goal():
     assert names >= {*GUARDS, "APPLY-ORDER", "REDIRECT-LEADER", "discarded-is-applied-unchanged"}
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("solver", ["z3", "cvc5"])
 def test_the_facts_about_received_messages_follow_from_the_invariants(solver):
     results = [discharge(ProofQuestion.of(each), solver, 0) for each in received_obligations()]
     assert [each.verdict for each in results] == ["proved", "proved"]
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("fact", "goal"),
     [("request-matches-log", "ACK-CONFIRMED"), ("request-has-committed-entries", "COMMIT-STABLE")],
@@ -99,6 +101,7 @@ def test_each_fact_about_received_messages_is_needed(fact, goal, monkeypatch):
     assert not queries.hold([each for each in CaseGoals(step).all() if each.name == goal])
 
 
+@pytest.mark.expensive
 @pytest.mark.usefixtures("one_case")
 def test_the_verdict_names_the_features_and_the_assumptions(capsys):
     assert run(["prove", "core", "--feature", "sticky", "--jobs", "1"]) == 0
@@ -109,6 +112,7 @@ def test_the_verdict_names_the_features_and_the_assumptions(capsys):
     assert all(each in out for each in ("a synchronous disk", "a fixed membership"))
 
 
+@pytest.mark.expensive
 @pytest.mark.usefixtures("one_case")
 def test_the_report_has_each_case(capsys):
     assert (
@@ -176,6 +180,7 @@ def test_a_bug_outside_the_theorem_is_not_proved(mutant, reason, capsys):
     assert reason in capsys.readouterr().out
 
 
+@pytest.mark.expensive
 @pytest.mark.usefixtures("one_case")
 def test_a_function_that_is_never_called_is_not_proved(tmp_path, capsys):
     mutant = Rewrite("is_adjacent", "def is_adjacent(*_): return True", VOTE).mutant(tmp_path)
@@ -192,6 +197,7 @@ def test_a_function_of_a_feature_that_is_off_is_not_proved(tmp_path, capsys):
     assert "a feature that is not proved" in capsys.readouterr().out
 
 
+@pytest.mark.expensive
 @pytest.mark.usefixtures("one_case")
 def test_a_construct_outside_the_subset_is_refused_with_its_line(tmp_path, capsys, monkeypatch):
     monkeypatch.setattr(case_proofs, "tested", lambda *_: None)
@@ -203,6 +209,7 @@ def test_a_construct_outside_the_subset_is_refused_with_its_line(tmp_path, capsy
     assert "return term / 1 > log.last_term" in out
 
 
+@pytest.mark.expensive
 def test_a_bug_in_code_that_is_refused_is_found_on_the_paths_of_the_core(tmp_path):
     source = "def is_up_to_date(log, index, term):\n    return term / 1 >= 0\n"
     subject = ProofSubject(Rewrite("is_up_to_date", source, VOTE).mutant(tmp_path))
@@ -216,6 +223,7 @@ def test_a_case_that_is_not_refused_needs_no_paths(tmp_path, monkeypatch):
     assert refutation.tested(subject, case_named(VOTE)) is None
 
 
+@pytest.mark.expensive
 def test_a_state_that_no_run_reaches_accuses_nobody(tmp_path):
     """A follower never names itself as the leader, but the local invariant does not say so."""
     source = """
@@ -231,6 +239,7 @@ def test_a_state_that_no_run_reaches_accuses_nobody(tmp_path):
     assert result.open_goals[0].example.state.role.leader == result.open_goals[0].example.config.id
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("result", "diagnosis"),
     [
@@ -250,6 +259,7 @@ def test_entries_that_are_equal_without_their_commands_are_no_basis_for_a_proof(
     assert (proof.verdict, "== of Entry" in proof.obstacle) == ("unknown", True)
 
 
+@pytest.mark.expensive
 def test_a_configuration_that_changes_after_its_checks_is_refused(monkeypatch):
     def changing(self):
         if self.max_entries_per_append < 1:
@@ -263,6 +273,7 @@ def test_a_configuration_that_changes_after_its_checks_is_refused(monkeypatch):
     assert (found.kind, found.line.file) == ("subset", __file__)
 
 
+@pytest.mark.expensive
 def test_a_result_of_another_type_is_not_proved(tmp_path):
     source = "def restart(state):\n    return NodeState(state.persistent, commit_index=False)\n"
     result = result_of(Rewrite("restart", source, "Restart at a Follower"), tmp_path)
@@ -286,6 +297,7 @@ def test_a_step_that_does_not_end_is_given_up(tmp_path, monkeypatch):
 # --- a failed proof is a failing test ------------------------------------------------------------
 
 
+@pytest.mark.expensive
 @pytest.mark.usefixtures("one_case")
 def test_a_violation_is_shown_with_its_run_and_its_lines(tmp_path, capsys):
     mutant = HARMFUL["second-vote-in-a-late-term"].mutant(tmp_path)
@@ -298,6 +310,7 @@ def test_a_violation_is_shown_with_its_run_and_its_lines(tmp_path, capsys):
     assert reported(capsys)["core"]["breach"]["rule"] == "VOTE-ONCE"
 
 
+@pytest.mark.expensive
 @pytest.mark.usefixtures("one_case")
 def test_the_test_that_is_written_fails_until_the_bug_is_gone(tmp_path, capsys):
     mutant = HARMFUL["terms-of-32-bits"].mutant(tmp_path)
@@ -381,6 +394,7 @@ def test_contradictory_assumptions_leave_no_witness(monkeypatch):
     assert paths.paths_of(case).witnesses == ()
 
 
+@pytest.mark.expensive
 @pytest.mark.usefixtures("one_case")
 def test_a_disagreement_with_python_is_reported(monkeypatch, capsys):
     monkeypatch.setattr(InterpretedCall, "agrees", lambda *_: False)

@@ -42,6 +42,7 @@ def test_a_change_of_the_log_is_one_of_the_actions_on_logs() -> None:
     assert is_proved("z3", script({}, goal), Attempt(0, 60_000))
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("substep", substeps(), ids=lambda substep: substep.action)
 def test_some_step_that_obeys_the_rules_has_the_substep(substep: Substep) -> None:
     formulas = [*step_hypotheses().values(), substep.is_taken]

@@ -168,6 +168,7 @@ def disagreement(bounds: Bounds) -> Any:
     return None
 
 
+@pytest.mark.expensive
 def test_actions_update_evidence_as_a_monitor_does() -> None:
     assert disagreement(Bounds(terms=(1, 2), entries=(Entry(1, "a"),), max_log=1)) is None
 

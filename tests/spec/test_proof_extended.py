@@ -78,6 +78,7 @@ def follows(
 # --- it goes through -----------------------------------------------------------------------------
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("first", sized([5], full=[0, 5, 10, 15]))
 def test_a_sample_of_the_obligations_is_proved(first: int) -> None:
     """tests/slow/proofs proves all, with both solvers."""
@@ -138,6 +139,7 @@ def test_a_hypothesis_is_known_of_the_pre_state_or_was_proved_before() -> None:
     assert lemmas.keys() <= proved
 
 
+@pytest.mark.expensive
 def test_only_linearizable_reads_assumes_the_rules_on_reads() -> None:
     of_reads = {*READ_GUARDS, *(it.name for it in EXTENDED_INVARIANTS if it.layer == "read")}
     for each in ExtendedTheory().obligations(PROPERTY_LAYERS.keys() - {"LinearizableReads"}):
@@ -247,6 +249,7 @@ def _no_proving(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(ExtendedTheory, "obligations", lambda *_: [first])
 
 
+@pytest.mark.expensive
 @pytest.mark.usefixtures("_no_proving")
 @pytest.mark.parametrize(
     ("options", "is_extended"),

@@ -90,6 +90,7 @@ def test_the_added_guards_are_those_of_disks_and_of_changes() -> None:
     assert {*EXTENDED_GUARDS, "COMMIT-STABLE"} == {*GUARDS, *ADDED_GUARDS}
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("rule", NEW)
 def test_a_guard_is_equivalent_to_its_rule_on_random_steps(rule: str) -> None:
     """tests/slow/proofs takes many more, and all guards."""
@@ -98,6 +99,7 @@ def test_a_guard_is_equivalent_to_its_rule_on_random_steps(rule: str) -> None:
     assert disagreement(rule, EXTENDED_GUARDS[rule], (*usual_steps()[:120], *broken)) is None
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("rule", [*COUNTING_QUORUMS, "SNAPSHOT-TRUTHFUL"])
 def test_a_guard_that_ignores_the_members_of_the_log_is_found(rule: str) -> None:
     def initial(_: Expr) -> Expr:

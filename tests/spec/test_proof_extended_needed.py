@@ -86,6 +86,7 @@ SIDE_CONDITIONS = {
 """By rule: the side condition of actions that follows from it, and where that is proved."""
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("rule", ADDED_GUARDS)
 def test_without_a_rule_the_actions_reach_a_violation(rule: str) -> None:
     refused, broken = outcome(kept_run(rule))
@@ -95,6 +96,7 @@ def test_without_a_rule_the_actions_reach_a_violation(rule: str) -> None:
     assert NECESSITY[rule].breaks in broken
 
 
+@pytest.mark.expensive
 def test_without_members_own_term_the_proof_fails_at_a_direct_change() -> None:
     rule, lost = "MEMBERS-OWN-TERM", "extended/lemma/propose/new-changes-are-orderly/0"
     users = {name for name, core in EXTENDED_UNSAT_CORES.items() if rule in core}
@@ -153,6 +155,7 @@ def test_a_sole_voter_must_wait_for_its_vote() -> None:
     assert "LogMatching" in broken
 
 
+@pytest.mark.expensive
 def test_a_server_that_restarts_as_leader_must_keep_its_members() -> None:
     """On apply, S1 promotes two learners, forgets that with its commit index, and commits alone."""
     one = frozenset({1})
@@ -176,6 +179,7 @@ def test_a_server_that_restarts_as_leader_must_keep_its_members() -> None:
     assert "LeaderCompleteness" in broken
 
 
+@pytest.mark.expensive
 def test_a_server_that_loses_its_term_must_forget_its_commits() -> None:
     """Figure 8, with a learner. It applies the entry of term 1 once that is committed in term 3,
     and loses that term. The leader of term 2 then replaces the entry, and it applies that, too."""
@@ -202,6 +206,7 @@ def test_a_server_that_loses_its_term_must_forget_its_commits() -> None:
     assert "StateMachineSafety" in broken
 
 
+@pytest.mark.expensive
 def test_an_unwritten_entry_must_not_be_discarded_before_its_acknowledgement_leaves() -> None:
     """S2 compacts the first of two unwritten entries, acknowledges both, and loses them."""
     cluster = ObservedCluster(ALL, asynchronous=(2,))

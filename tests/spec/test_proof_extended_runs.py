@@ -106,12 +106,14 @@ def sample(*, on_apply: bool = False) -> ExtendedReplay:
     return replay
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("on_apply", [False, True])
 def test_the_sample_run_takes_every_action_and_satisfies_everything(*, on_apply: bool) -> None:
     taken = {each.action for each in sample(on_apply=on_apply).taken}
     assert taken == {each.name for each in EXTENDED_ACTIONS}
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(("asynchronous", "changes"), CLUSTERS)
 def test_a_random_run_satisfies_everything(*, asynchronous: bool, changes: str) -> None:
     """tests/slow/proofs takes many more, and longer ones."""
@@ -185,6 +187,7 @@ def stale_leader() -> ExtendedReplay:
     return replay
 
 
+@pytest.mark.expensive
 def test_the_axioms_and_definitions_hold_in_a_run() -> None:
     for replay in (sample(), stale_leader()):
         symbols = with_positions(replay, dict(replay.taken[-1].symbols))
@@ -203,6 +206,7 @@ def test_every_lemma_is_about_something_that_happens() -> None:
     assert idle == []
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("on_apply", [False, True])
 def test_every_substep_is_taken_in_a_step_that_satisfies_all_hypotheses(*, on_apply: bool) -> None:
     """The hypotheses on discarded entries define ghosts, which a single step does not have."""

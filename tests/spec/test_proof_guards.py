@@ -296,6 +296,7 @@ def test_the_state_of_the_proof_lacks_what_rules_without_a_guard_are_about() -> 
     assert all(len(reason) > 50 for reason in WITHOUT_GUARD.values())
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("rule", BASIC, ids=lambda rule: rule.id)
 def test_a_guard_is_equivalent_to_its_rule(rule: Rule) -> None:
     """On a sample of the steps. tests/slow/guards takes all."""
@@ -303,6 +304,7 @@ def test_a_guard_is_equivalent_to_its_rule(rule: Rule) -> None:
     assert disagreement(rule, GUARDS[rule.id], bounds, UNDEFINED[:1]) is None
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("rule", GUARDED, ids=lambda rule: rule.id)
 def test_a_guard_is_equivalent_to_its_rule_on_breaches_of_every_rule(rule: Rule) -> None:
     finite = [FiniteGuard.of(GUARDS[rule.id], frozenset({1, 2, 3}), 5, each) for each in UNDEFINED]

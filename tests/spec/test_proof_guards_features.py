@@ -132,6 +132,7 @@ def steps(rule: Rule, bounds: Bounds) -> Iterator[ObservedStep]:
         yield observe(MonitorState(1, members, before, known), event, after, out)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("rule", OF_FEATURES, ids=lambda rule: rule.id)
 def test_a_guard_is_equivalent_to_its_rule(rule: Rule) -> None:
     """On a sample of the steps. tests/slow/guards takes all."""

@@ -26,6 +26,8 @@ from spec.property_forms import Step
 from tests.spec.test_proof_evidence import is_same
 from tests.support.random_steps import MAX_INDEX, READ_IDS, random_run
 
+pytestmark = pytest.mark.expensive
+
 
 @cache
 def condition(name: str, servers: frozenset[int]) -> Any:

@@ -221,6 +221,7 @@ def test_there_is_an_obligation_for_each_necessary_rule() -> None:
     assert list(BY_RULE) == [rule for rule in GUARDS if NECESSITY[rule].need == "needed"]
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("rule", ["VOTE-ONCE", "COMMIT-CURRENT-TERM"])
 def test_a_counterexample_shows_why_an_obligation_is_lost_without_a_rule(rule: str) -> None:
     name, domains = BY_RULE[rule]
@@ -233,6 +234,7 @@ def test_a_counterexample_shows_why_an_obligation_is_lost_without_a_rule(rule: s
     assert sum("->" in line for line in servers) == 1
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("rule", ["VOTE-ONCE", "COMMIT-CURRENT-TERM"])
 def test_with_all_rules_there_is_no_counterexample(rule: str) -> None:
     name, domains = BY_RULE[rule]
@@ -272,6 +274,7 @@ def kinds(names: list[str]) -> set[str]:
     return {name.partition("/")[0] for name in names}
 
 
+@pytest.mark.expensive
 def test_an_invariant_that_is_not_preserved_is_shown_first() -> None:
     rule = "TERM-STEP-DOWN"
     lost = lost_without(rule)
@@ -283,6 +286,7 @@ def test_an_invariant_that_is_not_preserved_is_shown_first() -> None:
     assert found.obligation.name == first
 
 
+@pytest.mark.expensive
 def test_if_only_the_decomposition_fails_the_step_is_shown() -> None:
     rule = "TERM-STEP-DOWN"
     lost = [name for name in lost_without(rule) if name.startswith("decomposition/propose/")]
@@ -293,6 +297,7 @@ def test_if_only_the_decomposition_fails_the_step_is_shown() -> None:
     assert "leader in term" in step
 
 
+@pytest.mark.expensive
 def test_if_only_a_lemma_is_lost_an_invariant_that_needs_it_is_shown() -> None:
     rule = "COMMIT-CONFIRMED"
     lost = lost_without(rule)

@@ -91,6 +91,7 @@ def test_only_sat_has_a_model() -> None:
     assert model(FALSE, 300) is not None
 
 
+@pytest.mark.expensive
 def test_an_action_that_contradicts_an_invariant_is_not_possible(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
@@ -117,6 +118,7 @@ def test_an_obligation_is_unknown_after_all_strategies_have_failed(solver: Solve
 # --- scripts --------------------------------------------------------------------------------------
 
 
+@pytest.mark.expensive
 def test_scripts_have_the_hypotheses_of_the_obligation_or_of_its_core() -> None:
     for obligation in all_obligations()[::40]:
         question = ProofQuestion.of(obligation)
@@ -157,6 +159,7 @@ def allowed(obligation: Obligation) -> Mapping[str, Expr]:
     return {**IN_ANY_STATE, **action.hypotheses(), **action.lemmas}
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("kind", get_args(ObligationKind))
 def test_a_hypothesis_is_the_formula_of_its_name_in_the_pre_state(kind: str) -> None:
     """An invariant that is assumed in the post-state would prove itself."""
@@ -207,6 +210,7 @@ def test_a_layer_uses_only_itself_and_lower_layers() -> None:
         assert used <= set(USABLE_LAYERS[own]), obligation.name
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("name", ["ElectionSafety", "LogMatching"])
 def test_the_proof_of_one_property_proves_all_lemmas_that_it_assumes(name: str) -> None:
     found = list(Theory().obligations([name]))
@@ -216,6 +220,7 @@ def test_the_proof_of_one_property_proves_all_lemmas_that_it_assumes(name: str) 
     assert {other for _, other in assumed} & LAYER_OF.keys() <= {each.about for each in found}
 
 
+@pytest.mark.expensive
 def test_only_linearizable_reads_assumes_the_rules_on_reads() -> None:
     """They do not bind a server that reads by lease, or not at all."""
     for each in Theory().obligations(PROPERTY_LAYERS.keys() - {"LinearizableReads"}):
@@ -250,6 +255,7 @@ def test_no_lemma_is_used_in_its_own_proof_even_indirectly() -> None:
             assert found == set(names[:number])
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("action", [each for each in ACTIONS if each.lemmas], ids=lambda a: a.name)
 def test_a_wrong_lemma_does_not_prove_itself(action: ProofAction) -> None:
     wrong = ForAll(("Node",), lambda n: PRE.current_term(n) < 0)
@@ -290,6 +296,7 @@ def not_preserved(layer: Layer) -> Invariant:
     return Invariant(f"all-terms-are-0 ({layer})", layer, "", formula)
 
 
+@pytest.mark.expensive
 def test_invariants_of_every_layer_must_hold_initially_and_be_preserved() -> None:
     not_initials = tuple(map(not_initial, USABLE_LAYERS))
     not_preserveds = tuple(map(not_preserved, USABLE_LAYERS))

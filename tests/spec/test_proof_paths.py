@@ -46,6 +46,7 @@ def test_a_feature_is_left_out_only_where_it_decides_nothing():
     assert all(config.snapshots for ((config, *_),) in listed("snapshots").witnesses)
 
 
+@pytest.mark.expensive
 def test_paths_that_need_more_servers_than_a_witness_has_are_not_denied(monkeypatch):
     whole = paths_of(PathQuestion(case_named(COUNT)))
     monkeypatch.setattr(witnesses, "SERVERS_OF_A_WITNESS", range(1, 2))
@@ -87,12 +88,14 @@ def test_only_witnesses_with_legal_members_are_steps_for_vectors():
         assert_has_legal_members(each)
 
 
+@pytest.mark.expensive
 def test_each_path_of_a_stage_has_a_witness_and_none_is_a_vector():
     found = paths_of(PathQuestion(changes.case_named("announce_change at a Leader")), [small_style])
     assert (found.is_whole, found.disagreements, found.steps) == (True, (), ())
     assert any(state != earlier for ((_, state, _, earlier),) in found.witnesses)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     "question",
     [*side_questions(frozenset({SINGLE}), is_asynchronous=True)],
@@ -145,6 +148,7 @@ def test_vectors_of_paths_are_checked_against_the_core(vectors, capsys):
         assert "no file of raft-ref prove paths" in capsys.readouterr().err
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     "changed",
     [

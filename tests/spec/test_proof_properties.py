@@ -292,6 +292,7 @@ def test_every_property_has_a_formula() -> None:
     )
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("name", PROPERTY_LAYERS)
 def test_a_formula_holds_if_and_only_if_its_property_does(name: str) -> None:
     dice = random.Random(name)  # noqa: S311 - no secret

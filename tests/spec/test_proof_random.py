@@ -70,6 +70,7 @@ def sample_for(rule: Rule) -> tuple[ObservedStep, ...]:
     return (*map(vote_with_compacted_log, (1, 2, 3)), *usual[:200], *broken)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("rule", GUARDED, ids=lambda rule: rule.id)
 def test_a_guard_is_equivalent_to_its_rule_on_random_steps(rule: Rule) -> None:
     """tests/slow/proofs takes many more."""

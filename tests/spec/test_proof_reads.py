@@ -28,6 +28,7 @@ CHANGES = frozenset({"single_server_changes", "lease_reads", "follower_reads"})
 OBLIGATIONS = {each.name: each for each in lease_obligations(with_changes=True)}
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("solver", ["z3", "cvc5"])
 @pytest.mark.parametrize("is_extended", [False, True])
 @each_value_once
@@ -63,6 +64,7 @@ def holds(case, subject, goal):
     return all(GoalQueries("z3", 0, step.config.id).hold([each], Effort(0, 500)) for each in goals)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("case", "features", "function", "source", "goal"),
     [
@@ -134,18 +136,21 @@ def test_a_bug_in_reads_is_not_proved(case, features, function, source, goal, tm
     assert not holds(own, subject_of(function, source, tmp_path), goal)
 
 
+@pytest.mark.expensive
 def test_a_step_with_leases_must_count_its_rounds_again(tmp_path):
     source = changes.FOLLOW_UP.format(f"return {changes.JOINED}")
     subject, case = subject_of("follow_up", source, tmp_path), changes.case_named(HEAD, CHANGES)
     assert (holds(case, CORE, CHAIN), holds(case, subject, CHAIN)) == (True, False)
 
 
+@pytest.mark.expensive
 def test_a_restart_must_keep_the_number_that_the_driver_gives_it():
     (crash,) = crash_cases(FORWARDING)
     assert prove_case(crash, CORE).open_goals == ()
     assert prove_case(crash, ProofSubject("read-requests-renumbered-after-restart")).open_goals
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("mutant", "features", "case"),
     [

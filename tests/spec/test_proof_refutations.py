@@ -101,6 +101,7 @@ def test_a_leader_is_led_to_as_many_waiting_reads_as_a_model_has():
     assert len(run.state.role.reads.waiting) == 25
 
 
+@pytest.mark.expensive
 def test_a_run_has_one_leader_in_a_term_and_names_the_lines_of_the_types(tmp_path):
     source = "def merge(log, index, new): return log.truncate_from(index + 1).append(*new)"
     subject = subject_of("merge", source, tmp_path)

@@ -25,6 +25,7 @@ def replayed():
     return list(replay(EXECUTION))
 
 
+@pytest.mark.expensive
 def test_all_hypotheses_hold_in_an_execution_with_commits_a_snapshot_and_a_read() -> None:
     assert broken_invariants(initial_state()) == ()
     results = replayed()
@@ -74,6 +75,7 @@ def test_a_vote_without_a_request_is_refused() -> None:
     assert last.refused == ("VOTE-REQUESTED",)
 
 
+@pytest.mark.expensive
 def test_an_answer_before_the_round_is_answered_is_refused() -> None:
     until = next(n for n, each in enumerate(EXECUTION) if each.action == "check-read") + 1
     *_, last = replay([*EXECUTION[:until], ProofStep("answer-read", 2, {"answered_index": 2})])
@@ -102,6 +104,7 @@ def test_invariants_on_choosable_entries_are_evaluated_for_every_index(index: in
     assert "later-leaders-have-choosable-entries" in broken_invariants(lost)
 
 
+@pytest.mark.expensive
 def test_the_command_shows_each_action_and_the_execution(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -121,6 +124,7 @@ def test_the_command_shows_each_action_and_the_execution(
     assert lines[-1].endswith("S1 2, S2 2, S3 1")
 
 
+@pytest.mark.expensive
 def test_the_command_shows_why_an_execution_is_refused(
     capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -43,6 +43,7 @@ def follows(obligation: Obligation, goal: Expr, context: z3.Context, attempts=AT
     return False
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("action", ["", *(each.name for each in ACTIONS)])
 def test_every_obligation_is_proved(action: str) -> None:
     context = z3.Context()

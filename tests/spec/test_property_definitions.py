@@ -106,6 +106,7 @@ def has_both_indexes(state: StateFacts) -> bool:
     return not state.leads or role.match_index.keys() <= role.next_index.keys()
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("name", [n for n, p in BY_NAME.items() if isinstance(p, StepProperty)])
 def test_a_property_of_steps_rejects_what_it_says(name: str) -> None:
     steps = [each for each in arbitrary_facts() if has_both_indexes(each.new)]
@@ -265,6 +266,7 @@ def is_violated_by(run: Run, of: HistoryProperty) -> bool:
     return of.violation(memory_after((each.step for each in run), of)) is not None
 
 
+@pytest.mark.expensive
 @each_of_runs
 def test_a_property_of_runs_rejects_what_it_says(name: str) -> None:
     found = [is_violated_by(run, BY_NAME[name]) for run in runs()]
@@ -289,6 +291,7 @@ def test_a_timeout_is_early_until_the_lease_of_each_round_received_has_expired()
         assert is_violated_by(run, BY_NAME["BoundedClockDrift"]) == early_timeout(run)
 
 
+@pytest.mark.expensive
 @each_of_runs
 def test_the_memory_of_a_renamed_run_is_the_renamed_memory(name: str) -> None:
     of = BY_NAME[name]

@@ -223,6 +223,7 @@ def test_a_divergence_confirms_only_entries_that_its_leader_has():
             assert bool(confirmed) == (end[1] in own)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(("bounds", "states"), [({"entries": 2}, 719), ({"disks": True}, 590)])
 def test_all_that_the_rules_allow_is_safe(bounds, states):
     assert PullingModel(**bounds).search() == (None, states)

@@ -212,6 +212,7 @@ def test_timers_after_s2_has_received_round_2(steps: list[RaftStep], is_possible
     assert (item.violation(memory) is None) == is_possible
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("clocks", "broken"), [("assumed", None), ("arbitrary", "LinearizableReads")]
 )

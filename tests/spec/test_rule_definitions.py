@@ -15,6 +15,8 @@ from spec.rule_forms import Mismatch
 from spec.rules import RULES, RULES_BY_ID
 from tests.support.arbitrary_observations import EVERYONE, ObservedFacts, observed_facts
 
+pytestmark = pytest.mark.expensive
+
 DEFINITIONS = {}
 
 

@@ -363,6 +363,7 @@ BOUNDS = {
 """By a milestone that they must reach."""
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("milestone", BOUNDS)
 def test_every_step_of_the_core_obeys_every_rule(milestone: str) -> None:
     setup = Setup(bounds=BOUNDS[milestone], rules=True)
@@ -371,6 +372,7 @@ def test_every_step_of_the_core_obeys_every_rule(milestone: str) -> None:
     assert milestone in found.reached
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("network", ["once", "fifo"])
 def test_the_core_obeys_every_rule_on_other_networks(network: str) -> None:
     bounds = Bounds(servers=2, values=sized(1, full=2), restarts=True)
@@ -378,6 +380,7 @@ def test_the_core_obeys_every_rule_on_other_networks(network: str) -> None:
     assert check(setup).exploration.verdict == "holds"
 
 
+@pytest.mark.expensive
 def test_both_engines_find_the_same_states_with_rules() -> None:
     setup = Setup(bounds=Bounds(servers=2), rules=True)
     ways = Means(engine="reference"), Means(engine="compiled")
@@ -417,6 +420,7 @@ def test_every_group_has_a_stricter_rule() -> None:
     assert {RULES_BY_ID[rule_id].group for rule_id in STRICTER} == {rule.group for rule in RULES}
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("rule_id", STRICTER)
 def test_a_rule_that_is_stricter_than_raft_is_broken_by_the_core(rule_id: str) -> None:
     rule = replace(RULES_BY_ID[rule_id], predicate=STRICTER[rule_id], concerns=ASPECTS)
@@ -494,6 +498,7 @@ def test_rules_that_the_proof_does_not_assume_are_named_with_the_reason(
     assert "not assumed" not in capsys.readouterr().out
 
 
+@pytest.mark.expensive
 def test_the_profiles_are_shown(capsys: pytest.CaptureFixture[str]) -> None:
     assert run(["rules", "profiles"]) == 0
     assert "acknowledges-what-is-committed" in capsys.readouterr().out

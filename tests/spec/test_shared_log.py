@@ -39,6 +39,7 @@ def families(draw: st.DrawFn) -> tuple[list[Log], list[Chain]]:
 FAMILIES = families()
 
 
+@pytest.mark.expensive
 @for_all(FAMILIES)
 def test_a_chain_holds_what_the_log_holds(family: tuple[list[Log], list[Chain]]) -> None:
     for log, chain in zip(*family, strict=True):

@@ -87,6 +87,7 @@ def test_the_result_is_that_of_python(function):
             assert repr(ConcreteValues(valuation).of(end.value)) == repr(expected), inputs
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("function", samples.WITHIN, ids=lambda it: it.__name__)
 def test_all_that_solvers_are_told_is_true(function):
     machine, end = interpreted(function)
@@ -104,6 +105,7 @@ def test_solvers_know_that_a_count_is_not_negative():
     assert not is_possible(members.equals(N()) & (N() < 0))
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("function", "what"), samples.OUTSIDE, ids=lambda it: getattr(it, "__name__", "")
 )

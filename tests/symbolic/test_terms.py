@@ -71,6 +71,7 @@ class RandomTerms:
         ][kind - 2]
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("seed", range(sized(1, full=3)))
 def test_a_term_has_the_value_that_python_computes(seed):
     maker, names = RandomTerms(seed, has_binders=True), [variable(INDEXES), variable(INDEXES)]

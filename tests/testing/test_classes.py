@@ -53,6 +53,7 @@ def conform_in_process(monkeypatch, capsys):
     monkeypatch.setattr("model_check.oracle.stateful.failure.run_command", run_command)
 
 
+@pytest.mark.expensive
 def test_a_crash_has_its_line_in_the_failure_the_details_and_the_replay(project, capsys):
     server = project(CRASHING).MyRaft
     line = server.restart.__code__.co_firstlineno + 1
@@ -66,6 +67,7 @@ def test_a_crash_has_its_line_in_the_failure_the_details_and_the_replay(project,
     assert f"{line} in restart: assert self.node.term == 0" in flat(capsys.readouterr().out)
 
 
+@pytest.mark.expensive
 @pytest.mark.usefixtures("conform_in_process")
 def test_hypothesis_reports_the_tutorials_bug_without_shrinking(project):
     failures = []
@@ -82,6 +84,7 @@ def test_hypothesis_reports_the_tutorials_bug_without_shrinking(project):
     assert shlex.split(str(caught.value).splitlines()[-1])[1:4] == ["raft-ref", "conform", "replay"]
 
 
+@pytest.mark.expensive
 @pytest.mark.usefixtures("conform_in_process")
 def test_an_undeclared_size_is_inconclusive(project):
     server, told = project(UNDECLARED).MyRaft, "^inconclusive: the Raft has 3 servers built in"
@@ -91,16 +94,19 @@ def test_an_undeclared_size_is_inconclusive(project):
         adapter_machine(server, step_timeout=600)().start(5, 0, 1, ())
 
 
+@pytest.mark.expensive
 def test_asking_few_peers_at_a_time_is_no_fixed_size(project):
     adapter = adapter_of(project(UNDECLARED + THRIFTY).MyRaft)
     assert undeclared_size(adapter, init_of(adapter)) is None
 
 
+@pytest.mark.expensive
 def test_another_size_than_the_declared_is_refused(project):
     with pytest.raises(OptionsRefused, match="fixed_servers is 3, not 5: give --servers 3"):
         init_of(adapter_of(project().MyRaft, servers=5))
 
 
+@pytest.mark.expensive
 def test_a_class_of_a_function_needs_a_name_in_its_module(project):
     module = project(
         "def make():\n  class Made(MyRaft): pass\n  return Made\nprint(Named := make())"
@@ -110,6 +116,7 @@ def test_a_class_of_a_function_needs_a_name_in_its_module(project):
         assert_conforms(module.make())
 
 
+@pytest.mark.expensive
 def test_a_patch_is_not_ignored_in_silence(project, monkeypatch):
     server = project().MyRaft
     monkeypatch.setattr(sys.modules["raft"], "MAJORITY", 1)
@@ -120,6 +127,7 @@ def test_a_patch_is_not_ignored_in_silence(project, monkeypatch):
         assert_conforms(server)
 
 
+@pytest.mark.expensive
 def test_the_command_has_the_tests_variables_but_no_secret(project, monkeypatch):
     server = project("import os\nSTYLE = os.getenv('MY_STYLE') or os.getenv('MY_TOKEN')").MyRaft
     for name in ("MY_STYLE", "MY_TOKEN", "MY_OTHER"):
@@ -127,6 +135,7 @@ def test_the_command_has_the_tests_variables_but_no_secret(project, monkeypatch)
     assert [word for word in class_command(server) if word.startswith("MY_")] == ["MY_STYLE=x"]
 
 
+@pytest.mark.expensive
 def test_a_call_during_the_import_does_not_start_itself_for_ever(project):
     with pytest.raises(ValueError, match="call assert_conforms in a test"):
         project("assert_conforms(MyRaft)")

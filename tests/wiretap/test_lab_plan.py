@@ -63,6 +63,7 @@ def split_vote():
     return script
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(("restarts", "rule"), [(False, "VOTE-ONCE"), (True, "RESTART-VOTE")])
 def test_a_harmless_finding_is_reported_only_if_nothing_worse_is_found(restarts, rule, lab):
     harmless = {seed: GivenRun(votes_for_the_winner(restarts=restarts)) for seed in (1, 2)}
@@ -82,6 +83,7 @@ def test_within_a_run_a_harmless_finding_comes_last(lab):
     assert lab({2: GivenRun(script)}).reason.startswith("ElectionSafety")
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("script", [Script, split_vote])
 def test_real_time_is_tried_if_nobody_is_elected_in_virtual_time(script, lab):
     stalled = {1: GivenRun(script(), STALL)}
@@ -93,6 +95,7 @@ def test_real_time_is_tried_if_nobody_is_elected_in_virtual_time(script, lab):
     assert report.notes == ["no leader is elected in real time, either"]
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("first", "seconds", "advice"),
     [

@@ -26,6 +26,7 @@ from tests.support.paths import ROOT
 SHORT = {"runs": 1, "seconds": 2, "rate": 20}
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("dialect", DIALECTS)
 def test_a_correct_node_conforms_in_every_dialect_and_a_bug_is_found(tmp_path, dialect):
     options = {"plan": SHORT, "dialect": DIALECTS[dialect]}
@@ -83,6 +84,7 @@ def test_a_node_that_answers_nobody_is_a_hint(tmp_path):
     assert "has answered nobody" in hint
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("answer", "sign"),
     [({"type": "error", "code": 10}, "errors are 10"), ({"type": "read_ok", "val": 0}, "no value")],
@@ -159,6 +161,7 @@ def maelstrom(tmp_path, monkeypatch, capsys):
     return check
 
 
+@pytest.mark.expensive
 def test_the_saved_wire_and_fields_give_the_same_finding(maelstrom, capsys):
     code, last, text = maelstrom(bug="truncates", dialect=terse)
     headline = text.splitlines()[0]
@@ -176,6 +179,7 @@ def test_a_stale_read_is_not_linearizable(maelstrom):
     assert run(["linearizable", last["history"]["file"]]) == 1
 
 
+@pytest.mark.expensive
 def test_the_budget_ends_a_run_without_a_verdict(maelstrom):
     code, last, _ = maelstrom("--budget", "0.05", "--time-limit", "1h")
     assert (code, last["reason"][:21]) == (4, "stopped by the budget")

@@ -129,6 +129,7 @@ def test_fields_of_later_versions_are_skipped():
     assert decode_message(VOTE + later) == decode_message(VOTE)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("kind", "body", "reason"),
     [
@@ -172,6 +173,7 @@ def test_other_traffic_is_undecodable(requests, responses, reason):
         [*tap.from_caller(requests), *tap.from_callee(responses)]
 
 
+@pytest.mark.expensive
 @given(some.data())
 def test_damage_raises_nothing_else(data):
     requests = post(SNAP, A, URL) + stream_request("msgapp", A, B, URL)

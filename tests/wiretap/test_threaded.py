@@ -85,6 +85,7 @@ def test_a_sole_member_without_messages_conforms(checked):
     assert checked(0, given(script=Script))["verdict"] == "conforms"
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("found", "command", "shown"),
     [
@@ -102,6 +103,7 @@ def test_each_judge_has_a_replay(found, command, shown, harness, answer):
     answer(1, "", *replay_in(text), *more)
 
 
+@pytest.mark.expensive
 def test_a_finding_needs_no_message(checked):
     found = given(finding("COMMIT-STABLE", line=0), script=lambda: Script(0))
     report = checked(1, found)
@@ -109,6 +111,7 @@ def test_a_finding_needs_no_message(checked):
     assert Path(report["causes"][0]["recording"]).read_text() == ""
 
 
+@pytest.mark.expensive
 def test_a_panic_is_a_finding_but_a_silent_end_is_an_error(checked, harness, capsys):
     stack = "goroutine 9 [running]:\nraft.(*Raft).processLogs(0x1)\n\tlib/raft.go:7 +0x1\n"
     (cause,) = checked(1, GivenRun(led(), [], f"panic: log 3 not found\n\n{stack}"))["causes"]
@@ -118,6 +121,7 @@ def test_a_panic_is_a_finding_but_a_silent_end_is_an_error(checked, harness, cap
     assert "the harness has ended" in capsys.readouterr().err
 
 
+@pytest.mark.expensive
 def test_a_broken_promise_cites_its_source_and_hides_nothing(checked, capsys):
     promise = {"name": "ends", "text": "It ends.", "source": "api.go", "harm": "progress"}
     stack = [{"function": "wait", "place": "raft.go:7"}]
@@ -144,6 +148,7 @@ def limit():
     return "finding", {**finding("Progress", "limit/hung")[1], "limit": {"name": "hung", **texts}}
 
 
+@pytest.mark.expensive
 def test_a_limit_of_availability_passes_and_replays(checked, answer, capsys):
     report = checked(0, given(), given(limit()), options="--option batch=true")
     (found,) = report["availability_limits"]
@@ -157,6 +162,7 @@ def test_a_limit_hides_no_later_finding(checked):
     assert names(checked(1, given(limit(), finding("COMMIT-STABLE", line=9)))) == ["COMMIT-STABLE"]
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("base_stalls", [False, True])
 def test_a_limit_fails_only_if_the_base_makes_progress(base_stalls, tmp_path):
     stalling = recorded_program(tmp_path / "stalling", {"other": given(limit())})
@@ -175,6 +181,7 @@ def test_refused_options_are_an_error(harness, capsys):
     assert "there is no option x" in capsys.readouterr().err
 
 
+@pytest.mark.expensive
 def test_a_key_of_a_deleted_check_accepts_only_its_successor(checked):
     options = "--baseline known.toml"
     old = given(finding("VOTE-UP-TO-DATE", "grants-to-older-log"))
@@ -183,6 +190,7 @@ def test_a_key_of_a_deleted_check_accepts_only_its_successor(checked):
     checked(1, given(finding("PREVOTE-UP-TO-DATE", "precandidate-last-entry")), options=options)
 
 
+@pytest.mark.expensive
 @pytest.mark.usefixtures("counted_budgets")
 def test_a_run_that_is_not_judged_in_full_is_no_pass(checked):
     report = checked(4, given(("cut", "it has reached the limit")))
@@ -190,6 +198,7 @@ def test_a_run_that_is_not_judged_in_full_is_no_pass(checked):
     assert checked(4, options="--budget 1e-9")["runs"] < 6
 
 
+@pytest.mark.expensive
 def test_a_corrupted_run_has_one_cause_and_its_harm(checked):
     notes = finding("READ-CONFIRMED", line=2), finding("COMMIT-STABLE"), finding("Progress", line=9)
     report = checked(1, given(*notes))
@@ -209,6 +218,7 @@ def test_a_stale_read_is_the_harm_of_its_broken_rule(checked):
     assert (cause["name"], cause["consequence"]) == ("READ-CONFIRMED", "LinearizableReads")
 
 
+@pytest.mark.expensive
 def test_the_findings_after_an_unusual_condition_are_one_cause(checked):
     report = checked(
         1,
@@ -231,6 +241,7 @@ LOST, DELETED = finding("LOG-SOURCE"), finding("COMMIT-STABLE", "deletes-committ
 SNAPSHOT_BUGS = ["conflicting-snapshot", "outdated-snapshot"]
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize(
     ("found", "others", "is_named"),
     [
@@ -250,6 +261,7 @@ def test_after_several_races_a_name_needs_evidence(found, others, is_named, chec
     assert marks == ((["outdated-snapshot"], []) if is_named else ([], SNAPSHOT_BUGS))
 
 
+@pytest.mark.expensive
 def test_an_undecided_cause_names_its_candidates_and_is_not_known(harness, answer):
     undecided = given(LOST, after=[SNAPSHOT, OUTDATED])
     harness(given(DELETED, after=[RACE]), undecided, given(finding("TERM-ADOPT")))
@@ -301,6 +313,7 @@ def test_a_graver_finding_is_not_merged_into_a_milder_cause(checked):
     assert names(report) == [f"ElectionSafety ({RACE} and {SNAPSHOT})", f"Progress ({RACE})"]
 
 
+@pytest.mark.expensive
 def test_a_known_finding_hides_no_new_cause(checked):
     known = (
         given(finding("MonotonicTerm"), after=[RACE]),
@@ -317,6 +330,7 @@ def test_a_known_finding_hides_no_new_cause(checked):
         assert names(checked(1, *known, new, options=options)) == [name]
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("after", [[], [RACE]])
 def test_a_known_finding_that_has_become_frequent_is_new(after, checked, answer):
     stuck, options = given(finding("Progress"), after=after), "--baseline known.toml"
@@ -333,6 +347,7 @@ def test_a_known_finding_that_has_become_frequent_is_new(after, checked, answer)
     checked(0, *[stuck] * 5, options=options)
 
 
+@pytest.mark.expensive
 def test_an_entry_has_the_rate_of_all_the_runs_that_it_fits(checked, monkeypatch):
     monkeypatch.setitem(plan.RUNS, "standard", 20)
     runs = (given(finding(each), after=[RACE]) for each in ("MonotonicTerm", "Progress"))
@@ -342,12 +357,14 @@ def test_an_entry_has_the_rate_of_all_the_runs_that_it_fits(checked, monkeypatch
     ]
 
 
+@pytest.mark.expensive
 def test_an_entry_that_is_not_seen_is_named(checked, answer, harness):
     checked(0, given(finding("Progress")), options="--baseline known.toml --update-baseline")
     harness()
     assert "not seen Progress" in flat(answer(0, f"{CONFORM} --baseline known.toml"))
 
 
+@pytest.mark.expensive
 def test_every_cause_is_named_on_one_screen(harness, answer):
     notes = [finding("READ-CONFIRMED", f"{it} " * 60, symptom=it * 9) for it in "abcdefghijklmno"]
     harness(given(*notes))

@@ -63,6 +63,7 @@ def test_every_role_is_documented():
         assert set(re.findall(r"`(\w+)`", row[1]) if row else ()) == roles.keys()
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("variant", [*ENCODINGS, *LOGGERS])
 def test_ordinary_variants_of_a_file(wire, variant):
     text = text_of(LOGGERS.get(variant, list)(EXAMPLE.splitlines()))
@@ -280,6 +281,7 @@ def test_only_a_wire_that_was_not_read_gets_the_advice_for_a_stop(lines, advice)
     assert advice in wire_answer(wire_report([verdict]), None, StopReason("time", "words")).advice
 
 
+@pytest.mark.expensive
 def test_the_benchmark_checks_wires_that_conform(monkeypatch, capsys):
     def in_process(words):
         code = run(words[-2:])

@@ -34,6 +34,7 @@ FIGURE_8 = next(
 )
 
 
+@pytest.mark.expensive
 def test_the_core_gets_no_false_positive():
     verdicts = [verdict_on("core", seed) for seed in range(24)]
     assert {verdict.verdict for verdict in verdicts} == {"conforms"}
@@ -57,6 +58,7 @@ def test_figure_8_is_found_in_every_dialect(dialect):
     assert judged(run.wire(dialect)).findings[0].rule == "COMMIT-CURRENT-TERM"
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("is_one_way", [False, True])
 @pytest.mark.parametrize("bug", [FIGURE_8, "learner-vote-counted", "joint-commit-by-new-voters"])
 def test_a_finding_survives_noise(bug, is_one_way):
