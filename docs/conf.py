@@ -23,7 +23,10 @@ include_patterns = [
     "CONTRIBUTING.md",
     "docs/**.md",
     "model_check/README.md",
+    "model_check/compat/README.md",
+    "model_check/symbolic/README.md",
     "model_check/libraries/*/README.md",
+    "tests/peers/README.md",
     "spec/formats/*.md",
     "tests/peers/**.md",
 ]

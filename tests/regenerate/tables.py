@@ -7,6 +7,7 @@ A page asks for one with the lines ``<!-- generated: NAME -->`` and ``<!-- end -
 from __future__ import annotations
 
 import re
+from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from itertools import chain
@@ -112,27 +113,48 @@ def searches() -> Rows:
             yield row.title, f"`{row.options}`", row.states, row.stored or "", row.release
 
 
-def _known_cells(bug: KnownBug, library: Library) -> tuple[str, ...]:
-    name = f"[`{bug.name}`](../findings/{bug.page}.md)" if bug.page else f"`{bug.name}`"
+def _known_cells(bug: KnownBug, library: Library, *, is_linked: bool = True) -> tuple[str, ...]:
+    name = f"`{bug.name}`"
+    if bug.page and is_linked:
+        name = f"[{name}](../findings/{bug.page}.md)"
     versions = () if {*bug.versions} == {*library.versions} else bug.versions
     conditions = "; ".join(filter(None, (", ".join(versions), _code(bug.settings))))
     summary = f"{bug.summary} ({conditions})" if conditions else bug.summary
     mark = {"search": "", "reading": " †", "both": " ‡"}[bug.found_by]
-    upstream = "" if bug.upstream == "not searched for" else bug.upstream
-    return name, summary + mark, bug.harm, upstream
+    return name, summary + mark, bug.harm, bug.upstream
+
+
+def _bugs_of(library: Library) -> list[KnownBug]:
+    return [bug for bug in known_bugs_of(library) if bug.kind == "bug"]
+
+
+def summary_of_library_bugs() -> Rows:
+    yield (
+        "library",
+        "bugs",
+        "found first by a search",
+        "‡ a search found the broken rule; the run to the harm was written from the source",
+        "† first seen in the source or upstream",
+    )
+    bugs = {f"`{name}`": _bugs_of(library) for name, library in libraries().items()}
+    for name, some in {**bugs, "**all**": [*chain(*bugs.values())]}.items():
+        ways = Counter(bug.found_by for bug in some)
+        yield name, len(some), ways["search"], ways["both"], ways["reading"]
 
 
 def library_bugs(name: str) -> Rows:
     library = libraries()[name]
     yield "name", f"bug in {', '.join(library.versions)}", "harm", "upstream"
-    yield from (_known_cells(bug, library) for bug in known_bugs_of(library) if bug.kind == "bug")
+    bugs = _bugs_of(library)
+    is_linked = len({bug.page for bug in bugs}) > 1  # or the table is on their only page
+    yield from (_known_cells(bug, library, is_linked=is_linked) for bug in bugs)
 
 
-def other_library_findings(*kinds: str) -> Rows:
+def duties_of_the_application() -> Rows:
     yield "library", "name", "finding", "harm", "upstream"
     for name, library in libraries().items():
-        others = (known for known in known_bugs_of(library) if known.kind in kinds)
-        yield from ((name, *_known_cells(known, library)) for known in others)
+        duties = (bug for bug in known_bugs_of(library) if bug.kind == "duty of the application")
+        yield from ((name, *_known_cells(duty, library)) for duty in duties)
 
 
 def _command_names(group: click.Group, prefix: str = "") -> Iterator[str]:
@@ -169,8 +191,8 @@ TABLES: Mapping[str, Callable[[], Rows]] = {
     "examples of bugs": example_bugs,
     "consequences found": lambda: consequences.table(consequences.read()),
     **{f"known bugs of {name}": partial(library_bugs, name) for name in libraries()},
-    "duties of the application": partial(other_library_findings, "duty of the application"),
-    "deviations": partial(other_library_findings, "harmless deviation", "documented behaviour"),
+    "summary of known bugs": summary_of_library_bugs,
+    "duties of the application": duties_of_the_application,
     "searches": searches,
 }
 
