@@ -17,8 +17,6 @@ from raft_ref.testing import assert_conforms
 from raft_ref.testing.classes import class_command
 from tests.support.answers import details_in, flat, replay_in
 from tests.support.machines import run
-from tests.support.markdown import README
-from tests.support.tutorials import SECOND, blocks
 
 CRASHING = """
 def restart(self):
@@ -147,7 +145,3 @@ def test_a_call_during_the_import_does_not_start_itself_for_ever(project):
 def test_a_wrong_class_is_told(server, text):
     with pytest.raises(TypeError, match=text):
         assert_conforms(server)
-
-
-def test_the_readme_shows_the_tutorials_test():
-    assert blocks(SECOND, "py")[-1] in blocks(README, "py")

@@ -263,7 +263,8 @@ def examples_to_run(page: Path, takes_long: bool) -> list[Shown | Code]:
 
 
 def pages(takes_long: bool) -> list[Path]:
-    return [page for page in DOCS if examples_to_run(page, takes_long)]
+    """Without the README, whose examples ``test_readme`` runs outside a clone."""
+    return [page for page in DOCS if page != README and examples_to_run(page, takes_long)]
 
 
 @pytest.mark.parametrize("page", pages(takes_long=False), ids=name_of)

@@ -16,7 +16,7 @@ import pytest
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.engine import prepared
 from raft_ref.entry import OURS
-from tests.integration.docs.test_docs import Shown, examples
+from tests.integration.docs.test_docs import examples
 from tests.integration.packaging.shell import UV, attempt, succeed
 from tests.support.libraries import require_tools
 from tests.support.markdown import FENCED, README
@@ -54,10 +54,10 @@ def tool(repository, tmp_path_factory):
     return {"PATH": on_path(home / "bin")}
 
 
-def test_the_examples_of_the_readme_run_in_an_empty_directory(tool, tmp_path):
+def test_the_counterexample_of_the_readme_needs_no_extra(tool, tmp_path):
     tool = tool | {"RAFT_REF_VERBOSE": "0"}
-    shown = [each for each in examples(README) if isinstance(each, Shown)]
-    assert len(shown) >= 3
+    shown = [each for each in examples(README) if "broken.py" in each.command]
+    assert len(shown) == 2
     problems = (each.problem(attempt(each.command, tmp_path, **tool)) for each in shown)
     assert list(filter(None, problems)) == []
 

@@ -1,0 +1,59 @@
+"""Every example of the README runs as printed, in an empty directory."""
+
+import inspect
+import re
+import sys
+from pathlib import Path
+
+import httpx
+
+import raft_ref
+from tests.integration.docs.test_docs import FIRST, Shown, examples, run, with_path
+from tests.support.explorer import explorer
+from tests.support.libraries import run_on
+from tests.support.live_servers import managed_servers
+from tests.support.markdown import FENCED, README
+
+PAGE = README.read_text("utf-8")
+SIGNATURE, *FILES = (text for _, language, text in FENCED.findall(PAGE) if language == "py")
+
+
+def activated():
+    environment = with_path(Path(sys.executable).parent)
+    return {name: value for name, value in environment.items() if not name.startswith("PYTEST_")}
+
+
+def test_the_first_command_explores_the_core(tmp_path):
+    """``.ci/run`` runs all of it, with the installation."""
+    lines = ("holds: everything within the bounds was explored", "3 servers, terms up to 2")
+    check = Shown(FIRST.rpartition(".venv/bin/")[2], lines)
+    assert check.problem(run(check.command, tmp_path, activated())) == ""
+
+
+def test_the_commands_print_what_is_shown(tmp_path):
+    for name, text in zip(re.findall(r"Save this as `(.+?)`", PAGE), FILES, strict=True):
+        (tmp_path / name).write_text(text)
+    shown = list(examples(README))
+    assert {each.command.split()[0] for each in shown} >= {"raft-ref", "pytest"}
+    with managed_servers():
+        problems = [each.problem(run(each.command, tmp_path, activated())) for each in shown]
+    assert not any(problems), "\n".join(problems)
+
+
+def test_the_signature_is_that_of_the_core():
+    assert inspect.getsource(raft_ref.step).startswith(SIGNATURE.removesuffix(" ...\n"))
+
+
+def test_the_explorer_opens_figure_8(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    (arguments,) = re.findall(r"`raft-ref explore (.+?)`", PAGE)
+    with explorer(*arguments.split()) as url:
+        answer = httpx.get(url, follow_redirects=True, trust_env=False, timeout=120)
+    assert "<b>Figure 8" in answer.text
+
+
+def test_the_replay_shows_a_stale_read(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    ((name, library),) = re.findall(r"conform replay ([\w-]+) --library ([\w-]+)", PAGE)
+    replay = Shown("replay", ("violates: LinearizableReads",))
+    assert replay.problem(run_on(library, "conform", "replay", name)) == ""
