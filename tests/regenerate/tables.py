@@ -133,8 +133,8 @@ def summary_of_library_bugs() -> Rows:
         "library",
         "bugs",
         "found first by a search",
-        "‡ a search found the broken rule; the run to the harm was written from the source",
-        "† first seen in the source or upstream",
+        "only its broken rule found by a search (‡)",
+        "first seen in the source or upstream (†)",
     )
     bugs = {f"`{name}`": _bugs_of(library) for name, library in libraries().items()}
     for name, some in {**bugs, "**all**": [*chain(*bugs.values())]}.items():
