@@ -4,9 +4,8 @@ import pytest
 
 from tests.aio.driver import PEER, AdapterError, driving, driving_source
 
-pytestmark = pytest.mark.expensive
 
-
+@pytest.mark.expensive
 @pytest.mark.parametrize(("storage", "term"), [("File", 1), ("Unsynced", 0)])
 def test_a_power_loss_keeps_only_synced_files(tmp_path, storage, term):
     (tmp_path / "data").mkdir()
@@ -22,6 +21,7 @@ def test_a_power_loss_keeps_only_synced_files(tmp_path, storage, term):
     assert users.read_text() == "[7, 2, []]"
 
 
+@pytest.mark.expensive
 def test_a_crash_names_the_unfinished_work_of_threads(tmp_path):
     source = """
     class Mine(Calls):
@@ -34,6 +34,7 @@ def test_a_crash_names_the_unfinished_work_of_threads(tmp_path):
         assert driver.event("restart", 1)["notes"][0].startswith("mine.py:5 in propose: the crash")
 
 
+@pytest.mark.expensive
 def test_neither_finally_nor_a_buffer_stores_or_sends(tmp_path):
     source = """
     import os, shutil, tempfile
@@ -77,6 +78,7 @@ def test_the_exception_of_a_background_task_has_its_traceback(tmp_path):
             driver.event("propose", 1, command="v1")
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("transport", ["Lines", "Aiohttp", "Httpx"])
 def test_no_listener_hides_the_exception_of_a_handler(tmp_path, transport):
     source = f"""

@@ -6,6 +6,8 @@ from dataclasses import replace
 from itertools import combinations, product
 from operator import ne
 
+import pytest
+
 from model_check.oracle import describe
 from model_check.oracle.state_changes import changes
 from model_check.oracle.traces import describe as of_traces
@@ -22,6 +24,7 @@ def assert_tells_apart(text, values) -> None:
     assert len({text(each) for each in values}) == len(values) > 1
 
 
+@pytest.mark.expensive
 def test_different_events_outputs_and_logs_have_different_texts() -> None:
     steps = [each.step for each in arbitrary_facts()[:1500]]
     outputs = {each for step in steps for each in step.outputs}

@@ -439,6 +439,7 @@ def finding():
     return fault.counterexample
 
 
+@pytest.mark.expensive
 def test_the_run_shows_where_healing_and_its_cycle_begin(finding):
     stall, rows = finding.counterexample.violation, [*rows_of(finding.counterexample)]
     assert stall.begins <= 6

@@ -194,6 +194,7 @@ FIELDS_DERIVED = DERIVED | {"rendering"}
 """Those that handle whatever fields a message is declared with."""
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("consumer", CONSUMERS)
 def test_an_unknown_kind_is_handled_as_declared_or_refused_or_found_out(consumer: str) -> None:
     left_out = _left_out(consumer, Probe, PROBE)

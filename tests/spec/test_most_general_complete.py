@@ -213,6 +213,7 @@ def test_the_states_are_those_that_the_rules_allow(name: str, without: str | Non
         assert found == expected_states(name, without, before, event), (before, event)
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("name", ["changes", "joint", "on apply"])
 def test_a_leader_may_append_any_one_configuration_that_the_rules_allow(name: str) -> None:
     leaders = [
@@ -312,6 +313,7 @@ def changes_of_the_state_machine(situation: Situation) -> Iterator[tuple[NodeSta
         yield choice.after.state, done, changes
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("name", ["plain", "snapshots", "changes", "on apply"])
 def test_all_that_is_committed_is_applied_at_once_but_a_configuration_on_apply(name: str) -> None:
     delayed = False
@@ -332,6 +334,7 @@ def test_all_that_is_committed_is_applied_at_once_but_a_configuration_on_apply(n
     assert delayed == SCOPES[name].on_apply
 
 
+@pytest.mark.expensive
 def test_a_client_may_be_sent_to_every_server_that_the_rules_allow() -> None:
     general, named = general_server("elections"), set()
     for before in {each.before for each in situations("elections", STEPS["elections"])}:
@@ -346,6 +349,7 @@ def test_a_client_may_be_sent_to_every_server_that_the_rules_allow() -> None:
     assert named
 
 
+@pytest.mark.expensive
 @pytest.mark.parametrize("name", ["plain", "reads", "leases"])
 def test_each_round_answer_and_transfer_is_a_step_of_its_own(name: str) -> None:
     scope = SCOPES[name]

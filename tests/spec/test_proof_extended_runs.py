@@ -195,6 +195,7 @@ def test_the_axioms_and_definitions_hold_in_a_run() -> None:
         assert [name for name, each in formulas.items() if not replay.value(each, symbols)] == []
 
 
+@pytest.mark.expensive
 def test_every_lemma_is_about_something_that_happens() -> None:
     lemmas = [("", each) for each in (*EXTENDED_CONSEQUENCES, *enabling_lemmas())]
     lemmas += [(it.name, each) for it in EXTENDED_ACTIONS for each in it.lemmas + it.read_lemmas]

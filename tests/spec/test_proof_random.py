@@ -80,6 +80,7 @@ def test_a_guard_is_equivalent_to_its_rule_on_random_steps(rule: Rule) -> None:
     assert disagreement(rule, GUARDS[rule.id], steps) is None
 
 
+@pytest.mark.expensive
 def test_a_guard_that_forbids_what_raft_needs_is_found() -> None:
     """One lets no candidate request votes on a timeout, the other no leader answer a message."""
     too_strong: dict[str, Guard] = {

@@ -52,6 +52,7 @@ def test_a_chain_holds_what_the_log_holds(family: tuple[list[Log], list[Chain]])
             assert chain.until(index).last_index == min(index, log.last_index)
 
 
+@pytest.mark.expensive
 @for_all(FAMILIES)
 def test_a_shared_log_stands_wherever_a_log_may(family: tuple[list[Log], list[Chain]]) -> None:
     logs, chains = family

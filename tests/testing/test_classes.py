@@ -98,7 +98,6 @@ def test_asking_few_peers_at_a_time_is_no_fixed_size(project):
     assert undeclared_size(adapter, init_of(adapter)) is None
 
 
-@pytest.mark.expensive
 def test_another_size_than_the_declared_is_refused(project):
     with pytest.raises(OptionsRefused, match="fixed_servers is 3, not 5: give --servers 3"):
         init_of(adapter_of(project().MyRaft, servers=5))
