@@ -60,7 +60,8 @@ def _initial(_context: object, _option: object, text: str | None) -> str | None:
     "--initial",
     metavar="VALUE",
     callback=_initial,
-    help="The value of every key at first, such as 0. By default, none.",
+    help="The value of every key at first, such as 0. By default, none; a history that only "
+    "other values explain is then inconclusive.",
 )
 @max_seconds_option
 @click.option(
@@ -96,7 +97,8 @@ def linearizable_command(
     input. The operations determine the model: a register, compare-and-set, a key-value store with
     append, a mutex, or transactions over registers.
 
-    Exit codes: 0 linearizable, 1 not linearizable, 2 usage or malformed input, 4 undecided.
+    Exit codes: 0 linearizable, 1 not linearizable, 2 usage or malformed input, 4 undecided or
+    inconclusive.
     """
     require_writable(json_path, html_path)
     deadline = deadline_of(max_seconds)
@@ -107,7 +109,7 @@ def linearizable_command(
             with deadline.phase("reading the history"):
                 history = read_history(files, independent)
             budget = SearchBudget(max_states, deadline.left and deadline.left / sharing)
-            found = judge_history(history, budget, readings, update)
+            found = judge_history(history, budget, readings, update, is_start_known=bool(readings))
             if merge is None:
                 require_one_run(found, budget)
         except InputError as error:

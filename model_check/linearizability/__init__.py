@@ -13,7 +13,8 @@ of `timeline`. `check` does so for each key, and has `witness` verify the orders
 
 ``raft-ref linearizable`` judges files (`judging`). `files` recognises their formats: that of
 `format`, which `native` reads with the help of `clocks`, and those of `jepsen`. `values` infers the
-model, and `stores` has a faster search for just these models. Nothing here knows of Raft.
+model, and `stores` has a faster search for just these models. `initial_values` tries other
+starts of the store before a history is reported. Nothing here knows of Raft.
 
 `search` is the algorithm of Wing and Gong with Lowe's memoization. That of `stores` places every
 operation as late as possible (Lowe 2017), and skips needless choices.

@@ -11,8 +11,17 @@ from msgspec import UNSET, structs
 
 from model_check.linearizability.check import SearchBudget, UndecidedHistory
 from model_check.linearizability.explanation import explain
+from model_check.linearizability.failed_writes import failed_writes
 from model_check.linearizability.files import LoadedHistory
-from model_check.linearizability.format import AnyOperationLine, StoredValue
+from model_check.linearizability.format import AnyOperationLine, AppendLine, StoredValue
+from model_check.linearizability.initial_values import (
+    InitialValue,
+    OtherInitialValues,
+    Refutation,
+    first_sent,
+    is_made_of,
+    with_any_initial_values,
+)
 from model_check.linearizability.jepsen.calls import event_error
 from model_check.linearizability.jepsen.keys import has_named_locks
 from model_check.linearizability.stores.check import (
@@ -35,6 +44,10 @@ class JudgedHistory(NamedTuple):
     operations: int
     pending: int
     """The number of operations whose outcome is unknown."""
+    explained_by: OtherInitialValues | None = None
+    """Initial values, other than that of the `model`, with which `found` would be no violation."""
+    may_be_right: bool = False
+    """Whether those values are plausible, so that the history shows no violation."""
 
 
 class UnreadHistory(NamedTuple):
@@ -52,6 +65,7 @@ VerdictOnHistory: TypeAlias = Literal[
     "not-linearizable", "malformed", "inconclusive", "undecided", "linearizable"
 ]
 WORST_FIRST: Sequence[VerdictOnHistory] = get_args(VerdictOnHistory)
+_ZERO_VALUES = None, 0, "0", "0.0", "", "false", "[]", "{}", "#{}"
 NOT_FURTHEST = (
     "The budget ended before the first wrong answer was found, so it may be a later one than this."
 )
@@ -63,6 +77,8 @@ def verdict_of(outcome: HistoryOutcome) -> VerdictOnHistory:
         return outcome.verdict
     if isinstance(outcome.found, UndecidedHistory):
         return "undecided"
+    if outcome.may_be_right:
+        return "inconclusive"
     return "linearizable" if isinstance(outcome.found, OrderedLines) else "not-linearizable"
 
 
@@ -100,8 +116,11 @@ def judge_history(
     budget: SearchBudget | None = None,
     initial: Sequence[StoredValue] = (),
     on_progress: Callable[[str], None] = lambda _: None,
+    *,
+    is_start_known: bool = True,
 ) -> JudgedHistory:
-    """The verdict on a history; ``initial`` may have the `initial_readings` of an option.
+    """The verdict on a history; ``initial`` may have the `initial_readings` of an option. Unless
+    the store's start ``is_start_known``, other initial values are tried before it is reported.
 
     Raises:
         InputError: if it would be reported only for an answer that may be cut off, or the
@@ -122,6 +141,8 @@ def judge_history(
             raise event_error([*answers.values()][-1], cause, "end the line, or remove it")
     pending = [line.responded for line in lines].count(None)
     judged = JudgedHistory(history, model, found, len(lines), pending)
+    if isinstance(found, RefutedLines) and not is_start_known:
+        judged = _with_any_start(judged, found, budget or SearchBudget())
     if history.unread_key and isinstance(found, RefutedLines):
         raise event_error(
             history.unread_key,
@@ -132,7 +153,38 @@ def judge_history(
     if not history.with_keys:
         return judged
     keyed = history._replace(parts=[history.with_keys], with_keys=(), is_independent=True)
-    return _agreed(judged, judge_history(keyed, budget, initial, on_progress))
+    other = judge_history(keyed, budget, initial, on_progress, is_start_known=is_start_known)
+    return _agreed(judged, other)
+
+
+def _with_any_start(
+    judged: JudgedHistory, refuted: RefutedLines, budget: SearchBudget
+) -> JudgedHistory:
+    """The verdict on a refuted history if the store may have held any values at first."""
+    lines, model = judged.history.lines(), judged.model
+    found = with_any_initial_values(lines, Refutation(refuted, model.initial), budget)
+    if isinstance(found, Refutation):
+        return judged._replace(found=found.found, model=model._replace(initial=found.initial))
+    return judged._replace(explained_by=found, may_be_right=_is_plausible(found, judged.history))
+
+
+def _is_plausible(found: OtherInitialValues, history: LoadedHistory) -> bool:
+    """Whether the initial values are a type's zero, or some cannot have come from a client.
+
+    Otherwise the store has answered with a write that failed, went to another key, or was
+    appended twice. That it had just these values at first would be a coincidence.
+    """
+    if any(value in _ZERO_VALUES for value in found.common):
+        return True
+    lines = history.lines()
+    sent, has_appends = first_sent(lines), any(type(line) is AppendLine for line in lines)
+
+    def is_from_client(initial: InitialValue) -> bool:
+        failed = (it.value for it in failed_writes(history, initial.seen) if not it.expected)
+        known = {*failed, *(value for value, time in sent.items() if time <= initial.seen)}
+        return is_made_of(initial.value, known) if has_appends else initial.value in known
+
+    return not all(map(is_from_client, found.values))
 
 
 def _agreed(register: JudgedHistory, keyed: JudgedHistory) -> JudgedHistory:
@@ -162,7 +214,7 @@ def require_one_run(judged: JudgedHistory, budget: SearchBudget) -> None:
     """
     files = judged.history.files
     parts = judged.history.parts
-    if not isinstance(judged.found, RefutedLines) or len(parts) < 2:
+    if verdict_of(judged) != "not-linearizable" or len(parts) < 2:
         return
     clients = [{line.client for line in part} for part in parts]
     if len(set().union(*clients)) == sum(map(len, clients)):

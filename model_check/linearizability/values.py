@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import re
 from collections.abc import Iterator, Sequence
 from operator import attrgetter
@@ -11,6 +12,7 @@ from msgspec.structs import replace
 
 from model_check.linearizability.decimals import exact_number
 from model_check.linearizability.format import (
+    HELD,
     AcquireLine,
     AnyOperationLine,
     AppendLine,
@@ -179,9 +181,21 @@ def inferred_model(
             name = "compare-and-set register"
         else:
             name = "key-value store" + " with append" * (AppendLine in kinds)
-    if given:
+    if given and name == "mutex":
+        initial = HELD if HELD in given else given[0]
+    elif given:
         initial = as_text(content(given[-1])) if AppendLine in kinds else _as_written(given, lines)
     return InferredModel(name, initial)
+
+
+def initial_option(value: StoredValue, lines: Sequence[Any]) -> str | None:
+    """The text of the option that gives the keys of ``lines`` this value at first, if any does."""
+    texts = "nil" if value is None else str(content(value)), json.dumps(value, ensure_ascii=False)
+    for text in filter(None, texts):
+        given = initial_readings(text)
+        if given and inferred_model(lines, given, is_jepsens=False).initial == value:
+            return text
+    return None
 
 
 def _read_in_transactions(lines: Sequence[TransactionLine]) -> Iterator[StoredValue]:

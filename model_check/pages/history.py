@@ -94,7 +94,7 @@ def history_section(outcome: HistoryOutcome) -> dict[str, object]:
 
 def history_timeline(judged: JudgedHistory) -> HistoryTimeline | None:
     """The timeline, if the history is not linearizable."""
-    if not isinstance(judged.found, RefutedLines):
+    if not isinstance(judged.found, RefutedLines) or judged.may_be_right:
         return None
     bars = list(_bars(judged, judged.found))
     ends = [each.line.responded for each in bars if each.line.responded is not None]

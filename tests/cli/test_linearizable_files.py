@@ -114,7 +114,7 @@ def test_every_form_gives_the_same_history(form, last, code, judge):
     ("calls", "code"),
     [
         (["write 1", "read nil -> ok nil"], 1),
-        (["read nil -> ok 0"], 1),
+        (["read nil -> ok 0"], 4),
         (["write 1", 'read nil -> ok "1"'], 1),
         (["write 1", "read nil -> ok true"], 1),
         (["write 1", "cas [1 2] -> fail [1 2]", "read nil -> ok 1"], 0),
@@ -132,11 +132,11 @@ def test_every_form_gives_the_same_history(form, last, code, judge):
         (["acquire nil", "release nil -> info nil", "lock nil"], 0),
         (["acquire nil", "release nil -> fail nil", "acquire nil"], 1),
         (["acquire [:a nil]", "acquire [:b nil]"], 0),
-        (["release nil"], 1),
+        (["release nil"], 4),
         (["txn [[:w 1 2] [:w 2 2]]", "txn [[:r 1 nil] [:r 2 nil]] -> ok [[:r 1 2] [:r 2 2]]"], 0),
         (["txn [[:w 1 2] [:w 2 2]] -> info nil", "txn nil -> ok [[:r 1 2] [:r 2 nil]]"], 1),
         (["txn [[:read :x nil]] -> ok [[:read :x 0]]"], 0),
-        (["txn nil -> ok [[:r :x 0] [:r :y nil]]"], 1),
+        (["txn nil -> ok [[:r :x 0] [:r :y nil]]"], 4),
         (["write [7 [[:w 1 2]]]", "read [8 [[:r 1 nil]]] -> ok [8 [[:r 1 2]]]"], 1),
         (["write 1 -> fail 1"], 0),
     ],
@@ -328,7 +328,7 @@ def test_a_line_that_is_cut_off_is_refused_with_a_remedy(judge):
 
 
 def test_a_lack_of_memory_is_no_verdict(judge, monkeypatch):
-    def exhausted(*_):
+    def exhausted(*_, **__):
         raise MemoryError
 
     monkeypatch.setattr(linearizable, "judge_history", exhausted)
@@ -440,7 +440,7 @@ def test_no_history_in_a_store_is_left_out(name, tmp_path):
     (tmp_path / "run" / "latency.png").write_bytes(bytes(range(256)))
     assert run(["linearizable", str(tmp_path)]) == 0
     (tmp_path / name).write_text(maps(columns("read nil -> ok 1")))
-    assert run(["linearizable", str(tmp_path)]) == 1
+    assert run(["linearizable", str(tmp_path)]) == 4  # on its own, the read needs --initial 1
 
 
 def test_rotated_edn_is_one_run_unless_its_index_begins_again(tmp_path):
@@ -450,7 +450,7 @@ def test_rotated_edn_is_one_run_unless_its_index_begins_again(tmp_path):
     (tmp_path / "h.edn").write_text("".join(lines[2:]))
     assert run(["linearizable", str(tmp_path)]) == 0
     (tmp_path / "h.edn").write_text(maps(columns("read nil -> ok 1")))
-    assert run(["linearizable", str(tmp_path)]) == 1
+    assert run(["linearizable", str(tmp_path)]) == 4  # on its own, the read needs --initial 1
 
 
 @pytest.mark.parametrize(

@@ -57,6 +57,11 @@ class RefutedLines(NamedTuple):
         """The work that the verdict took."""
         return self.found.work
 
+    @property
+    def wrong_answer_time(self) -> float:
+        """The time of the first answer that cannot be explained."""
+        return self.found.impasse.refusals[0].operation.responded
+
 
 StoreVerdict: TypeAlias = OrderedLines | RefutedLines | UndecidedHistory
 
@@ -76,7 +81,7 @@ def check_lines(
         WitnessError: if the search has a bug.
     """
     budget, started = budget or SearchBudget(), time.monotonic()
-    parts = _partitioned(lines)
+    parts = lines_by_key(lines)
     orders: dict[Hashable, Sequence[AnyOperationLine]] = dict.fromkeys(parts, ())
     undecided: dict[Hashable, Resource] = {}
     keys = operations = configurations = 0
@@ -102,7 +107,7 @@ def check_lines(
     return UndecidedHistory(undecided, work()) if undecided else OrderedLines(orders, work())
 
 
-def _partitioned(lines: Sequence[Any]) -> dict[Hashable, list[AnyOperationLine]]:
+def lines_by_key(lines: Sequence[Any]) -> dict[Hashable, list[AnyOperationLine]]:
     """The operations on each key (see `model_check.linearizability.history.partitioned`)."""
     parts: dict[Hashable, list[Any]] = defaultdict(list)
     for line in lines:

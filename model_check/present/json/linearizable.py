@@ -26,6 +26,7 @@ from model_check.linearizability.judging import (
 )
 from model_check.linearizability.stores.check import OrderedLines, RefutedLines
 from model_check.present.json.report import Count, Report, ReportPart
+from model_check.present.text.linearizable import history_reason, initial_advice
 
 
 class RefusalPart(ReportPart, frozen=True, kw_only=True):
@@ -72,7 +73,8 @@ class HistoryReport(Report, frozen=True, kw_only=True):
 
 
 class MalformedHistoryReport(HistoryReport, frozen=True, kw_only=True):
-    """The history cannot be read; if `inconclusive`, time or memory did not suffice for it."""
+    """The history cannot be read; if `inconclusive`, time or memory did not suffice for it, or
+    only other initial values explain it."""
 
     verdict: Literal["malformed", "inconclusive"] = "malformed"
     reason: str
@@ -142,6 +144,9 @@ def _history_report(outcome: HistoryOutcome) -> HistoryReport:
     files = names_of(outcome)
     if isinstance(outcome, UnreadHistory):
         return MalformedHistoryReport(files=files, verdict=outcome.verdict, reason=outcome.reason)
+    if outcome.may_be_right:
+        reason = f"{history_reason(outcome)}: {initial_advice(outcome)}"
+        return MalformedHistoryReport(files=files, verdict="inconclusive", reason=reason)
     history, found = outcome.history, outcome.found
     common: dict[str, Any] = {
         "files": files,

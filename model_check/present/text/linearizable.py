@@ -8,12 +8,14 @@ such orders (`OrderedLines`), shows that there is none (`RefutedLines`), or runs
 
 from __future__ import annotations
 
+import shlex
 from collections import Counter
 from collections.abc import Iterator, Sequence
 
 from model_check.linearizability.check import UndecidedHistory
 from model_check.linearizability.explanation import headline
 from model_check.linearizability.files import HistoryFormat, LoadedHistory
+from model_check.linearizability.initial_values import SOME_VALUE, InitialValue
 from model_check.linearizability.judging import (
     WORST_FIRST,
     HistoryOutcome,
@@ -24,6 +26,7 @@ from model_check.linearizability.judging import (
     worst_verdict,
 )
 from model_check.linearizability.stores.check import OrderedLines, RefutedLines
+from model_check.linearizability.values import initial_option
 from model_check.present.text.rows import as_rows
 from raft_ref.files.errors import excerpt
 from raft_ref.files.text import listed, printable, shortened
@@ -53,7 +56,9 @@ def outcome_lines(outcomes: Sequence[HistoryOutcome]) -> Iterator[str]:
                 yield from as_rows([("not read", listed(outcome.names, width=200))])
             continue
         yield from as_rows(history_rows(outcome))
-        if isinstance(outcome.found, RefutedLines):
+        if outcome.may_be_right:
+            yield from as_rows([("next", initial_advice(outcome))])
+        elif isinstance(outcome.found, RefutedLines):
             yield ""
             yield from details(outcome.found)
 
@@ -74,6 +79,8 @@ def history_reason(outcome: HistoryOutcome) -> str:
     """Return the reason for the verdict on one history."""
     if isinstance(outcome, UnreadHistory):
         return outcome.reason
+    if outcome.may_be_right:
+        return initial_explanation(outcome)
     match outcome.found:
         case OrderedLines() if outcome.operations == outcome.pending:
             return "no operation has succeeded, so there is no answer to explain"
@@ -86,6 +93,39 @@ def history_reason(outcome: HistoryOutcome) -> str:
             if list(keys) == [None]:  # a single register
                 return advice
             return f"keys {listed([repr(key) for key in keys], KEYS_SHOWN)}: {advice}"
+
+
+def initial_explanation(judged: JudgedHistory) -> str:
+    """Return which other initial values explain the history; empty if none do."""
+    if (found := judged.explained_by) is None:
+        return ""
+    if option := _initial_option(judged):
+        return f"{option} explains every answer"
+    values = listed([*map(_describe_initial, found.values)], 3)
+    explains = "explain every answer" if found.is_decided else "may explain the answers"
+    return f"other initial values {explains}: {values}"
+
+
+def initial_advice(judged: JudgedHistory) -> str:
+    """Return how to settle a verdict that depends on the initial values."""
+    if option := _initial_option(judged):
+        remedy = f"give {option} if the store began so"
+    else:
+        remedy = "begin the history with a write of each value that the store had"
+    return f"{remedy}, or --initial nil if it was empty"
+
+
+def _initial_option(judged: JudgedHistory) -> str:
+    common = judged.explained_by.common if judged.explained_by else ()
+    texts = (initial_option(it, judged.history.lines()) for it in common if it != SOME_VALUE)
+    text = next(texts, None)
+    return f"--initial {shlex.quote(text)}" if text and text == shortened(printable(text)) else ""
+
+
+def _describe_initial(initial: InitialValue) -> str:
+    words: dict[object, str] = {None: "no value", SOME_VALUE: "some value"}
+    value = words.get(initial.value) or shortened(repr(initial.value))
+    return value if initial.key is None else f"{value} for {shortened(repr(initial.key))}"
 
 
 def history_rows(judged: JudgedHistory) -> Iterator[tuple[str, str]]:
@@ -107,14 +147,15 @@ def history_rows(judged: JudgedHistory) -> Iterator[tuple[str, str]]:
     yield "left out", "; ".join(filter(None, left_out))
     keys = ", one for each independent key" if history.is_independent else ""
     start = "no value" if initial is None else shortened(repr(initial))
-    at_first = "" if judged.model.name == "mutex" else f"; at first {start}"
+    at_first = "" if judged.model.name == "mutex" and initial is None else f"; at first {start}"
     yield "model", judged.model.name + keys + at_first
     yield (
         "searched",
         f"{work.keys:,} keys, {work.operations:,} operations, {work.configurations:,} "
         f"configurations, in {work.seconds:.1f} s",
     )
-    if isinstance(judged.found, RefutedLines):
+    if isinstance(judged.found, RefutedLines) and not judged.may_be_right:
+        yield "note", initial_explanation(judged)
         yield "answer", place_of_wrong_answer(history, judged.found, explains_times=True)
 
 
@@ -122,7 +163,7 @@ def place_of_wrong_answer(
     history: LoadedHistory, refuted: RefutedLines, *, explains_times: bool
 ) -> str:
     """Return the file and line of the answer that no order explains; empty if they are unknown."""
-    place = history.place_of(refuted.found.impasse.refusals[0].operation.responded)
+    place = history.place_of(refuted.wrong_answer_time)
     legend = "; times are the numbers of the events, from 0" if explains_times else ""
     return printable(place) + legend if place else ""
 

@@ -13,6 +13,8 @@ import os
 from collections.abc import Iterator, Mapping, Sequence
 
 from model_check.linearizability.explanation import SHOWN, headline
+from model_check.linearizability.failed_writes import failed_writes
+from model_check.linearizability.format import GetLine
 from model_check.linearizability.history import Completed
 from model_check.linearizability.judging import (
     NOT_FURTHEST,
@@ -34,6 +36,7 @@ from model_check.present.text.answer import (
 from model_check.present.text.linearizable import (
     history_headline,
     history_rows,
+    initial_advice,
     place_of_wrong_answer,
     tally,
 )
@@ -67,15 +70,20 @@ def linearizable_answer(outcomes: Sequence[HistoryOutcome], options: Sequence[st
 
 
 def _headline(outcome: HistoryOutcome) -> str:
-    if isinstance(outcome, JudgedHistory) and isinstance(outcome.found, RefutedLines):
+    if isinstance(outcome, JudgedHistory) and (refuted := _violation(outcome)):
         lines = outcome.history.line_numbers()
-        return f"not linearizable: {_describe_wrong_answer(outcome.found, lines)}"
+        return f"not linearizable: {_describe_wrong_answer(refuted, lines)}"
     return history_headline(outcome)
+
+
+def _violation(judged: JudgedHistory) -> RefutedLines | None:
+    found = judged.found
+    return found if isinstance(found, RefutedLines) and not judged.may_be_right else None
 
 
 def _describe_wrong_answer(refuted: RefutedLines, lines: Mapping[float, int]) -> str:
     """Return the wrong answer and where it is. ``lines`` maps the time of an event to its line."""
-    time = refuted.found.impasse.refusals[0].operation.responded
+    time = refuted.wrong_answer_time
     return headline(refuted.found, f"on line {lines[time]}" if time in lines else f"at time {time}")
 
 
@@ -84,6 +92,9 @@ def _advice(outcomes: Sequence[HistoryOutcome]) -> str:
         return "this covers only what clients saw; raft-ref trace checks the servers"
     if verdict == "not-linearizable":
         return "--html FILE draws the operations on a timeline"
+    for outcome in outcomes if verdict == "inconclusive" else ():
+        if isinstance(outcome, JudgedHistory) and outcome.may_be_right:
+            return initial_advice(outcome)
     stops = (outcome.stopped_by for outcome in outcomes if isinstance(outcome, UnreadHistory))
     stopped_by = next(filter(None, stops), None) if verdict == "inconclusive" else None
     return advice_after_stop(
@@ -114,8 +125,8 @@ def _caveats(outcomes: Sequence[HistoryOutcome]) -> Iterator[Caveat]:
             yield from rows_without(
                 history_rows(outcome), ("read", "history", "searched", "answer")
             )
-            if isinstance(outcome.found, RefutedLines):
-                shown = len(outcome.found.found.impasse.order) + 1
+            if refuted := _violation(outcome):
+                shown = len(refuted.found.impasse.order) + 1
                 yield "limits", _STOPPED if outcome.operations > shown else ""
 
 
@@ -131,9 +142,9 @@ def history_replay(outcomes: Sequence[HistoryOutcome]) -> tuple[str, ...]:
 def history_causes(outcomes: Sequence[HistoryOutcome]) -> list[AnswerCause]:
     """Return an entry of the output's list of defects for each history that is not linearizable."""
     return [
-        _refutation_as_cause(outcome, outcome.found)
+        _refutation_as_cause(outcome, refuted)
         for outcome in outcomes
-        if isinstance(outcome, JudgedHistory) and isinstance(outcome.found, RefutedLines)
+        if isinstance(outcome, JudgedHistory) and (refuted := _violation(outcome))
     ]
 
 
@@ -160,10 +171,14 @@ def _failed_write_hint(judged: JudgedHistory, refuted: RefutedLines) -> str:
     For example, a write of 2 times out and is logged as failed, but takes effect, and a read
     returns 2. Then the history is wrong rather than the store.
     """
-    answer = refuted.found.impasse.refusals[0].operation.result
-    for _, _, function, _, value, _, file, line in judged.history.failures:
-        written = value[-1] if isinstance(value, list | tuple) and value else value
-        if written is not None and written == answer:
+    impasse = refuted.found.impasse
+    read = impasse.refusals[0].operation.action.line
+    if not isinstance(read, GetLine) or read.result is None:
+        return ""
+    for failed in failed_writes(judged.history, refuted.wrong_answer_time):
+        _, _, function, _, _, _, file, line = failed.invocation
+        could_succeed = failed.expected in ((), (impasse.state,))
+        if could_succeed and (failed.key, failed.value) == (read.key, read.result):
             return (
                 f"the {abridged(str(function).lstrip(':'), 40)} in {file.name}, line {line} has "
                 "this value, but is recorded as failed. Record an unknown outcome as info"
