@@ -273,18 +273,18 @@ def _guards(profile: Profile) -> Iterator[Rule]:
     none of the shortcuts that rely on the original rules."""
     for rule in GUARDS:
         departures = tuple(each for each in profile.departing_from(rule) if each.concerns_safety)
-        if not departures:
+        if departures:
+            yield replace(
+                rule,
+                id=f"{rule.id}, weakened",
+                observes=rule.observes.union(*(each.keeps.observes for each in departures)),
+                allowed_by=profile.evidence_for(rule),
+                predicate=partial(_weakened, rule, departures),
+            )
+        else:
             yield rule
-            continue
-        yield replace(
-            rule,
-            id=f"{rule.id}, weakened",
-            observes=rule.observes.union(*(each.keeps.observes for each in departures)),
-            allowed_by=profile.evidence_for(rule),
-            predicate=partial(_weakened, rule, departures),
-        )
-        for each in departures:
-            if each.promises.parts:
+        for each in profile.promising:
+            if each.rule is rule and each.concerns_safety:
                 name, observes = f"promises of {each.id}", each.promises.observes
                 yield replace(
                     rule,

@@ -72,8 +72,7 @@ class RuleChecker:
 
     def __post_init__(self) -> None:
         self.profile.require(self.features)
-        promising = (each for each in self.profile.departures if each.promises.parts)
-        observed = (each for each in promising if not each.observes & self.unobserved)
+        observed = (each for each in self.profile.promising if not each.observes & self.unobserved)
         promises = dict.fromkeys(part for each in observed for part in each.promises.parts)
         object.__setattr__(self, "_promises", tuple(promises))
         object.__setattr__(self, "_promised", self.profile.promised)

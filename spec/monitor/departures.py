@@ -4,7 +4,7 @@ a profile (`spec.monitor.profiles`)."""
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from spec.monitor.conditions import StepConditions, parse_condition
 from spec.observation.observed_step import ObservedStep
@@ -53,6 +53,11 @@ class Departure:
         return self.tolerates if isinstance(self.tolerates, StepConditions) else StepConditions()
 
     @property
+    def only_promises(self) -> Departure:
+        """Its promises, with nothing tolerated."""
+        return replace(self, tolerates=_nothing)
+
+    @property
     def observes(self) -> frozenset[str]:
         """The observations that its conditions need."""
         return self.keeps.observes | self.promises.observes
@@ -70,6 +75,10 @@ class Departure:
                         key=f"side-condition/{self.id}",
                     )
         return None
+
+
+def _nothing(_step: ObservedStep) -> bool:
+    return False
 
 
 def departures_in(tables: dict[str, object]) -> Iterator[Departure]:

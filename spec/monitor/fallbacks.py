@@ -9,6 +9,7 @@ paper need not keep its promises.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
+from itertools import combinations
 from typing import NamedTuple, TypeAlias
 
 from spec.monitor.departures import Departure
@@ -55,14 +56,15 @@ def rules_behind(name: str, profile: Profile) -> frozenset[str]:
     must keep the promises, which are judged with the rules of their departures.
     """
     if name in RULES_BY_ID:
-        return frozenset({name, *(it.rule.id for it in profile.departures if it.promises.parts)})
+        return profile.promised | {name}
     is_of_votes = name == "VoteOncePerTerm" and name in profile.replaced_properties
-    return profile.weakened | {restart_vote.id if is_of_votes else name}
+    return profile.weakened | profile.promised | {restart_vote.id if is_of_votes else name}
 
 
 def fits(profile: Profile, features: frozenset[str], hidden: frozenset[str] = frozenset()) -> bool:
     """Whether it is for servers with these features, and reads none of their ``hidden`` fields."""
-    return profile.covers(features) and not any(it.observes & hidden for it in profile.departures)
+    checked = *profile.departures, *profile.borrowed
+    return profile.covers(features) and not any(it.observes & hidden for it in checked)
 
 
 def clearing(
@@ -97,23 +99,29 @@ def _with_one_more(
 ) -> list[frozenset[Departure]]:
     """``added`` with a departure that weakens ``name``, first without promises.
 
-    A departure may have been explored only beside the promises of others. Then its whole profile
-    comes with it, the smallest first.
+    A departure may have been explored only beside the promises of others. Then those promises
+    come with it, those of the smallest profile first.
     """
     found = []
     for each in fallbacks:
         if name in Profile("", (each,)).weakened:
             found.append(added | {each})
             wanted = {it for it in found[-1] if it.concerns_safety}
-            found += [
-                added.union(profile.departures)
-                for profile in sorted(PROFILES.values(), key=lambda it: len(it.safety_departures))
-                if each in wanted
-                and wanted <= {*profile.departures}
-                and not profile.includes(wanted)
-            ]
+            for profile in sorted(PROFILES.values(), key=lambda it: len(it.safety_departures)):
+                if each in profile.safety_departures and not profile.includes(wanted):
+                    choices = _with_promises(added | {each}, profile)
+                    found += (choice for choice in choices if profile.includes(choice))
     others = (each for each in dict.fromkeys(found) if each != added)
     return sorted(others, key=lambda each: any(it.promises.parts for it in each - added))
+
+
+def _with_promises(added: frozenset[Departure], profile: Profile) -> Iterator[frozenset[Departure]]:
+    """``added`` with the promises of ``profile``: first alone, then with ever more of their
+    departures, since one step may need several."""
+    others = [it for it in profile.safety_departures if it.promises.parts and it not in added]
+    for count in range(len(others) + 1):
+        for needed in combinations(others, count):
+            yield added.union(it if it in needed else it.only_promises for it in others)
 
 
 class FallbackChoice:

@@ -70,6 +70,13 @@ class Profile:
     """Those with which its departures were explored as part of another built-in profile."""
     is_strict: bool = False
     """Whether no check adds a departure to it, not even the `DEFAULT_DEPARTURES`."""
+    borrowed: tuple[Departure, ...] = ()
+    """Some of `PROMISES`: those of other departures, beside which its own were explored."""
+
+    @property
+    def promising(self) -> tuple[Departure, ...]:
+        """The departures whose promises it checks."""
+        return *(each for each in self.departures if each.promises.parts), *self.borrowed
 
     def covers(self, features: frozenset[str]) -> bool:
         """Whether it may be used for servers with these features."""
@@ -85,12 +92,13 @@ class Profile:
         no less."""
         theirs = {each for each in departures if each.concerns_safety}
         own = {*self.safety_departures}
-        return theirs <= own and _promises(own) <= _promises(theirs)
+        is_within = theirs <= own.union(each.only_promises for each in own if each.promises.parts)
+        return is_within and _promises(own) <= _promises(theirs)
 
     def extends(self, other: Profile) -> bool:
         """Whether every run that obeys ``other`` also obeys this profile."""
         own, theirs = self.departures, other.departures
-        return {*own} >= {*theirs} and _promises(own) <= _promises(theirs)
+        return {*own} >= {*theirs} and _promises(self.promising) <= _promises(other.promising)
 
     def require(self, features: frozenset[str]) -> None:
         """Raise `ProfileError` unless it `covers` these features."""
@@ -116,6 +124,10 @@ class Profile:
         incomplete: frozenset[str] = frozenset(),
     ) -> Mismatch | NotDecidable | None:
         """The ``verdict`` of ``rule`` on a step, with the departures and their promises."""
+        for each in self.borrowed:
+            is_checked = each.rule is rule and not each.observes & unobserved
+            if is_checked and (broken := each.broken_promise(step)):
+                return broken
         for each in self.departing_from(rule):
             if hidden := each.observes & unobserved:
                 if verdict is not None and each.keeps.without(hidden)(step):
@@ -142,7 +154,7 @@ class Profile:
         """The ids of the rules whose departures have promises. Any step may break these."""
         if not self.departures:
             return frozenset()
-        return frozenset(each.rule.id for each in self.departures if each.promises.parts)
+        return frozenset(each.rule.id for each in self.promising)
 
     @property
     def replaced_properties(self) -> frozenset[str]:
@@ -177,7 +189,7 @@ class Profile:
                 sorted(map(str, each.keeps.parts)),
                 sorted(map(str, each.promises.parts)),
             )
-            for each in self.safety_departures
+            for each in (*self.safety_departures, *self.borrowed)
         )
         variant = sorted(self.membership or ())
         return hashlib.sha256(repr([*meaning, *variant]).encode()).hexdigest()
@@ -210,7 +222,7 @@ def read_profile(path: Path) -> Profile:
 
 def profile_named(name: str) -> Profile:
     """A built-in profile or departure, or the profile in the file ``name``; or one of these with
-    further built-in departures, each after a ``+``.
+    further built-in departures or `PROMISES`, each after a ``+``.
 
     Raises:
         ProfileError: if there is none, or if its departures were not explored as they now are.
@@ -218,13 +230,13 @@ def profile_named(name: str) -> Profile:
     path = BUILT_IN / f"{name}.toml" if name in PROFILES else Path(name)
     if name not in PROFILES and not os.path.exists(path):  # which allows a name of any length
         first, _, last = name.rpartition("+")
-        if last not in DEPARTURES:
+        if last not in _BY_NAME:
             raise ProfileError(
                 f"{last!r} is not one of {', '.join(PROFILES)}, nor their departures, nor a file"
             )
-        added = [DEPARTURES[last]]
-        while (parts := first.rpartition("+"))[2] in DEPARTURES:
-            first, added = parts[0], [DEPARTURES[parts[2]], *added]
+        added = [_BY_NAME[last]]
+        while (parts := first.rpartition("+"))[2] in _BY_NAME:
+            first, added = parts[0], [_BY_NAME[parts[2]], *added]
         if combined := extended(profile_named(first) if first else PAPER, added):
             return combined
         raise ProfileError(
@@ -240,21 +252,27 @@ def profile_named(name: str) -> Profile:
 
 
 def extended(profile: Profile, added: Iterable[Departure]) -> Profile | None:
-    """``profile`` with further built-in departures; None if no exploration shows that to be safe.
+    """``profile`` with further built-in departures or `PROMISES`; None if no exploration shows that
+    to be safe.
 
     One from a rule of liveness goes with any other. The name is one that `profile_named` knows.
     """
-    new = tuple(each for each in DEPARTURES.values() if each in {*added} - {*profile.departures})
-    if not new:
+    wanted = {*added} - {*profile.departures, *profile.borrowed}
+    new = tuple(each for each in DEPARTURES.values() if each in wanted)
+    departures = *profile.departures, *new
+    ids = {each.id for each in departures}
+    borrowed = {name: it for name, it in PROMISES.items() if it in wanted and it.id not in ids}
+    if not (new or borrowed):
         return profile
-    names = (*(() if profile == PAPER else (profile.name,)), *(each.id for each in new))
-    wider = replace(profile, name="+".join(names), departures=(*profile.departures, *new))
-    if not any(each.concerns_safety for each in new):
+    names = (*(() if profile == PAPER else (profile.name,)), *(it.id for it in new), *borrowed)
+    promises = (*(it for it in profile.borrowed if it.id not in ids), *borrowed.values())
+    wider = replace(profile, name="+".join(names), departures=departures, borrowed=promises)
+    if not (borrowed or any(each.concerns_safety for each in new)):
         return wider
-    for each in PROFILES.values() if profile == PAPER else ():
+    for each in PROFILES.values() if profile == PAPER and not borrowed else ():
         if {*each.departures} == {*new}:
             return each
-    variants = _variants_for(wider.departures)
+    variants = _variants_for((*departures, *promises)) if wider.safety_departures else ()
     return replace(wider, membership=variants[0], other_variants=variants[1:]) if variants else None
 
 
@@ -348,6 +366,13 @@ DEPARTURES = {
     for each in departures_in(tomllib.loads(path.read_text("utf-8")).get("departure", {}))
 }
 """The departures of the built-in profiles, by id."""
+PROMISES = {
+    f"promises-of-{each.id}": each.only_promises
+    for each in DEPARTURES.values()
+    if each.promises.parts and each.concerns_safety
+}
+"""The promises of those departures without the departures, by the name that a profile gives them."""
+_BY_NAME = DEPARTURES | PROMISES
 DEFAULT_DEPARTURES = tuple(
     DEPARTURES[name]
     for name in (

@@ -110,7 +110,7 @@ ON_REQUEST = {"reads-at-the-applied-index", *(name for name in DEPARTURES if "re
 @pytest.mark.parametrize("name", sorted({*DEPARTURES} - ON_REQUEST))
 def test_every_built_in_departure_is_a_fallback_and_goes_with_those_of_liveness(name: str) -> None:
     wanted = {name, STAYS, "names-an-earlier-leader"}
-    assert chosen(*sorted(wanted)) >= wanted
+    assert chosen(*sorted(wanted)) == wanted
 
 
 def test_a_departure_that_assumes_something_of_clients_must_be_asked_for() -> None:
@@ -124,9 +124,26 @@ def test_only_the_departures_that_are_needed_are_taken() -> None:
 
 
 def test_a_departure_comes_with_the_promises_beside_which_it_was_explored() -> None:
-    assert chosen("vote-confirms-the-log") == {it.id for it in PROFILES["raft-rs"].departures}
+    profile = clearing(PAPER, FALLBACKS, [needing("vote-confirms-the-log")])
+    assert profile.name == "vote-confirms-the-log+promises-of-vote-claims-a-commit"
+    assert profile.promised == PROFILES["raft-rs"].promised
+    assert profile.weakened == {"COMMIT-CONFIRMED"}
     with pytest.raises(ProfileError, match="not explored together"):
         profile_named("vote-confirms-the-log")
+
+
+def test_a_borrowed_promise_is_checked_and_tolerates_nothing() -> None:
+    name = "rolls-back-a-joint-configuration"
+    profile = clearing(PAPER, FALLBACKS, [needing("chains-joint-configurations")])
+    assert isinstance(verdict(profile, name, STEPS[name][0]), Mismatch)
+    forward = after_joint(Members(frozenset({1})), term=2)
+    assert f"the promise of {name}" in str(verdict(profile, name, forward))
+
+
+def test_two_departures_that_one_step_needs_are_taken_together() -> None:
+    both = {DEPARTURES["keeps-an-old-vote"], DEPARTURES["keeps-an-old-vote-while-refusing"]}
+    accusation = Accusation("VOTE-REQUESTED", lambda it: both <= {*it.departures})
+    assert {*clearing(PAPER, FALLBACKS, [accusation]).departures} == both
 
 
 def test_nothing_is_chosen_that_was_not_explored() -> None:

@@ -81,6 +81,6 @@ def _is_covered(server: TracedServer) -> bool:
     server's routine steps."""
     checker = server.checker
     concerned = {rule.id for rule in checker.rules if rule.concerns & ROUTINE_ASPECTS}
-    promises = (it for each in checker.profile.departures for it in each.promises.parts)
+    promises = (it for each in checker.profile.promising for it in each.promises.parts)
     keeps_promises = all(each.left in ABSENT_QUANTITIES for each in promises)
     return concerned <= IMPLIED_RULES and keeps_promises and not server.durable
