@@ -155,7 +155,12 @@ class BaselineOptions:
             if not entries:
                 return result
             click.echo(f"added {len(entries)} to {path}; checking again", err=True)
-            result = check(replace(setup, baseline=baseline))
+            try:
+                result = check(replace(setup, baseline=baseline))
+            except KeyboardInterrupt as interrupt:  # before the first search
+                why = deadline.interrupted(interrupt)
+                click.echo(f"{path} was not checked again: stopped by {why}", err=True)
+                return result
         if entries_of(result):
             click.echo(f"there are still new findings; update {path} once more", err=True)
         return result

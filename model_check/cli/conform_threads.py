@@ -34,7 +34,7 @@ from model_check.findings.baseline_file import NewEntry
 from model_check.findings.known import unknown_first
 from model_check.findings.races import accepts
 from model_check.findings.signature import Signature
-from model_check.kernel.deadline import Deadline, enforced
+from model_check.kernel.deadline import Deadline
 from model_check.kernel.machine import cores
 from model_check.kernel.monitor import TOTALITY
 from model_check.ladder.junit import causes_as_junit
@@ -240,7 +240,7 @@ def _threaded_base(base: BuiltBase, library: LibraryChoice, changed: Path) -> Th
 def _carried_out(plan: ThreadedPlan, library: LibraryChoice, deadline: Deadline) -> ThreadedOutcome:
     """Return the outcome of ``plan``, with the known causes named and after the others."""
     try:
-        with live_status("making the first runs") as update, enforced(deadline):
+        with live_status("making the first runs") as update:
             outcome = carry_out(plan, deadline, update)
     except LibraryError as error:
         raise click.ClickException(str(error)) from None

@@ -74,6 +74,8 @@ class Deadline:
         self._extra: list[float] = []
         """The seconds after the deadline that each enclosing `finishing` allows."""
         self._spare = 0.0
+        self.finished_count = 0
+        """The number of `finishing` contexts that have ended."""
         self.ended: str | None = None
         """Why some of the work was ended early, as in "stopped by ..."; None if none was."""
 
@@ -145,6 +147,7 @@ class Deadline:
             yield
         finally:
             self._extra.pop()
+            self.finished_count += 1
 
 
 @contextmanager
@@ -162,7 +165,7 @@ def enforced(deadline: Deadline | None) -> Iterator[None]:
         yield
         return
 
-    is_winding_up = False
+    is_winding_up, finished_before = False, deadline.finished_count
 
     def on_alarm(_signal: int, _frame: FrameType | None) -> None:
         nonlocal is_winding_up
@@ -170,9 +173,10 @@ def enforced(deadline: Deadline | None) -> Iterator[None]:
         try:
             deadline.check()
         except OutOfTime:
-            if deadline.ended is None or is_winding_up:
+            has_results = deadline.ended is not None or deadline.finished_count > finished_before
+            if is_winding_up or not has_results:
                 raise
-            # The work has noticed, and collects its results. An exception now would lose them.
+            # The work has noticed, or has a finding to hand on. An exception now would lose that.
             is_winding_up = True
         else:
             is_winding_up = False  # the results of `finishing` must be collected too

@@ -37,5 +37,10 @@ class FindingClaims:
         """Whether a search earlier in the plan has claimed ``label``."""
         return any(self._file(label, position).exists() for position in range(self.position))
 
+    @property
+    def is_held(self) -> bool:
+        """Whether this search has claimed any violation."""
+        return any(self.directory.glob(f"{self.position}-*"))
+
     def _file(self, label: str, position: int) -> Path:
         return self.directory / f"{position}-{sha256(ascii(label).encode()).hexdigest()}"

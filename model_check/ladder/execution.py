@@ -18,6 +18,7 @@ from concurrent.futures import FIRST_COMPLETED, BrokenExecutor, Executor, Future
 from contextlib import contextmanager, suppress
 from copy import copy
 from dataclasses import dataclass, replace
+from math import inf
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from threading import Thread
@@ -182,6 +183,7 @@ class _Queue(Generic[CounterexampleT]):
         self._claims = (FindingClaims(claims, position) for position in itertools.count())
         self.compiler: Thread | None = None
         """The thread that is alive while the engine is being compiled."""
+        self._claims_of: dict[Future[_WorkerResult], FindingClaims] = {}
         self._waiting: deque[Rung] = deque()
         self._begun: deque[tuple[Rung, Future[_WorkerResult]]] = deque()
 
@@ -209,8 +211,10 @@ class _Queue(Generic[CounterexampleT]):
             self._submit(self._workers, known)
             running = [future for _, future in self._begun if not future.done()]
             wait(running, POLL, FIRST_COMPLETED)
-            # Workers stop by themselves at the deadline, and report what they have done.
-            with self._deadline.finishing(4 * REPLAY_GRACE):
+            # Workers stop by themselves at the deadline, and report what they have done. Confirming
+            # a finding may take longer than that.
+            is_confirming = any(self._claims_of[future].is_held for future in running)
+            with self._deadline.finishing(inf if is_confirming else 4 * REPLAY_GRACE):
                 self._deadline.check()
         self._require_determinism()
         rung, future = self._begun[0]
@@ -220,7 +224,11 @@ class _Queue(Generic[CounterexampleT]):
             raise WorkerLost(LOSS) from None
         result = None if pickled is None else self._received(pickled)
         if result is None or not all(is_known(label, known) for label in result.deferred):
-            result = self._run_here(rung, known)
+            first, result = result, self._run_here(rung, known)
+            if first and self._deadline.ended:  # the repetition may not have got as far
+                labels = known.union(*(finding.labels for finding in result.findings))
+                missed = (finding for finding in first.findings if finding.is_new(labels))
+                result = replace(result, findings=(*result.findings, *missed))
         self._begun.popleft()
         return result
 
@@ -280,7 +288,9 @@ class _Queue(Generic[CounterexampleT]):
             arguments = subject, rung, known, deadline.seconds, end, self._stop_at_first
             try:
                 with leaving_interrupts_to_the_parent():
-                    self._begun.append((rung, workers.pool.submit(_run_on_worker, *arguments)))
+                    future = workers.pool.submit(_run_on_worker, *arguments)
+                    self._claims_of[future] = subject.claims
+                    self._begun.append((rung, future))
             except BrokenExecutor:
                 raise WorkerLost(LOSS) from None
 

@@ -23,7 +23,7 @@ from model_check.drive.guided.search import GuidedSearch, SearchCoverage
 from model_check.drive.run import Run
 from model_check.drive.servers import MessageT, Servers
 from model_check.findings.signature import Signature
-from model_check.kernel.deadline import Deadline
+from model_check.kernel.deadline import Deadline, OutOfTime
 from model_check.kernel.explore import without_garbage_collection
 from model_check.ladder.aged import OldClusterSearch
 from model_check.ladder.results import CounterexampleT, RungFinding, RungResult
@@ -158,8 +158,15 @@ class GuidedRung(Generic[CounterexampleT, MessageT]):
                 continue
             if claims and claims.is_taken(run.label):
                 self._deferred.add(run.label)
-            else:
-                self._findings[run.label] = self._kept[run.label] = self._finding_of(run)
+                continue
+            if claims:
+                claims.add([run.label])
+            try:
+                finding = self._finding_of(run)
+            except OutOfTime as interrupt:  # the signal has come before the run was confirmed
+                self._deadline.interrupted(interrupt)
+                finding = self._finding_of(run, shortens=False)
+            self._findings[run.label] = self._kept[run.label] = finding
 
     def _finding_of(
         self, run: Run[MessageT], *, shortens: bool = True

@@ -18,6 +18,7 @@ from __future__ import annotations
 import time
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import nullcontext
 from dataclasses import replace
 from functools import partial
 from typing import Any, Generic, NamedTuple, Self
@@ -268,7 +269,8 @@ class Subject(ABC, Generic[CounterexampleT]):
         ignored = ignored if ignored.isdisjoint(SPOILS_ANSWERS) else ignored | {CLIENT_ANSWERS}
         while True:
             profile, result = self.profile, self.search(rung, ignored, deadline, goes_on=goes_on)
-            findings = tuple(filter(None, map(self.uncleared, result.findings)))
+            with deadline.finishing() if result.findings else nullcontext():
+                findings = tuple(filter(None, map(self.uncleared, result.findings)))
             if self.profile == profile:
                 return result
             if findings:

@@ -185,6 +185,16 @@ def test_the_results_of_work_that_had_to_be_finished_get_time_too(monkeypatch):
         assert [is_interrupted(), is_interrupted()] == [False, True]
 
 
+def test_a_finding_is_handed_on_even_if_nothing_has_noticed_the_deadline(monkeypatch):
+    monkeypatch.setattr(signal, "setitimer", lambda *_: None)
+    with enforced(limit := Deadline(0)):
+        with limit.finishing():
+            pass
+        signal.raise_signal(signal.SIGALRM)
+        with pytest.raises(OutOfTime):
+            signal.raise_signal(signal.SIGALRM)
+
+
 def test_another_thread_leaves_the_signals_alone():
     seen = []
 

@@ -29,7 +29,7 @@ from model_check.findings.availability import AvailabilityLimit
 from model_check.findings.base import OldViolations
 from model_check.findings.races import accepts
 from model_check.findings.signature import Baseline, Signature
-from model_check.kernel.deadline import Deadline
+from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.worker_processes import leaving_interrupts_to_the_parent, workers
 from model_check.wiretap.runner.series import RunProgress, keep_directory, results_in_order
 from model_check.wiretap.threaded.against import FrequencyComparison, ThreadedBase
@@ -121,6 +121,8 @@ def carry_out(
 ) -> ThreadedOutcome:
     """Make and check the runs. After an interrupt, return the outcome of the runs so far.
 
+    The deadline is enforced only in the phases that can be cut short without losing a finding.
+
     Raises:
         LibraryError: if the harness cannot work.
         OSError: if a file cannot be written.
@@ -131,7 +133,7 @@ def carry_out(
     comparison, limits = None, dict[str, tuple[AvailabilityLimit, HarnessRun]]()
     with tempfile.TemporaryDirectory(prefix="raft-ref-runs-", ignore_cleanup_errors=True) as name:
         try:
-            with ExitStack() as stack:
+            with enforced(deadline), ExitStack() as stack:
                 pool = stack.enter_context(workers(plan.workers)) if plan.workers > 1 else None
                 runner = _Runner(plan, Path(name), pool, deadline)
                 if plan.base:
@@ -162,7 +164,7 @@ def carry_out(
         is_replay = progress.done == 1 and not (plan.base or plan.baseline)
         if is_complete and not is_replay:
             # Reducing only simplifies the examples, so an interrupt here loses no finding.
-            with suppress(KeyboardInterrupt):
+            with suppress(KeyboardInterrupt), enforced(deadline):
                 on_progress("reducing the settings of the findings")
                 _reduce_settings(causes, plan, Path(name), deadline)
         with deadline.finishing():
@@ -170,8 +172,6 @@ def carry_out(
             unrepeated = {
                 cause.run.seed for cause in causes if not _repeats(cause, plan, Path(name))
             }
-            # Delete the files within `finishing`, where the deadline cannot interrupt the deletion.
-            shutil.rmtree(name, ignore_errors=True)
             new = {cause.finding.limit.name for cause in causes if cause.finding.limit}
             return ThreadedOutcome(
                 plan=plan,
