@@ -194,7 +194,8 @@ def _needed_by(line: Any) -> tuple[StoredValue, ...]:
             return (SOME_VALUE if line.result else None,)
         case AcquireLine() | ReleaseLine():
             return (None if type(line) is AcquireLine else HELD,)
-    return ()
+        case _:
+            return ()
 
 
 def _before_appends(value: StoredValue, appended: set[str]) -> Iterator[StoredValue]:

@@ -112,7 +112,12 @@ def _with_one_more(
                     choices = _with_promises(added | {each}, profile)
                     found += (choice for choice in choices if profile.includes(choice))
     others = (each for each in dict.fromkeys(found) if each != added)
-    return sorted(others, key=lambda each: any(it.promises.parts for it in each - added))
+
+    def order(choice: frozenset[Departure]) -> tuple[bool, int]:
+        new = choice - added
+        return any(it.promises.parts for it in new), len(new.intersection(fallbacks))
+
+    return sorted(others, key=order)
 
 
 def _with_promises(added: frozenset[Departure], profile: Profile) -> Iterator[frozenset[Departure]]:

@@ -371,7 +371,7 @@ PROMISES = {
     for each in DEPARTURES.values()
     if each.promises.parts and each.concerns_safety
 }
-"""The promises of those departures without the departures, by the name that a profile gives them."""
+"""The promises of those departures alone, by the name that a profile gives them."""
 _BY_NAME = DEPARTURES | PROMISES
 DEFAULT_DEPARTURES = tuple(
     DEPARTURES[name]

@@ -8,7 +8,7 @@ import pytest
 from model_check.kernel.deadline import Deadline
 from model_check.ladder import execution
 from model_check.ladder.execution import Workers, run_plan
-from model_check.ladder.results import RungResult
+from model_check.ladder.results import RungFinding, RungResult
 from tests.ladder.test_ladder import PLAIN, REACHED, Prepared
 
 BUDGET = 600
@@ -59,6 +59,32 @@ def waited(monkeypatch):
 def test_a_worker_has_four_seconds_after_the_deadline_to_report(waited, late, completed):
     result, end = waited(Prepared(), BUDGET + late)
     assert (len(result.completed), end) == (completed, BUDGET + min(late, 4))
+
+
+class Finds(Prepared):
+    def search(self, rung, *_, goes_on=False):
+        self.claims.add(["VOTE-ONCE"])
+        return RungResult(rung=rung, findings=(RungFinding(("VOTE-ONCE",), 4, ""),))
+
+
+def test_a_worker_with_a_finding_is_waited_for(waited):
+    result, end = waited(Finds(), BUDGET + 20)
+    assert (result.outcome, end) == ("failed", BUDGET + 20)
+
+
+class DefersAndFinds(Prepared):
+    """A worker leaves one violation to another, and the repetition of its search has no time."""
+
+    def search(self, rung, _ignored, deadline, *, goes_on=False):
+        if self.claims is None:
+            deadline.check()
+        finding = RungFinding(("VOTE-ONCE",), 4, "")
+        return RungResult(rung=rung, findings=(finding,), deferred=frozenset({"REJOIN"}))
+
+
+def test_a_search_that_is_repeated_too_late_keeps_its_findings(waited):
+    result, _ = waited(DefersAndFinds(), BUDGET + 1)
+    assert [finding.names for finding in result.rung_findings] == [("VOTE-ONCE",)]
 
 
 @pytest.mark.parametrize(("position", "times"), [(0, (2, 9, 9)), (1, (9, 2, 9)), (2, (9, 1, 2))])

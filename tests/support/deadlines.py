@@ -2,6 +2,11 @@
 
 from __future__ import annotations
 
+import signal
+import sys
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+
 from model_check.kernel.deadline import Deadline
 
 
@@ -32,3 +37,31 @@ def interrupted_when(phase: str) -> Deadline:
             raise KeyboardInterrupt
 
     return Deadline(on_phase=note)
+
+
+@contextmanager
+def alarm_at_call(monkeypatch, start: Callable, calls: int) -> Iterator[Deadline]:
+    """A deadline that passes this many calls of the checker's functions after the function
+    ``start`` begins. Its signal comes at once, if it is enforced then."""
+    now, left = 0.0, None
+
+    def count(frame, event, _argument):
+        nonlocal now, left
+        if left is None and frame.f_code is start.__code__:
+            left = calls
+        if left and event == "call" and frame.f_globals["__name__"].startswith("model_check"):
+            left -= 1
+            if not left:
+                now = 2000.0
+                sys.setprofile(None)
+                if callable(signal.getsignal(signal.SIGALRM)):
+                    signal.raise_signal(signal.SIGALRM)
+
+    monkeypatch.setattr(signal, "setitimer", lambda *_: None)
+    handler = signal.signal(signal.SIGALRM, signal.SIG_IGN)
+    sys.setprofile(count)
+    try:
+        yield Deadline(1000, clock=lambda: now)
+    finally:
+        sys.setprofile(None)
+        signal.signal(signal.SIGALRM, handler)

@@ -19,6 +19,7 @@ from model_check.wiretap.threaded.against import ThreadedBase
 from model_check.wiretap.threaded.causes import FindingTally
 from spec import formats
 from tests.support.answers import flat, replay_in
+from tests.support.deadlines import alarm_at_call
 from tests.support.recorded_programs import GivenRun, recorded_program, two_leaders
 from tests.support.wire_scripts import Script, led
 
@@ -385,3 +386,12 @@ def test_every_cause_is_named_on_one_screen(harness, answer):
 def test_what_needs_an_adapter_is_refused(words, error, capsys):
     assert run([*words.split(), "--library", "hashicorp-raft"]) == 2
     assert error in flat(capsys.readouterr().err)
+
+
+@pytest.mark.expensive
+@pytest.mark.parametrize("start", [plan._reduce_settings, plan._with_kept_files])
+def test_the_signal_of_the_budget_loses_no_finding(start, checked, monkeypatch):
+    with alarm_at_call(monkeypatch, start, 1) as deadline:
+        monkeypatch.setattr(conform_threads, "deadline_of", lambda _: deadline)
+        assert names(checked(1, given(finding("COMMIT-STABLE")))) == ["COMMIT-STABLE"]
+    assert deadline.left == 0
