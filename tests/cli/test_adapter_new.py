@@ -213,5 +213,46 @@ def test_only_the_first_pull_request_may_go_without_a_base(
     if not adds_adapter:
         commit({"raft.py": "pass"})
     path = fake_raft_ref(tmp_path, f'test "$2" = --against && exit {against}; exit {alone}')
-    script = textwrap.dedent(WORKFLOW.read_text().split("run: |")[1].split("- uses")[0])
-    assert attempt(script, checkout, PATH=path).returncode == expected
+    assert attempt(workflow_script(), checkout, PATH=path).returncode == expected
+
+
+def workflow_script():
+    return textwrap.dedent(WORKFLOW.read_text().split("run: |")[1].split("- uses")[0])
+
+
+@pytest.mark.expensive
+def test_a_push_is_compared_with_the_commit_before_it(checkout, tmp_path):
+    assert new("python", "--workflow") == 0
+    commit({})
+    before = succeed("git rev-parse HEAD", checkout).strip()
+    commit({"raft.py": "a bug"})
+    commit({"notes": ""})
+    path = fake_raft_ref(tmp_path, 'echo "$@"')
+    for pushed, words in (before, f"--against {before}"), ("", "--against HEAD~1"), ("0" * 40, ""):
+        said = attempt(workflow_script(), checkout, PATH=path, BEFORE_PUSH=pushed).stdout
+        assert f"conform {words}".strip() + " --github" in said
+
+
+def test_the_workflow_has_submodules_history_and_a_python_with_raft_ref():
+    assert new("python", "--workflow") == 0
+    needed = "submodules: recursive", "fetch-depth: 0", "setup-python", "python3 -m pip install"
+    assert [words for words in needed if words not in WORKFLOW.read_text()] == []
+
+
+def test_each_project_of_a_repository_gets_its_own_workflow(checkout, monkeypatch):
+    for name in ("one", "two"):
+        (checkout / name).mkdir()
+        monkeypatch.chdir(checkout / name)
+        assert new("python", "--workflow") == 0
+    second = (checkout / WORKFLOW).with_stem("raft-ref-two").read_text()
+    assert 'working-directory: "two"' in second
+    assert "group: raft-ref-two-" in second
+
+
+@pytest.mark.parametrize("crates", [["log"], ["serde-1.0.0", "serde_derive", "serde_json"]])
+def test_vendored_crates_without_serde_get_the_command_that_adds_it(crates, capsys):
+    sources = '[source.crates-io]\nreplace-with = "own"\n[source.own]\ndirectory = "deps"\n'
+    write({".cargo/config.toml": sources} | {f"deps/{name}/Cargo.toml": "" for name in crates})
+    assert new("rust") == 0
+    said = " ".join(capsys.readouterr().out.split())
+    assert ("cargo vendor --sync raft-check/Cargo.toml deps" in said) == (crates == ["log"])

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import os
 import re
-from fnmatch import fnmatchcase
 from pathlib import PurePosixPath
 
 from model_check.libraries.catalogue import LibraryError
 from model_check.libraries.projects.file import Project
+from model_check.libraries.projects.omissions import Omissions, from_root, is_build_file, matches
 from model_check.libraries.projects.trees import Tree, read_file, work_tree
 
 _SPEAKS_PROTOCOL = re.compile(
@@ -16,23 +16,15 @@ _SPEAKS_PROTOCOL = re.compile(
 )
 _ADAPTER_NAME = re.compile(r"(?i)adapter|raft[_-]?(ref|check)")
 _PROTOCOL_FILE = re.compile(r"(?i)(protocol|simulation\w*)\.(go|rs|java)")
-_BUILD_FILE = re.compile(
-    r"(?i)(gnu)?makefile|justfile|cmakelists\.txt|meson\.build|cargo\.(toml|lock)|pom\.xml"
-    r"|go\.(mod|sum|work)|package\.json|pyproject\.toml|rebar\.config|.*\.(mk|sh|gradle(\.kts)?)"
-)
 
 
-def is_build_file(name: str) -> bool:
-    """Return whether the path is that of a manifest or a script, by its name."""
-    return bool(_BUILD_FILE.fullmatch(PurePosixPath(name).name))
-
-
-def project_tree(project: Project) -> Tree:
-    """Return the project's `work_tree`, with the project file and the adapter even if Git ignores
-    them."""
-    root, tree = project.root, work_tree(project.root)
-    for name in _from_root(project, ".", project.path.name, *project.table.adapter_files or ()):
-        if name.startswith("..") or any(_matches(path, name) for path in tree):
+def project_tree(project: Project, omissions: Omissions | None = None) -> Tree:
+    """Return the project's `work_tree` without its ``omissions``, but with the project file and the
+    adapter even if Git ignores them."""
+    root, omissions = project.root, omissions or Omissions(project)
+    tree = work_tree(root, omissions.kept)
+    for name in from_root(project, ".", project.path.name, *project.table.adapter_files or ()):
+        if name.startswith("..") or any(matches(path, name) for path in tree):
             continue
         if (root / name).is_dir():
             tree |= {f"{name}/{path}": file for path, file in work_tree(root / name).items()}
@@ -46,9 +38,9 @@ def adapter_files(project: Project, tree: Tree) -> set[str]:
     else those that speak the protocol, are named as adapters, or are in the adapter's command."""
     texts = {name: file.content for name, file in tree.items() if not file.is_binary}
     if project.table.adapter_files is not None:
-        patterns = _from_root(project, *project.table.adapter_files)
-        return {name for name in texts if any(_matches(name, pattern) for pattern in patterns)}
-    named = _from_root(project, *re.findall(r"[\w./-]+", project.table.adapter or ""))
+        patterns = from_root(project, *project.table.adapter_files)
+        return {name for name in texts if any(matches(name, pattern) for pattern in patterns)}
+    named = from_root(project, *re.findall(r"[\w./-]+", project.table.adapter or ""))
     speaking = {name for name, text in texts.items() if _SPEAKS_PROTOCOL.search(text)}
     homes = {PurePosixPath(name).parent for name in speaking}
     return speaking | {
@@ -70,8 +62,8 @@ def lent_files(project: Project, today: Tree, base: Tree) -> set[str]:
     """
     own = adapter_files(project, today)
     if (declared := project.table.adapter_files) is not None:
-        for written, pattern in zip(declared, _from_root(project, *declared), strict=True):
-            if not any(_matches(name, pattern) for name in own):
+        for written, pattern in zip(declared, from_root(project, *declared), strict=True):
+            if not any(matches(name, pattern) for name in own):
                 raise project.error("adapter_files", f"{written} names no text file", "correct it")
         return own
     new = {name for name, file in today.items() if name not in base and not file.is_binary}
@@ -101,12 +93,3 @@ def _refuse_moved(lent: set[str], today: Tree, base: Tree) -> None:
                     f"{name} was {deleted} in the base, so it may be part of the Raft: list the "
                     f"adapter's own files as adapter_files in the project file"
                 )
-
-
-def _from_root(project: Project, *paths: str) -> list[str]:
-    root = project.root
-    return [os.path.relpath(project.directory / path, root) for path in paths]
-
-
-def _matches(name: str, pattern: str) -> bool:
-    return pattern in (".", name) or fnmatchcase(name, pattern) or fnmatchcase(name, f"{pattern}/*")

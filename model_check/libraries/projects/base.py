@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from dataclasses import replace
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -19,7 +19,6 @@ from msgspec import structs
 from model_check.libraries.catalogue import LibraryError
 from model_check.libraries.projects.adapter_files import (
     adapter_files,
-    is_build_file,
     lent_files,
     project_tree,
 )
@@ -29,6 +28,7 @@ from model_check.libraries.projects.dependencies import (
     with_dependencies_if_needed,
 )
 from model_check.libraries.projects.file import PROJECT_FILE, Project, read_project
+from model_check.libraries.projects.omissions import Omissions, is_build_file
 from model_check.libraries.projects.relocation import Relocation, sibling_paths
 from model_check.libraries.projects.trees import Tree, TreeFile, revision_tree, work_tree
 from model_check.libraries.revisions import find_base, unknown_base
@@ -48,6 +48,8 @@ class ProjectBase(NamedTuple):
     """The paths in `tree` of today's files."""
     is_unchanged: bool
     """Whether it has the same sources as the work tree."""
+    omitted: str = ""
+    """The `Omissions.note` on `tree`."""
 
 
 def choose_project_base(text: str, project: Project) -> ProjectBase:
@@ -59,18 +61,23 @@ def choose_project_base(text: str, project: Project) -> ProjectBase:
     root = project.root
     if (found := find_base(text, root)) is None:
         raise unknown_base(text, root, "directory")
-    today = project_tree(project)
-    tree = revision_tree(found.commit, root) if found.commit else _directory_tree(text, project)
+    today = project_tree(project, omissions := Omissions(project))
+    if found.commit:
+        tree = revision_tree(found.commit, root, omissions.is_wanted, omissions.kept)
+    else:
+        tree = _directory_tree(text, project, omissions)
     own, lent = _own_project(project, tree, today, found.name), set[str]()
     if own is None:
         lent = lent_files(project, today, tree)
         tree |= {name: today[name] for name in lent}
     changed = {*tree.items()} ^ {*today.items()}
     is_unchanged = all(file.is_binary and name not in tree for name, file in changed)
-    return ProjectBase(found.name, own or project, tree, frozenset(lent), is_unchanged)
+    return ProjectBase(
+        found.name, own or project, tree, frozenset(lent), is_unchanged, omissions.note
+    )
 
 
-def _directory_tree(text: str, project: Project) -> Tree:
+def _directory_tree(text: str, project: Project, omissions: Omissions) -> Tree:
     """Return the files of another checkout, given its root or its project's directory."""
     other, below = Path(text).resolve(), project.directory.relative_to(project.root)
     if other == project.directory:
@@ -81,7 +88,12 @@ def _directory_tree(text: str, project: Project) -> Tree:
         other, below = other.parents[len(below.parts) - 1], Path()
     elif not (other / PROJECT_FILE).exists():
         below = Path()
-    tree = Relocation(other, project.root / below).tree(work_tree(other))
+
+    def chosen(sizes: Mapping[str, int]) -> list[str]:
+        names = {(below / name).as_posix(): name for name in sizes}
+        return [names[it] for it in omissions.kept({it: sizes[names[it]] for it in names})]
+
+    tree = Relocation(other, project.root / below).tree(work_tree(other, chosen))
     return {(below / name).as_posix(): file for name, file in tree.items()}
 
 
@@ -143,9 +155,9 @@ def built_base(
             "run the base's Raft: build the adapter inside the repository, and start it from there"
         )
     lent = listed(sorted(name for name in base.lent if Path(name).name != PROJECT_FILE), 6)
-    say(f"building the base, {base.name}" + (lent and f", with today's {lent}"))
+    say(f"building the base, {base.name}" + (lent and f", with today's {lent}") + base.omitted)
     try:
-        copy, ignored = with_dependencies_if_needed(project.root, base.tree, attempt, say)
+        copy, ignored = with_dependencies_if_needed(project, base.tree, attempt, say)
     except _DoesNotStart as failed:
         copy, ignored = failed.args  # the caller's own start reports the adapter's reason
     except LibraryError as error:

@@ -22,6 +22,7 @@ from model_check.libraries.catalogue import LibraryError
 from model_check.libraries.git import outside_hooks
 from model_check.libraries.processes import run_tool
 from model_check.libraries.projects.file import Project
+from model_check.libraries.projects.go_modules import lend_vendored_modules
 from model_check.libraries.projects.relocation import Relocation
 from model_check.libraries.projects.trees import Tree, write_tree
 from model_check.oracle.kits import install_kits
@@ -46,6 +47,7 @@ def build_project(project: Project, say: Callable[[str], None]) -> None:
     environment = {**outside_hooks(), **dict(project.environment)}
     try:
         install_kits(project.directory)
+        lend_vendored_modules(project)
     except OSError as error:
         raise LibraryError(f"cannot write {error.filename}: {error.strerror}") from None
     if build:

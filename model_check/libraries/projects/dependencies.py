@@ -16,6 +16,8 @@ from zipfile import BadZipFile, ZipFile
 
 from model_check.libraries.catalogue import LibraryError
 from model_check.libraries.git import GitFailed, git
+from model_check.libraries.projects.file import Project
+from model_check.libraries.projects.omissions import Omissions
 from model_check.libraries.projects.relocation import is_virtual_environment
 from model_check.libraries.projects.trees import Tree, TreeFile, read_file, work_tree
 
@@ -35,12 +37,12 @@ class IgnoredDependencies(NamedTuple):
 
 
 def with_dependencies_if_needed(
-    root: Path,
+    project: Project,
     tree: Tree,
     attempt: Callable[[IgnoredDependencies, Callable[[str], None]], _T],
     say: Callable[[str], None],
 ) -> _T:
-    """Return the result of an ``attempt`` without ignored files, or else with those of ``root``.
+    """Return the result of an ``attempt`` without ignored files, or else with the project's.
     A build that fetches its dependencies thus gets the versions that ``tree`` asks for.
 
     Raises:
@@ -50,20 +52,23 @@ def with_dependencies_if_needed(
     try:
         return attempt(IgnoredDependencies({}, []), output.append)
     except LibraryError:
-        if not (found := _ignored_dependencies(root, tree)).files:
+        if not (found := _ignored_dependencies(project, tree)).files:
             for line in output:
                 say(line)
             raise
     return attempt(found, say)
 
 
-def _ignored_dependencies(root: Path, tree: Tree) -> IgnoredDependencies:
-    today, files, names = work_tree(root), Tree(), list[str]()
+def _ignored_dependencies(project: Project, tree: Tree) -> IgnoredDependencies:
+    root, omissions = project.root, Omissions(project)
+    today, files, names = work_tree(root, omissions.kept), Tree(), list[str]()
     classes = _class_names(today)
     try:
         for path in _candidates(root):
             name = path.relative_to(root).as_posix()
             if name in tree or any(other.startswith(f"{name}/") for other in tree):
+                continue
+            if not omissions.is_wanted(name, 0):
                 continue
             if is_virtual_environment(path):
                 files |= {f"{name}/bin/{it.name}": _forwarder(it) for it in path.glob("bin/*")}

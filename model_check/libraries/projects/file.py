@@ -24,6 +24,7 @@ _Text = Annotated[str, msgspec.Meta(pattern=r"^\s*[^\s\0][^\0]*$")]
 _NEEDS = {
     "build": "adapter",
     "adapter_files": "adapter",
+    "exclude": "adapter",
     "known_bugs": "adapter",
     "language": "adapter",
     "protocol_code": "adapter",
@@ -33,6 +34,7 @@ _EXAMPLES = {
     "build": '"make adapter"',
     "adapter": '"./adapter --flag"',
     "adapter_files": '["raft-check"]',
+    "exclude": '["assets", "*.iso"]',
     "language": '"python", "go", "rust" or "java"',
     "protocol_code": '{without_files = ["net/*"], without_functions = ["*.Describe"]}',
     "depth": '"quick"',
@@ -50,6 +52,7 @@ class ConformTable(msgspec.Struct, frozen=True, kw_only=True):
     build: _Text | None = None
     adapter: _Text | None = None
     adapter_files: tuple[_Text, ...] | None = None
+    exclude: tuple[_Text, ...] | None = None
     known_bugs: _Text | None = None
     language: Literal["python", "go", "rust", "java"] | None = None
     protocol_code: ProtocolCode | None = None

@@ -27,6 +27,7 @@ from model_check.libraries.projects.dependencies import (
     with_dependencies_if_needed,
 )
 from model_check.libraries.projects.file import PROJECT_FILE, Project, project_of, repository_root
+from model_check.libraries.projects.omissions import Omissions
 from model_check.libraries.projects.protocol_code import (
     SUFFIXES,
     ProjectCode,
@@ -49,6 +50,7 @@ _TOOLS = {
     "rust": r"\bcargo\b|\btarget/(?:debug|release)",
     "java": r"\b(?:javac?|mvnw?|gradlew?)\b",
 }
+_CHECKSUMS = ".cargo-checksum.json"
 _WITH_LINE_NUMBERS = {"CARGO_PROFILE_RELEASE_DEBUG": "1", "CARGO_PROFILE_RELEASE_STRIP": "false"}
 _OWN_FOLDERS = {
     SHIPPED.resolve().parents[1] / name for name in ("model_check", "raft_ref", "spec", "tests")
@@ -91,13 +93,14 @@ def probed_project(adapter: Adapter, scratch: Path, say: Callable[[str], None]) 
         assert program is not None
         root = Path.cwd() if program.is_relative_to(Path.cwd()) else program.parent
         return _traced(adapter, repository_root(program.parent) or root, {}, scratch)
-    tree = project_tree(project)
+    tree = project_tree(project, omissions := Omissions(project))
     language = language_of(project, tree)
     sources = sources_in(tree, language)
     if language == "python":
         probed = _traced(adapter, project.root, sources, scratch)
     else:
-        say("building a copy of the project with probes, which record the code that runs")
+        purpose = "with probes, which record the code that runs"
+        say(f"building a copy of the project {purpose}{omissions.note}")
         edited, table = _with_probes(tree, sources, language, scratch)
 
         def attempt(ignored: IgnoredDependencies, say: Callable[[str], None]) -> ProbedProject:
@@ -110,18 +113,22 @@ def probed_project(adapter: Adapter, scratch: Path, say: Callable[[str], None]) 
             _require_hits(adapter, built, scratch / "first hits")
             return built
 
-        probed = with_dependencies_if_needed(project.root, edited, attempt, say)
+        probed = with_dependencies_if_needed(project, edited, attempt, say)
     named = adapter_files(project, tree) if project.table.adapter_files else ()
     return replace(probed, adapter_files=named, declared=project.table.protocol_code)
 
 
 def sources_in(tree: Tree, language: str) -> dict[str, str]:
     """Return the text of the `handwritten` files of this language."""
+    # Cargo refuses a vendored crate that was edited, whatever its folder is called.
+    crates = tuple(it.removesuffix(_CHECKSUMS) for it in tree if it.endswith(f"/{_CHECKSUMS}"))
     return handwritten(
         {
             name: file.content.decode(errors="surrogateescape")
             for name, file in sorted(tree.items())
-            if name.endswith(SUFFIXES[language]) and file.kind != "link"
+            if name.endswith(SUFFIXES[language])
+            and file.kind != "link"
+            and not name.startswith(crates)
         }
     )
 

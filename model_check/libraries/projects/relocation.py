@@ -19,7 +19,7 @@ from model_check.libraries.cache import cache_directory
 from model_check.libraries.checkout import directories
 from model_check.libraries.git import HOOK_VARIABLES
 from model_check.libraries.projects import python_imports
-from model_check.libraries.projects.adapter_files import is_build_file
+from model_check.libraries.projects.omissions import is_build_file
 from model_check.libraries.projects.trees import Tree, TreeFile
 
 _PYTHON_MANIFESTS = "pyproject.toml", "setup.py", "setup.cfg"

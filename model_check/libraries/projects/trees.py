@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import io
 import os
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Collection, Iterator, Mapping
 from functools import cache
 from pathlib import Path
 from typing import Literal, NamedTuple, TypeAlias
@@ -13,6 +13,7 @@ from model_check.libraries.cache import cache_directory
 from model_check.libraries.catalogue import LibraryError
 from model_check.libraries.checkout import LARGEST_CHECKOUT, LARGEST_FILE, is_tool_output
 from model_check.libraries.git import GitFailed, commit_of, git
+from raft_ref.files.limits import size
 
 FileKind: TypeAlias = Literal["file", "program", "link"]
 _KINDS: dict[bytes, FileKind] = {b"100755": "program", b"120000": "link"}
@@ -33,26 +34,29 @@ class TreeFile(NamedTuple):
 
 Tree: TypeAlias = dict[str, TreeFile]
 """Files by their POSIX paths from a root."""
+FileChoice: TypeAlias = Callable[[Mapping[str, int]], Collection[str]]
+"""Returns the paths to read, given the size of each file."""
 
 
-def work_tree(root: Path) -> Tree:
+def work_tree(root: Path, choose: FileChoice = list) -> Tree:
     """Return the files below ``root`` as they are now, with submodules and untracked files. Those
     that Git ignores are left out, unless it ignores all. So are the folders of tools.
 
     Raises:
-        LibraryError: if they are too large, or cannot be read.
+        LibraryError: if the chosen files are too large, or cannot be read.
     """
-    tree, total = Tree(), 0
     try:
-        for path in _work_files(root):
-            tree[path.relative_to(root).as_posix()] = file = read_file(path)
-            if (total := total + len(file.content)) > LARGEST_CHECKOUT:
-                raise LibraryError(
-                    f"{root} has over {LARGEST_CHECKOUT >> 20} MiB of files: use a clean checkout"
-                )
+        sizes = {it.relative_to(root).as_posix(): it.lstat().st_size for it in _work_files(root)}
+        return {name: read_file(root / name) for name in _chosen(sizes, choose, str(root))}
     except OSError as error:
         raise LibraryError(f"cannot read {error.filename}: {error.strerror}") from None
-    return tree
+
+
+def _chosen(sizes: Mapping[str, int], choose: FileChoice, place: str) -> Collection[str]:
+    names = choose(sizes)
+    if sum(sizes[name] for name in names) > LARGEST_CHECKOUT:
+        raise LibraryError(f"{place} has over {size(LARGEST_CHECKOUT)} of files, too many to copy")
+    return names
 
 
 def read_file(path: Path) -> TreeFile:
@@ -100,55 +104,74 @@ def _walked(folder: Path, is_skipped: Callable[[Path], bool]) -> Iterator[Path]:
             yield from _walked(path, is_skipped)
 
 
+class _Blob(NamedTuple):
+    """A file of a revision, in the Git ``repository`` at this path."""
+
+    repository: Path
+    digest: bytes
+    size: int | None
+    """None if a partial clone lacks the file."""
+    mode: bytes
+
+
 def revision_tree(
-    commit: str, root: Path, is_wanted: Callable[[str, int], bool] = lambda _path, _size: True
+    commit: str,
+    root: Path,
+    is_wanted: Callable[[str, int], bool] = lambda _path, _size: True,
+    choose: FileChoice = list,
 ) -> Tree:
     """Return the files that the directory ``root`` had at ``commit``, as far as their paths and
-    sizes are wanted. Each submodule that is checked out has its own commit of that time.
+    sizes are wanted and chosen. Each submodule that is checked out has its own commit of that time.
 
     ``git archive`` would run filters, and leave out the files that are marked ``export-ignore``.
 
     Raises:
         LibraryError: if the repository lacks some of them, or they are too large.
     """
-    tree, blobs = Tree(), list[tuple[str, bytes, int, bytes]]()
     try:
-        for line in git(root, "ls-tree", "-r", "-l", "-z", commit).split(b"\0")[:-1]:
-            details, _, name = line.partition(b"\t")
-            path, (mode, kind, digest, size) = os.fsdecode(name), details.split()
-            if not is_wanted(path, int(size) if size.isdigit() else 0):
-                continue
-            if kind == b"commit":
-                inner = _submodule_tree(digest.decode(), root / path, is_wanted)
-                tree |= {f"{path}/{below}": file for below, file in inner.items()}
-            elif size.isdigit():
-                blobs.append((path, digest, int(size), mode))
-            else:
-                raise GitFailed(f"{path} was not fetched")
-        if sum(length for _, _, length, _ in blobs) > LARGEST_CHECKOUT:
-            raise LibraryError(f"revision {commit[:10]} is too large to copy: name a directory")
-        hashes = b"".join(digest + b"\n" for _, digest, _, _ in blobs)
-        contents = io.BytesIO(git(root, "cat-file", "--batch", given=hashes))
+        blobs = dict(_blobs(commit, root, "", is_wanted))
+        sizes = {path: blob.size or 0 for path, blob in blobs.items()}
+        chosen = {path: blobs[path] for path in _chosen(sizes, choose, f"revision {commit[:10]}")}
+        return dict(_contents(chosen))
     except GitFailed as failed:
         raise LibraryError(
             f"cannot read revision {commit[:10]} ({failed}): use a clone without --filter, or "
             "give --against a directory with the base"
         ) from None
-    for path, _, length, mode in blobs:
-        # Git prints a header line, the contents and a newline for each file.
-        contents.readline()
-        tree[path] = TreeFile(contents.read(length + 1)[:-1], _KINDS.get(mode, "file"))
-    return tree
 
 
-def _submodule_tree(commit: str, folder: Path, is_wanted: Callable[[str, int], bool]) -> Tree:
-    if not (folder / ".git").exists():  # today's build does without it, too
-        return {}
-    if commit_of(commit, folder) is None:
-        raise LibraryError(
-            f"the submodule {folder} lacks the base's commit: run git fetch origin {commit} there"
-        )
-    return revision_tree(commit, folder, is_wanted)
+def _blobs(
+    commit: str, folder: Path, prefix: str, is_wanted: Callable[[str, int], bool]
+) -> Iterator[tuple[str, _Blob]]:
+    for line in git(folder, "ls-tree", "-r", "-l", "-z", commit).split(b"\0")[:-1]:
+        details, _, raw_name = line.partition(b"\t")
+        name, (mode, kind, digest, length) = os.fsdecode(raw_name), details.split()
+        blob = _Blob(folder, digest, int(length) if length.isdigit() else None, mode)
+        if not is_wanted(prefix + name, blob.size or 0):
+            continue
+        if kind != b"commit":
+            yield prefix + name, blob
+        elif (folder / name / ".git").exists():  # else today's build does without it, too
+            if commit_of(digest.decode(), folder / name) is None:
+                raise LibraryError(
+                    f"the submodule {folder / name} lacks the base's commit: run git fetch origin "
+                    f"{digest.decode()} there, or give actions/checkout the input fetch-depth: 0"
+                )
+            yield from _blobs(digest.decode(), folder / name, f"{prefix}{name}/", is_wanted)
+
+
+def _contents(blobs: Mapping[str, _Blob]) -> Iterator[tuple[str, TreeFile]]:
+    for repository in dict.fromkeys(blob.repository for blob in blobs.values()):
+        own = {path: blob for path, blob in blobs.items() if blob.repository == repository}
+        for path in (path for path, blob in own.items() if blob.size is None):
+            raise GitFailed(f"{path} was not fetched")
+        hashes = b"".join(blob.digest + b"\n" for blob in own.values())
+        contents = io.BytesIO(git(repository, "cat-file", "--batch", given=hashes))
+        for path, blob in own.items():
+            # Git prints a header line, the contents and a newline for each file.
+            contents.readline()
+            content = contents.read((blob.size or 0) + 1)[:-1]
+            yield path, TreeFile(content, _KINDS.get(blob.mode, "file"))
 
 
 def write_tree(tree: Tree, target: Path) -> None:

@@ -37,10 +37,10 @@ def kit_files(language: str) -> dict[str, str]:
 def install_kits(project: Path) -> None:
     """Write or update the kits on which a manifest below the directory ``project`` depends."""
     for language in sorted(_used_kits(project)):
-        _update(project / KITS.parent / ".gitignore", "*\n")
+        update_file(project / KITS.parent / ".gitignore", "*\n")
         folder, texts = project / KITS / language, kit_files(language)
         for name, text in texts.items():
-            _update(folder / name, text)
+            update_file(folder / name, text)
         # Go would compile a file that only an earlier version of the kit had.
         for path in folder.rglob("*.go"):
             if path.relative_to(folder).as_posix() not in texts:
@@ -59,7 +59,7 @@ def _used_kits(project: Path) -> set[str]:
     return used
 
 
-def _update(path: Path, text: str) -> None:
+def update_file(path: Path, text: str) -> None:
     """Write a file unless it has this text, since build tools look at its modification time."""
     if path.is_file() and path.read_bytes() == text.encode():
         return

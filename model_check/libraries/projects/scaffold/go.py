@@ -11,13 +11,18 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from model_check.libraries.catalogue import LibraryError
+from model_check.libraries.projects.go_modules import (
+    DEFAULT_GO,
+    VENDORED,
+    directives,
+    vendor_folder,
+)
 from model_check.libraries.projects.scaffold.files import Scaffold, quoted, render
 from model_check.libraries.projects.scaffold.layout import Layout, relative
 from model_check.oracle.kits import KITS, kit_files
 from raft_ref.files.documents import read_text
 
 _SKELETON_VERSION = "1.19"
-_TOKEN = re.compile(r'//.*|"[^"]*"|`[^`]*`|[()]|(?:(?!//)[^\s()])+')
 _COMMENT = re.compile(r"(?s)/\*.*?\*/|//[^\n]*")
 
 
@@ -27,7 +32,7 @@ def on_kit(layout: Layout) -> Scaffold:
     used = [
         file.parent / words[0] / "go.mod"
         for file in work
-        for words in _directives(read_text(file), "use")
+        for words in directives(read_text(file), "use")
     ]
     modules = {_module_path(file): file.parent for file in (*own, *used) if file.is_file()}
     manifests = [*(home / "go.mod" for home in modules.values()), *work]
@@ -49,7 +54,7 @@ def on_kit(layout: Layout) -> Scaffold:
         files={folder / file: render(f"go/{file}") for file in ("adapter.go", "example.go")},
         needs=f"Go {version}",
         # With -mod=mod, go.mod and go.sum follow the library's dependencies in every revision.
-        build="GOWORK=off go build -mod=mod -buildvcs=false -o adapter .",
+        build=f"GOWORK=off go build -mod=mod {_vendor_flags(layout)}-buildvcs=false -o adapter .",
         run="./adapter",
     )
     scaffold.files[folder / "go.mod"] = render(
@@ -59,6 +64,14 @@ def on_kit(layout: Layout) -> Scaffold:
         scaffold.files[folder / "go.sum"] = read_text(home / "go.sum")
     _add_test(scaffold, layout, home)
     return scaffold
+
+
+def _vendor_flags(layout: Layout) -> str:
+    """Return the flags with which the adapter gets the modules that the user has vendored."""
+    if vendor_folder(layout.folder, layout.checkout) is None:
+        return ""
+    files = shlex.quote(relative(layout.project / VENDORED, layout.folder))
+    return f"-modfile={files}/go.mod -overlay={files}/overlay.json "
 
 
 def complete_skeleton(scaffold: Scaffold, layout: Layout) -> None:
@@ -91,25 +104,14 @@ def _package_name(directory: Path) -> str:
     return "raftref"
 
 
-def _directives(text: str, verb: str) -> Iterator[list[str]]:
-    """Yield the arguments of each directive with this verb in a go.mod or a go.work."""
-    block: list[str] = []
-    for line in text.splitlines():
-        words = [word.strip('"`') for word in _TOKEN.findall(line) if not word.startswith("//")]
-        if words[-1:] in (["("], [")"]):
-            block = words[:1] if words[-1] == "(" else []
-        elif len(words := block + words) > 1 and words[0] == verb:
-            yield words[1:]
-
-
 def _module_path(manifest: Path) -> str:
-    for words in _directives(read_text(manifest), "module"):
+    for words in directives(read_text(manifest), "module"):
         return words[0]
     raise LibraryError(f"{relative(manifest)} names no module: add the line `module PATH`")
 
 
 def _go_version(manifest: str) -> str:
-    return next(_directives(manifest, "go"), ["1.16"])[0]  # as Go assumes
+    return next(directives(manifest, "go"), [DEFAULT_GO])[0]
 
 
 def _numbers(version: str) -> list[int]:
@@ -124,7 +126,7 @@ def _first_version(module: str) -> str:
 
 def _replacements(manifest: Path, folder: Path) -> Iterator[tuple[str, str]]:
     """Yield both sides of each ``replace``, for a go.mod in ``folder``: Go inherits none."""
-    for words in _directives(read_text(manifest), "replace"):
+    for words in directives(read_text(manifest), "replace"):
         if words[-2:-1] == ["=>"]:
             yield " ".join(words[:-2]), _local(manifest.parent / words[-1], folder)
         elif words[-3:-2] == ["=>"]:

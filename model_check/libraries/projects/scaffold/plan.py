@@ -62,6 +62,7 @@ def _on_skeleton(language: str, layout: Layout) -> Scaffold:
     elif language == "rust":
         scaffold.build, scaffold.run = rust.BUILD, rust.RUN
         rust.add_test(scaffold, layout, folder)
+        rust.advise_on_vendoring(scaffold, layout)
     elif language == "python":
         test, project = folder / "test_raft_ref.py", relative(layout.project, folder)
         scaffold.files[test] = render(f"python/{test.name}.jinja", project=project)

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import shlex
 from pathlib import Path
-from typing import Any
+from typing import Any, TypeVar
 
 import msgspec
 
@@ -38,6 +38,13 @@ class _Manifest(msgspec.Struct):
     workspace: _Workspace | None = None
     lib: dict[str, Any] | None = None
     patch: dict[str, dict[str, dict[str, Any]]] = {}
+
+
+class _Configuration(msgspec.Struct):
+    source: dict[str, dict[str, Any]] = {}
+
+
+_T = TypeVar("_T", _Manifest, _Configuration)
 
 
 def on_kit(layout: Layout) -> Scaffold:
@@ -71,6 +78,7 @@ def on_kit(layout: Layout) -> Scaffold:
     if (root / "Cargo.lock").is_file():  # for the versions with which the library is known to build
         scaffold.files[folder / "Cargo.lock"] = read_text(root / "Cargo.lock")
     add_test(scaffold, layout, home)
+    advise_on_vendoring(scaffold, layout)
     if manifest.package and not manifest.package.autotests:
         text = f'{relative(home / "Cargo.toml")}: add a [[test]] with name = "raft_ref"'
         scaffold.advice.append(("edit", text))
@@ -86,10 +94,31 @@ def add_test(scaffold: Scaffold, layout: Layout, crate: Path) -> None:
     scaffold.test = shlex.join(["cargo", "test", *place, "--test", "raft_ref"])
 
 
+def advise_on_vendoring(scaffold: Scaffold, layout: Layout) -> None:
+    """Say how to vendor the adapter's dependencies, if Cargo takes all crates from a folder that
+    lacks them."""
+    for config in (*layout.above(".cargo/config.toml"), *layout.above(".cargo/config")):
+        sources = _decoded(config, _Configuration).source
+        name = sources.get("crates-io", {}).get("replace-with")
+        if directory := sources.get(str(name), {}).get("directory"):
+            home = config.parents[1]
+            crates = {it.name.partition("-")[0] for it in (home / str(directory)).glob("*")}
+            if not crates >= {"serde", "serde_derive", "serde_json"}:
+                enter = "" if home == Path.cwd() else f"cd {shlex.quote(relative(home))} && "
+                manifest = relative(layout.folder / "Cargo.toml", home)
+                command = shlex.join(["cargo", "vendor", "--sync", manifest, str(directory)])
+                scaffold.advice.append(("first", f"vendor serde for the adapter: {enter}{command}"))
+            return
+
+
 def _read(directory: Path) -> _Manifest:
-    path = Path(relative(directory / "Cargo.toml"))
+    return _decoded(directory / "Cargo.toml", _Manifest)
+
+
+def _decoded(file: Path, kind: type[_T]) -> _T:
+    path = Path(relative(file))
     try:
-        return msgspec.convert(read_toml(path), _Manifest)
+        return msgspec.convert(read_toml(path), kind)
     except msgspec.ValidationError as error:
         raise LibraryError(f"{path} is no manifest of Cargo ({error}): correct it") from None
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from contextlib import suppress
 from importlib import metadata
 from pathlib import Path
@@ -19,15 +20,19 @@ WORKFLOW = Path(".github/workflows/raft-ref.yml")
 def add_workflow(scaffold: Scaffold, language: str, project: Path) -> None:
     """Add the workflow for the project file in the directory ``project``."""
     root, source = repository_root(project) or project, install_source()
-    scaffold.files[root / WORKFLOW] = render(
+    path = root / WORKFLOW
+    if project != root and path.exists():  # for another project of the repository
+        path = path.with_stem(re.sub(r"[^\w.]+", "-", f"{path.stem}-{relative(project, root)}"))
+    scaffold.files[path] = render(
         "workflow.yml.jinja",
+        name=path.stem,
         language=language,
         source=source,
         directory=relative(project, root),
         branches=_default_branches(root),
     )
     if not source:
-        text = f"RAFT_REF_SOURCE in {relative(root / WORKFLOW)}: git+https://URL@COMMIT of raft-ref"
+        text = f"RAFT_REF_SOURCE in {relative(path)}: git+https://URL@COMMIT of raft-ref"
         scaffold.advice.append(("fill in", text))
 
 
