@@ -292,7 +292,7 @@ def _update_baseline(
     for cause, entry in zip(outcome.causes, outcome.entries, strict=True):
         if cause.exceeded or not any(accepts(added.signature, entry, unusual) for added in entries):
             entries.append(NewEntry(entry, (f"For example: {cause.finding.cause.title}.",)))
-    before, after = outcome.plan.baseline, options.extend(library, entries)
+    before, after = {*outcome.plan.baseline}, options.extend(library, entries)
     if entries:
         click.echo(f"added {len(entries)} to {options.baseline_path}", err=True)
     seen = outcome.seen | {index for index, entry in enumerate(after) if entry not in before}

@@ -34,6 +34,7 @@ from model_check.raft.custom_events import NAME_PATTERN
 from raft_ref import Message
 from raft_ref.files.documents import read_text, read_toml
 from raft_ref.files.errors import InputError
+from raft_ref.files.limits import MAX_TEXT, size
 from raft_ref.files.text import abridged, printable
 from raft_ref.schema import members_of
 from spec.extensions.pulling.messages import PULL_TYPES
@@ -190,6 +191,9 @@ def _is_listed(entry: Signature, known: Baseline) -> bool:
 
 def _require_extended(draft: Path, path: Path, conditions: Collection[str]) -> None:
     """Refuse the update of ``path`` if the extended copy is no valid baseline."""
+    if draft.stat().st_size > MAX_TEXT:
+        cause = f"the new entries would make it larger than {size(MAX_TEXT)}"
+        raise InputError(cause, "delete the entries of fixed bugs", file=str(path))
     try:
         read_baseline(draft, conditions)
     except InputError:  # TOML cannot extend `finding = [...]`

@@ -90,14 +90,26 @@ def notes_on_uncombined(
     for rule, alone in subject.uncombined:
         if rule in harmful:
             continue
-        both = (*subject.profile.safety_departures, *alone.safety_departures)
-        ids = json.dumps([*dict.fromkeys(departure.id for departure in both)])
-        text = (
-            f"{rule} is broken in a way that is known to be safe, but not together with the "
-            f"other departures; to explore that, put includes = {ids} "
-            "into raft-ref.toml, and run raft-ref rules sufficient --departure raft-ref.toml"
+        own, needed = (
+            [departure.id for departure in (*it.safety_departures, *it.borrowed)]
+            for it in (subject.profile, alone)
         )
-        brief = f"breaking {rule} this way is safe alone, but unexplored with the other deviations"
+        if {*needed} <= {*own}:  # no exploration is missing
+            text = (
+                f"{rule} is broken in a way that is allowed alone, but a run then breaks a side "
+                "condition of the allowed deviations"
+            )
+            brief = f"breaking {rule} this way conflicts with the other allowed deviations"
+        else:
+            ids = json.dumps([*dict.fromkeys([*own, *needed])])
+            text = (
+                f"{rule} is broken in a way that is known to be safe, but not together with the "
+                f"other departures; to explore that, put includes = {ids} at the top of "
+                "raft-ref.toml, and run raft-ref rules sufficient --departure raft-ref.toml"
+            )
+            brief = (
+                f"breaking {rule} this way is safe alone, but unexplored with the other deviations"
+            )
         yield Note(text, caveat=("note", plain(text), brief))
 
 

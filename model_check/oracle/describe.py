@@ -347,7 +347,10 @@ def _all_outputs(outcome: AnyOutcome) -> Iterator[str]:
     outputs: tuple[Output | ForeignOutput, ...] = outcome.outputs
     for output in outputs:
         text = describe_output(output)
-        if isinstance(output, Send | ForeignSent):
+        if isinstance(output, NotLeader) and any(isinstance(it, ForeignSent) for it in outputs):
+            # An adapter names the leader also if its server forwards the request.
+            text = f"takes {server_name(output.leader)} for the leader"
+        elif isinstance(output, Send | ForeignSent):
             made.add(output.message)
             waits = (
                 output.message in waiting if isinstance(output, Send) else output.stage == "waiting"

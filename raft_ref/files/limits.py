@@ -11,7 +11,7 @@ MAX_DOCUMENT = 64 << 20
 MAX_SUITE = 256 << 20
 """The same for a file of test vectors."""
 MAX_TEXT = 4 << 20
-"""The most bytes of a profile or of settings."""
+"""The most bytes of a project file, a baseline, a profile or settings."""
 MAX_NESTING = 100
 """The most arrays, objects or tables inside one another."""
 MAX_OPAQUE_NESTING = 910

@@ -74,6 +74,15 @@ def test_more_kinds_of_caveats_than_lines_share_lines():
     assert fitted_pass(*((f"kind {at}", "text") for at in range(30))).count("text") == 30
 
 
+def test_a_crowded_pass_keeps_its_rows():
+    caveats = [(f"kind {at}", "some words " * 6) for at in range(7)]
+    answer = ShortAnswer(headline="holds", is_pass=True, checked="x", caveats=caveats, advice="y")
+    lines = fitted_answer(answer, details=["file"]).lines
+    assert len(lines) == 10
+    assert sum(bool(re.match(r"  kind \d  ", line)) for line in lines) >= 4
+    assert all(f"kind {at}" in " ".join(lines) for at in range(7))
+
+
 @pytest.mark.parametrize("profile", ["etcd", "tikv", "microraft"])
 def test_a_crowded_pass_says_long_lists_in_fewer_words(profile):
     rules = [name for name, rule in RULES_BY_ID.items() if rule.group in ("read", "vote", "log")]

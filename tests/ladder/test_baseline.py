@@ -3,6 +3,7 @@
 import json
 import sys
 from dataclasses import replace
+from types import SimpleNamespace
 
 import pytest
 
@@ -14,6 +15,7 @@ from model_check.findings.signature import MIN_SAMPLES, Signature
 from model_check.oracle.adapter.cluster import Adapter
 from model_check.oracle.foreign import memoized_monitor
 from model_check.oracle.foreign.failures import failure_label
+from model_check.present.text.baseline import with_baseline
 from model_check.raft.runs.stored import recorded_runs
 from raft_ref.files.errors import InputError
 from spec.rule_forms import Mismatch
@@ -314,3 +316,13 @@ def test_the_key_decides_and_not_the_message(conform, known, monkeypatch, stored
     uncached = memoized_monitor._checked_steps.__wrapped__
     monkeypatch.setattr(memoized_monitor, "_checked_steps", uncached)
     assert conform("votes-twice", "--schedules=mutants")[0] == code
+
+
+def test_a_large_baseline_is_not_compared_entry_by_entry(monkeypatch):
+    entries = tuple(Signature("VOTE-ONCE", str(number)) for number in range(300))
+    compared, equals = [], Signature.__eq__
+    monkeypatch.setattr(Signature, "__eq__", lambda *pair: compared.append(pair) or equals(*pair))
+    monkeypatch.setattr("model_check.present.text.baseline.replace", lambda text, **_: text)
+    text = SimpleNamespace(setup=SimpleNamespace(baseline=entries), rows=(), limits=())
+    with_baseline(text, (), entries, is_complete=True)
+    assert len(compared) <= len(entries)

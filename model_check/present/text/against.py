@@ -6,6 +6,7 @@ occurrences are only *presumed* old, since they resemble an old one.
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from itertools import groupby
@@ -17,7 +18,7 @@ from model_check.present.text.layout import NOT_RUN
 from model_check.present.text.notes import Note
 from model_check.present.text.summary import count
 from model_check.present.text.verdict_text import VerdictText
-from raft_ref.files.text import listed
+from raft_ref.files.text import listed, shortened
 
 
 def nothing_new(against: AgainstPart) -> str:
@@ -42,7 +43,8 @@ def against_caveats(against: AgainstPart | None) -> Iterator[Caveat]:
     briefer wordings of that text."""
     if against is None:
         return
-    names = dict.fromkeys(plain_name(old.violates) for old in against.old)
+    counts = Counter(plain_name(old.violates) for old in against.old)
+    names = [name if kinds == 1 else f"{name} ({kinds} kinds)" for name, kinds in counts.items()]
     kinds = f"{count(len(against.old), 'kind')} of violation"
     whole = f"{kinds} that {against.base} has too"
     if names:
@@ -69,7 +71,8 @@ def unreached_note(lines: Sequence[tuple[str, int]]) -> Note:
 def unmeasured_note(obstacle: str) -> Note:
     """Return the warning that the reached lines are unknown because of this ``obstacle``."""
     text = f"whether the runs reach the changed lines was not measured: {obstacle}"
-    return Note(text, "warning", caveat=("warning", text, "changed lines not measured"))
+    briefer = (f"changed lines not measured: {it}" for it in (obstacle, shortened(obstacle, 56)))
+    return Note(text, "warning", caveat=("warning", text, *briefer))
 
 
 def with_base(text: VerdictText, against: AgainstPart) -> VerdictText:

@@ -52,7 +52,8 @@ def with_baseline(
     but the implementation does not conform.
     """
     baseline = text.setup.baseline
-    added = {index: entry for index, entry in enumerate(baseline) if entry not in before}
+    old = {*before}
+    added = {index: entry for index, entry in enumerate(baseline) if entry not in old}
     known = frozenset({*seen, *added})
     rows = [*baseline_rows(baseline, known, is_complete=is_complete)]
     unseen = {

@@ -34,6 +34,7 @@ from raft_ref import (
     ClientRequest,
     Compact,
     ElectionTimeout,
+    HeartbeatTimeout,
     InstallSnapshot,
     Leader,
     LeaseExpired,
@@ -85,6 +86,7 @@ class StepClause(NamedTuple):
     """For a clause that adds log entries: its text if these never reach the disk."""
 
 
+_HEARTBEAT = "a heartbeat"
 _NOUNS: Mapping[type, StepClause] = {
     RequestVote: StepClause("a vote request"),
     PreVote: StepClause("a pre-vote request", topics="prevote"),
@@ -107,17 +109,27 @@ def step_clauses(moment: AnyMoment, lateness: StepClause, is_decisive: bool) -> 
     if isinstance(moment.action, Deliver):
         message = moment.action.message
         noun = _message_noun(message)
+        if any(effect.if_not_durable for effect in effects):  # the adapter shows no entries
+            noun = noun._replace(text=noun.text.replace(_HEARTBEAT, "an AppendEntries", 1))
         text = f"gets {noun.text} from {server_name(message.source)}{lateness.text}"
         trigger = noun._replace(text=text, weight=max(noun.weight, lateness.weight))
         is_implied = not trigger.weight
     else:
         assert isinstance(moment.action, Occur)
         trigger = _event_clause(moment.action.event)
+        if isinstance(moment.action.event, HeartbeatTimeout) and _sends_entries(moment):
+            trigger = trigger._replace(text="is due to send AppendEntries")
         requests = ElectionTimeout | ClientRequest | ChangeRequest | Compact | WriteCompleted
         is_implied = isinstance(moment.action.event, requests) and not as_custom(
             moment.action.event
         )
     return effects if effects and is_implied and not is_decisive else [trigger, *effects]
+
+
+def _sends_entries(moment: AnyMoment) -> bool:
+    sent = moment.outcome.messages if moment.outcome else ()
+    known = (understood(it) if isinstance(it, ForeignMessage) else it for it in sent)
+    return any(isinstance(message, AppendEntries) and message.entries for message in known)
 
 
 def write_answer_clauses(moment: AnyMoment) -> Iterator[StepClause]:
@@ -180,7 +192,7 @@ def _pushing_noun(message: AnyMessage) -> StepClause:
         case AppendEntries(prev_log_index=last, entries=entries) if entries:
             return StepClause(f"{_entry_range(last + 1, last + len(entries))} (term {known.term})")
         case AppendEntries():
-            noun = StepClause("a heartbeat", topics="contact")
+            noun = StepClause(_HEARTBEAT, topics="contact")
         case AppendEntriesReply(success=True, match_index=index):
             noun = StepClause(f"an ack up to entry {index}" if index else "an ack", topics="commit")
         case AppendEntriesReply():
@@ -227,7 +239,8 @@ def effect_clauses(moment: AnyMoment) -> Iterator[StepClause]:
         return
     after = outcome.state
     yield from _election_clauses(before, after, moment.node)
-    yield from _log_clauses(before, after)
+    is_restart = isinstance(moment.action, Occur) and isinstance(moment.action.event, Restart)
+    yield from _log_clauses(before, after, is_restart=is_restart)
     if after.commit_index > before.commit_index:
         weight = MAJOR - 1 if isinstance(before.role, Leader) else MINOR
         entries = _entry_range(before.commit_index + 1, after.commit_index)
@@ -268,11 +281,13 @@ def _election_clauses(
         yield StepClause(f"forgets its vote for {server_name(before.voted_for)}", MAJOR)
 
 
-def _log_clauses(before: NodeState, after: NodeState) -> Iterator[StepClause]:
-    """Yield the changes of the log: a new snapshot, dropped entries, and added entries."""
+def _log_clauses(before: NodeState, after: NodeState, *, is_restart: bool) -> Iterator[StepClause]:
+    """Yield the changes of the log: a new snapshot, dropped entries, and added entries. A restart
+    stores nothing: it reads what the disk had."""
     base = max(before.log.snapshot_index, after.log.snapshot_index)
     if base > before.log.snapshot_index:
-        yield StepClause(f"stores a snapshot up to entry {base}", MAJOR - 1, "snapshot")
+        verb = "loads" if is_restart else "stores"
+        yield StepClause(f"{verb} a snapshot up to entry {base}", MAJOR - 1, "snapshot")
     old, new = (log.entries[base - log.snapshot_index :] for log in (before.log, after.log))
     pairs = [*zip(old, new, strict=False)]
     kept = next((offset for offset, (was, now) in enumerate(pairs) if was != now), len(pairs))
@@ -283,6 +298,9 @@ def _log_clauses(before: NodeState, after: NodeState) -> Iterator[StepClause]:
     entries, last = _entry_range(base + kept + 1, base + len(new)), new[-1]
     if not isinstance(after.role, Leader):
         term = f" of term {last.term}" if new[kept].term == last.term else ""
+        if is_restart:
+            yield StepClause(f"still has {entries}{term} on its disk", MAJOR, "log restart disk")
+            return
         yield StepClause(
             f"stores {entries}{term}",
             MINOR + 1,

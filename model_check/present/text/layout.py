@@ -18,6 +18,7 @@ from typing import NamedTuple
 from model_check.findings.settings import settings_phrase
 from model_check.present.text.answer import AnswerCause, Caveat, KeyStep, ShortAnswer
 from model_check.present.text.paragraph import INDENT, WIDTH, Paragraph
+from raft_ref.files.text import shortened
 
 PASS_LINES, FAILURE_LINES, CAVEAT_LINES = 10, 40, 6
 """Maximum number of lines for a pass, for any other verdict, and (if possible) for one caveat."""
@@ -25,6 +26,8 @@ MOST_FURTHER, FEWEST_FURTHER = 6, 2
 """Number of causes after the worst that get their own summary: at first, and when room is short."""
 MOST_STEPS, ENOUGH_STEPS, FEWEST_STEPS = 14, 8, 3
 """Number of steps shown: at first, before other parts are shortened, and at least."""
+MERGED_LINES, MERGED_WIDTH = 3, 38
+"""Maximum number of lines that caveats share, and as a last resort, of characters for each."""
 NOT_RUN = "not run"
 """The label of the changed lines that no run has reached. They concern the user's own change, so
 this caveat comes first, and is the last to lose its own row."""
@@ -149,30 +152,30 @@ class _Page:
             [*self._worst, *steps, *self._further, *self._caveats, *self._advice]
         )
         yield from _cut_tallest([self._headline])
+        yield from self._merge_caveats(MERGED_WIDTH)
 
     def _drop_steps(self, least: int) -> Iterator[None]:
         while len(self._steps) > least:
             yield
             self._steps = key_steps(self._steps, len(self._steps) - 1)
 
-    def _merge_caveats(self) -> Iterator[None]:
-        """Merge one more caveat into a shared last paragraph after each yield.
+    def _merge_caveats(self, width: int | None = None) -> Iterator[None]:
+        """Merge one more caveat into a shared last paragraph after each yield. The paragraph has
+        at most `MERGED_LINES`, unless a ``width`` is given to which each caveat is shortened.
 
         If that is not enough, the merge is undone: cutting the shared paragraph could hide a whole
         kind of caveat.
         """
         separate = self._caveats
-        texts = [[f"{caveat.prefix.strip()}: {caveat.briefest}"] for caveat in separate]
-        for first_merged in reversed(range(len(separate))):
+        whole = (f"{caveat.prefix.strip()}: {caveat.briefest}" for caveat in separate)
+        texts = [[shortened(text, width) if width else text] for text in whole]
+        for first_merged in reversed(range(0 if width else 1, len(separate))):
+            prefix = _label("also") if first_merged else "  "
+            shared = Paragraph(prefix, texts[first_merged:], len(prefix))
+            if not width and len(shared.lines) > MERGED_LINES:
+                break
             yield
-            self._caveats = [
-                *separate[:first_merged],
-                Paragraph(
-                    _label("also") if first_merged else "  ",
-                    texts[first_merged:],
-                    INDENT if first_merged else 2,
-                ),
-            ]
+            self._caveats = [*separate[:first_merged], shared]
         yield
         self._caveats = separate
 
