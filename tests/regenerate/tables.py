@@ -101,9 +101,9 @@ _EXAMPLES = (
 
 
 def example_bugs() -> Rows:
-    yield "mutant", "mistake", "seen in"
+    yield "mutant", "mistake"
     for bug in (MUTANTS[name] for name in _EXAMPLES):
-        yield f"`{bug.id}`", bug.title, "; ".join(bug.seen_in[:2])
+        yield f"`{bug.id}`", bug.title
 
 
 def searches() -> Rows:
