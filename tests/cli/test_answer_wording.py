@@ -1,6 +1,5 @@
 """Sentences of answers that must say no more, and no less, than the run shows."""
 
-from dataclasses import replace
 from types import SimpleNamespace
 
 from model_check.kernel.actions import Deliver, Occur
@@ -10,12 +9,12 @@ from model_check.oracle.describe import describe_outputs
 from model_check.oracle.wire.messages import ForeignMessage
 from model_check.present.text.against import against_caveats, unmeasured_note
 from model_check.present.text.clauses import StepClause, step_clauses
-from raft_ref import AppendEntries, Entry, HeartbeatTimeout, Log, NotLeader, Restart
+from raft_ref import AppendEntries, Entry, HeartbeatTimeout, NotLeader, Restart
 from spec.monitor.profiles import profile_named
 from tests.support.observed_steps import server
 
 EMPTY = server()
-FILLED = replace(EMPTY, log=Log((Entry(1, "a"),)))
+FILLED = server(log=(Entry(1, "a"),))
 
 
 def told(action, before, after, messages=()):
