@@ -66,6 +66,12 @@ class Step(Generic[S, E, O]):
         own["node"], own["before"], own["event"] = node, before, event
         own["after"], own["outputs"] = after, outputs
 
+    @property
+    def last_observed(self) -> S:
+        """The node's state after its previous step, which the properties have checked. It differs
+        from ``before`` if a restart begins with the contents of a disk."""
+        return self.before
+
 
 class Property:
     """Something that must always hold. The class's docstring is its statement."""

@@ -122,7 +122,7 @@ class RunChecker:
         for pair in of_pairs:
             view = pair.view(step.after)
             if (
-                view is not (old := pair.view(step.before))
+                view is not (old := pair.view(step.last_observed))
                 and view != old
                 and any(
                     pair.violation(step.node, view, other, pair.view(state))

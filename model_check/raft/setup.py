@@ -63,8 +63,8 @@ class Setup:
         WITHOUT_REDIRECTS,
         choices=PROPERTY_NAMES,
         help=f"Check only this property; may be repeated. By default, all that apply: "
-        f"{', '.join(PROPERTY_NAMES)}. The last is only for runs; the four before it need "
-        "--redirects, --snapshots or --reads.",
+        f"{', '.join(PROPERTY_NAMES)}. ClientAnswers is only for runs. ClientRedirection needs "
+        "--redirects, SnapshotsAreCommitted --snapshots, and LinearizableReads --reads.",
     )
     rules: bool = option(False, help="Check every step against the rules of raft-ref rules, too.")
     """See `model_check.raft.monitored`."""

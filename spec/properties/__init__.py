@@ -1,4 +1,4 @@
-"""The safety properties of Raft: the five of Figure 3, five auxiliary ones, and those of features.
+"""The safety properties of Raft: the five of Figure 3, six auxiliary ones, and those of features.
 
 Each property is one class, whose docstring states it, in the words of the paper where it has them.
 A property judges the states, events and outputs of the servers of a cluster, never the code that
@@ -6,7 +6,7 @@ produced them. `spec.property_forms` explains the forms of properties.
 
 To add a property:
 
-1. Add a class to `PROPERTIES`, with the milestones that a violation needs.
+1. Add a class to `_EXPLORED`, with the milestones that a violation needs.
 2. Prove it in ``spec/proof/obligations.py``, or exempt it in ``tests/spec/test_proof.py``.
 3. If traces can show it, add it to ``model_check/oracle/traces/cluster_properties.py``.
 """
@@ -26,7 +26,8 @@ from spec.properties.auxiliary import (
 from spec.properties.figure_3 import ElectionSafety, LeaderAppendOnly, RaftStep
 from spec.properties.figure_3_fast import LeaderCompleteness, LogMatching, StateMachineSafety
 from spec.properties.reads import LinearizableReads
-from spec.properties.snapshots import LogTermOrder, SnapshotsAreCommitted
+from spec.properties.snapshots import SnapshotsAreCommitted
+from spec.properties.term_order import LogTermOrder
 from spec.property_forms import Property
 
 __all__ = [
@@ -54,40 +55,40 @@ __all__ = [
     "properties_of",
 ]
 
-PROPERTIES: tuple[Property, ...] = (
-    ElectionSafety(),
-    LeaderAppendOnly(),
-    LogMatching(),
-    LeaderCompleteness(),
-    StateMachineSafety(),
-    MonotonicTerm(),
-    VoteOncePerTerm(),
-    CommitStability(),
-    StateMachineOrder(),
-    ClientRedirection(),
-)
-"""The properties of every Raft. Those of Figure 3 are first, in its order."""
-
-_OF_FEATURES: dict[Property, tuple[str, ...]] = {
+_EXPLORED: dict[Property, tuple[str, ...]] = {
+    ElectionSafety(): (),
+    LeaderAppendOnly(): (),
+    LogMatching(): (),
+    LeaderCompleteness(): (),
+    StateMachineSafety(): (),
+    MonotonicTerm(): (),
+    VoteOncePerTerm(): (),
+    CommitStability(): (),
+    StateMachineOrder(): (),
+    ClientRedirection(): (),
     SnapshotsAreCommitted(): ("snapshots",),
-    LogTermOrder(): ("snapshots",),
+    LogTermOrder(): (),
     LinearizableReads(): ("read_index", "lease_reads"),
 }
+"""The properties that an exploration can check, each with the features to which it belongs."""
 
 RUN_PROPERTIES: tuple[Property, ...] = (ClientAnswers(),)
 """The properties that only single runs check: their memory would make a state space infinite."""
 
-ALL_PROPERTIES = (*PROPERTIES, *_OF_FEATURES, *RUN_PROPERTIES)
+ALL_PROPERTIES = (*_EXPLORED, *RUN_PROPERTIES)
 
 
 def properties_of(features: Container[str]) -> tuple[Property, ...]:
     """The properties of a Raft with these features (`raft_ref.features`), in their order."""
-    added = (
-        item for item, names in _OF_FEATURES.items() if any(each in features for each in names)
+    return tuple(
+        item
+        for item, names in _EXPLORED.items()
+        if not names or any(each in features for each in names)
     )
-    return (*PROPERTIES, *added)
 
 
+PROPERTIES = properties_of(())
+"""The properties of every Raft. Those of Figure 3 are first, in its order."""
 PROPERTY_NAMES = tuple(item.name for item in ALL_PROPERTIES)
 WITHOUT_REDIRECTS = tuple(
     item.name for item in ALL_PROPERTIES if not isinstance(item, ClientRedirection | ClientAnswers)

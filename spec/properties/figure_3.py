@@ -147,11 +147,9 @@ class LeaderCompleteness(HistoryProperty[NodeState, Event, Output, CommitHistory
 
     def fact(self, step: RaftStep) -> CommitHistory | None:
         after = step.after
-        if after.commit_index <= step.before.commit_index and not begins_leadership(step):
-            return None
         committed = frozenset(
             CommittedEntry(index, entry, after.current_term)
-            for index, entry in newly_committed(step)
+            for index, entry in _unchecked_commits(step)
         )
         elected = {ElectedLeader(after.current_term, after.log)} if begins_leadership(step) else ()
         return CommitHistory(committed, frozenset(elected)) if committed or elected else None
@@ -199,7 +197,7 @@ class StateMachineSafety(HistoryProperty[NodeState, Event, Output, Applied, Appl
         applied = {
             (output.index, output.entry) for output in step.outputs if isinstance(output, Apply)
         }
-        applied.update(newly_committed(step))
+        applied.update(_unchecked_commits(step))
         return frozenset(applied) or None
 
     def remember(self, memory: Applied, fact: Applied) -> Applied:
@@ -235,6 +233,18 @@ def newly_committed(step: RaftStep) -> Iterator[tuple[Index, Entry]]:
     log = before_compaction(before.log, step.event, after.log, step.outputs) or after.log
     first = max(before.commit_index, log.snapshot_index)
     return enumerate(log.between(first, after.commit_index), start=first + 1)
+
+
+def _unchecked_commits(step: RaftStep) -> Iterator[tuple[Index, Entry]]:
+    """The committed entries of a server's log that earlier steps may not have shown.
+
+    These are the `newly_committed` entries, unless the log's snapshot has become shorter, as after
+    a restart. Then the entries that return may differ from those that the snapshot replaced.
+    """
+    after = step.after
+    if (base := after.log.snapshot_index) < step.last_observed.log.snapshot_index:
+        return enumerate(after.log.between(base, after.commit_index), start=base + 1)
+    return newly_committed(step)
 
 
 def _first_difference(log: Log, other: Log, until: Index) -> Index | None:

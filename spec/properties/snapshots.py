@@ -1,26 +1,23 @@
-"""The properties of snapshots (§7).
+"""The property of snapshots (§7).
 
-The properties of Figure 3 see of a snapshot only the index and term of its last entry. These two
-justify that: the entry is committed, so by Log Matching it stands for the committed log up to it.
+The properties of Figure 3 see of a snapshot only the index and term of its last entry. This
+property and `spec.properties.term_order` justify that: the entry is committed, so by Log Matching
+it stands for the committed log up to it.
 """
 
 from __future__ import annotations
 
 from dataclasses import dataclass
-from itertools import compress, count
-from operator import gt
 from typing import TypeAlias
 
 from raft_ref.events import Event, Output
 from raft_ref.types import Index, NodeState, Term
 from spec.describe import position_text
-from spec.observation.long_log import LONG
 from spec.observation.sequences import (
     term_of,
 )
-from spec.observation.shared_log import SharedLog, first_possible_difference
 from spec.properties.figure_3 import RaftStep, newly_committed
-from spec.property_forms import HistoryProperty, StepProperty
+from spec.property_forms import HistoryProperty
 
 _Positions: TypeAlias = frozenset[tuple[Index, Term]]
 
@@ -48,14 +45,15 @@ class SnapshotsAreCommitted(
         return SnapshotHistory()
 
     def fact(self, step: RaftStep) -> SnapshotHistory | None:
-        before, after = step.before.log, step.after.log
+        checked = step.last_observed
+        before, after = checked.log, step.after.log
         committed = {(index, entry.term) for index, entry in newly_committed(step)}
         is_new = after.snapshot_index > 0 and after.base != before.base
         if is_new:  # these may have been committed from the start, and a restart may return to any
-            last = min(step.before.commit_index, before.last_index)
+            last = min(checked.commit_index, before.last_index)
             terms = map(term_of, before.between(0, last))
             committed.update(enumerate(terms, start=before.snapshot_index + 1))
-            if 0 < before.snapshot_index <= last:
+            if before.snapshot_index:
                 committed.add(before.base)
         bases = frozenset({after.base} if is_new else ())
         return SnapshotHistory(frozenset(committed), bases) if committed or bases else None
@@ -69,24 +67,4 @@ class SnapshotsAreCommitted(
     def violation(self, memory: SnapshotHistory) -> str | None:
         for index, term in sorted(memory.bases):
             return f"a snapshot ends at {position_text(term, index)}, which no server had committed"
-        return None
-
-
-class LogTermOrder(StepProperty[NodeState, Event, Output]):
-    """Terms never decrease along a log, starting with the last entry of its snapshot (§5.3, §7)."""
-
-    exercised_by = (frozenset({"snapshot_installed"}),)
-    observes = frozenset({"log"})
-
-    def violation(self, step: RaftStep) -> str | None:
-        before, log = step.before.log, step.after.log
-        first = log.snapshot_index + 1
-        if before.base == log.base and (isinstance(log, SharedLog) or len(log.entries) > LONG):
-            first = first_possible_difference(before, log)  # earlier steps have added the others
-        terms = [log.term_at(first - 1) or 0, *map(term_of, log.between(first - 1, log.last_index))]
-        for place in compress(count(), map(gt, terms, terms[1:])):
-            return (
-                f"in the log of S{step.node}, {position_text(terms[place + 1], first + place)} "
-                f"follows {position_text(terms[place], first + place - 1)}"
-            )
         return None

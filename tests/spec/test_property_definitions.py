@@ -16,7 +16,7 @@ from raft_ref import Entry, Follower, IndexMap, Leader, Log, NodeState, Persiste
 from raft_ref.events import ContactLost, ElectionTimeout, LeaseExpired
 from spec import describe
 from spec.extensions.leases.clocks import BoundedClockDrift
-from spec.properties import PROPERTIES
+from spec.properties import properties_of
 from spec.properties.progress import PROGRESS
 from spec.property_forms import HistoryProperty, Renaming, Step, StepProperty
 from spec.renaming import rename
@@ -24,7 +24,8 @@ from tests.support.arbitrary_steps import CONFIGURATIONS, Arbitrary
 from tests.support.sizes import sized
 from tests.support.step_facts import StateFacts, StepFacts, arbitrary_facts
 
-BY_NAME = {each.name: each for each in (*PROPERTIES, *PROGRESS, BoundedClockDrift())}
+EXPLORED = properties_of({"snapshots", "read_index"})
+BY_NAME = {each.name: each for each in (*EXPLORED, *PROGRESS, BoundedClockDrift())}
 
 # --- steps ---------------------------------------------------------------------------------------
 
@@ -165,9 +166,15 @@ def two_leaders(run: Run) -> bool:
     return len(led) > len(dict(led))
 
 
+def shown_as_committed(s: StepFacts) -> dict:
+    if s.new.base < s.old.base:
+        return {index: entry for index, entry in s.new.entries.items() if index <= s.new.commit}
+    return s.committed
+
+
 def two_entries(run: Run) -> bool:
     applied = {(a.index, a.entry) for s in run for a in s.out("Apply")}
-    applied |= {each for s in run for each in s.committed.items()}
+    applied |= {each for s in run for each in shown_as_committed(s).items()}
     return len(applied) > len(dict(applied))
 
 
@@ -181,7 +188,7 @@ def incomplete_leader(run: Run) -> bool:
         lacks(elected.new, *each)
         for s, elected in product(run, repeat=2)
         if elected.is_elected and elected.new.term > s.new.term
-        for each in s.committed.items()
+        for each in shown_as_committed(s).items()
     )
 
 
@@ -202,7 +209,8 @@ def uncommitted_snapshot(run: Run) -> bool:
     for s in run:
         committed |= {(index, entry.term) for index, entry in s.committed.items()}
         if s.new.base and s.new.state.log.base != s.old.state.log.base:
-            committed |= {(i, term) for i, term in s.old.terms.items() if i <= s.old.commit}
+            known = max(s.old.commit, s.old.base)
+            committed |= {(i, term) for i, term in s.old.terms.items() if i <= known}
             if s.new.state.log.base not in committed:
                 return True
     return False

@@ -160,11 +160,12 @@ class ClusterProperties:
         committed_logs = {belief.log.until(commit_index) for belief in beliefs}
         if len(committed_logs) == 1:
             committed = committed_logs.pop()
-            yield from self._log_matching(server, last.log, log or committed, is_installed)
+            known = _shared_length(last.log, log or committed)
+            yield from self._log_matching(server, known, log or committed, is_installed)
             last.log = log or committed
             if is_installed and committed.beginning.last_index > last.commit_index:
                 yield from self._commit_base(server, committed.beginning, term)
-            yield from self._commit(server, last.commit_index, committed, term)
+            yield from self._commit(server, min(last.commit_index, known), committed, term)
             last.commit_index = commit_index
         votes = {(belief.current_term, belief.voted_for) for belief in beliefs}
         if is_durable and len(votes) == 1:
@@ -285,9 +286,8 @@ class ClusterProperties:
     # --- Log Matching ---
 
     def _log_matching(
-        self, server: NodeId, before: Chain | None, after: Chain, is_installed: bool
+        self, server: NodeId, known: Index, after: Chain, is_installed: bool
     ) -> Iterator[PropertyViolation]:
-        known = 0 if before is None else before.meeting(after)
         for log, entry in after.back_to(known):
             assert log.parent is not None
             is_first = log.follows_snapshot and not is_installed
@@ -385,6 +385,14 @@ class ClusterProperties:
             index -= 1
         if first is not None:
             yield first
+
+
+def _shared_length(before: Chain | None, after: Chain) -> Index:
+    """The index up to which a server's log ``after`` a step has no entry that it lacked ``before``.
+    A restart may bring back entries that a snapshot had covered."""
+    if before is None or after.beginning.last_index < before.beginning.last_index:
+        return 0
+    return before.meeting(after)
 
 
 def _committed_in(seen: ObservedFields) -> Iterator[tuple[Index, Entry]]:

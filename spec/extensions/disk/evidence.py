@@ -119,6 +119,11 @@ class Recovery(Step[NodeState, E, O]):
     crashed: NodeState
     """The state before the crash."""
 
+    @property
+    def last_observed(self) -> NodeState:
+        """The state before the crash. No property has checked what was on the disk."""
+        return self.crashed
+
 
 def from_durable_state(step: Step[NodeState, E, O]) -> Step[NodeState, E, O]:
     """``step``; if it is a restart, from the state that the crash has left."""

@@ -13,7 +13,6 @@ from operator import itemgetter
 from raft_ref.events import ContactLost, ElectionTimeout, Event, LeaseExpired, Output, Receive
 from raft_ref.messages import AppendEntries, InstallSnapshot
 from raft_ref.types import Leader, NodeId, NodeState, Round, Term
-from spec.extensions.disk.evidence import Recovery
 from spec.extensions.reads.evidence import ALL_ROUNDS
 from spec.observation.observed_step import stays_leader
 from spec.properties.figure_3 import RaftStep
@@ -53,7 +52,7 @@ class BoundedClockDrift(Assumption[NodeState, Event, Output, LeaseTimers, LeaseT
                 fact = LeaseTimers(timed_out=frozenset({step.node}))
             case _:
                 pass
-        before = step.crashed if isinstance(step, Recovery) else step.before
+        before = step.last_observed
         if isinstance(before.role, Leader) and not stays_leader(before, step.after):
             # Its timers no longer fire. To assume nothing about them only allows more runs.
             fact = replace(fact, expired=frozenset({(before.current_term, ALL_ROUNDS)}))
