@@ -147,6 +147,12 @@ class InternedNode(Node[int, int, int, int], Generic[S, E, O, M]):
     def sender(self, message: int) -> NodeNumber:
         return self.node.sender(self.message_numbers[message])
 
+    def is_dead_message(self, state: int, message: int) -> bool:
+        return self.node.is_dead_message(self.state_numbers[state], self.message_numbers[message])
+
+    def simulates(self, state: int, other: int) -> bool:
+        return self.node.simulates(self.state_numbers[state], self.state_numbers[other])
+
     def is_restart(self, event: int) -> bool:
         return self.node.is_restart(self.event_numbers[event])
 
@@ -177,6 +183,9 @@ class InternedNetwork(Network[int, int], Generic[Q]):
 
     def deliveries(self, in_flight: int) -> tuple[tuple[Deliver[int], int], ...]:
         return self._deliveries(in_flight)
+
+    def without(self, in_flight: int, messages: Collection[int]) -> int:
+        return self.contents.number(self._network.without(self.contents[in_flight], messages))
 
     def losses(self, in_flight: int) -> Iterator[tuple[Lose[int], int]]:
         for lose, remaining in self._network.losses(self.contents[in_flight]):

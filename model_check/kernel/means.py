@@ -23,6 +23,7 @@ from model_check.kernel.interning import InternedSystem
 from model_check.kernel.monitor import Memory
 from model_check.kernel.node import M, Node
 from model_check.kernel.option import option
+from model_check.kernel.reductions import ReducedSystem
 from model_check.kernel.symbolic.control import MOST_SYMBOLIC_NODES
 from model_check.kernel.system import System
 from spec.property_forms import E, O, S
@@ -52,8 +53,8 @@ class Means:
     engine: EngineName = option(
         "compiled",
         choices=ENGINE_NAMES,
-        help="compiled: fast. reference: plain Python, which defines what the compiled one must "
-        "find. symbolic: keeps the messages in flight in decision diagrams; for --network fifo and "
+        help="compiled: fast. reference: plain Python; slower, but starts without compiling. "
+        "symbolic: keeps the messages in flight in decision diagrams; for --network fifo and "
         "once. ray: the compiled one on a Ray cluster; needs raft-ref[ray].",
     )
     address: str | None = option(None, help=ADDRESS_HELP, needs=("engine ray",))
@@ -74,21 +75,21 @@ class Means:
         False,
         help="Servers send at once all that they could send without changing state. The verdict is "
         "the same, with far fewer states; a counterexample may not be the shortest.",
-        needs=("engine compiled or ray", "network replayable or once"),
+        needs=("engine compiled or reference or ray", "network replayable or once"),
     )
     """States, transitions and depths are then those of the reduced space."""
     forget: bool = option(
         False,
         help="Drop messages that can no longer affect their receiver. As with --eager, with which "
         "it goes well.",
-        needs=("engine compiled or ray", "network replayable or once"),
+        needs=("engine compiled or reference or ray", "network replayable or once"),
     )
     """Likewise."""
     reduce: bool = option(
         False,
         help="Use the reductions that suit the network, and say which. The verdict is the same; a "
         "counterexample may not be the shortest.",
-        needs=("engine compiled or ray",),
+        needs=("engine compiled or reference or ray",),
     )
     beam: Beam | None = None
     """Which states of each level the compiled engine follows; None for all of them."""
@@ -98,7 +99,7 @@ class Means:
     @property
     def needs_single_states(self) -> bool:
         """Whether it asks for something that the symbolic engine cannot do."""
-        return self.beam is not None or bool(self.symmetry) or self.engine == "ray"
+        return self.beam is not None or bool(self.symmetry) or self.engine in ("reference", "ray")
 
     def engine_of(self, found: Figures) -> EngineName:
         """The engine that has ``found`` these figures; ``reduce`` may have chosen it."""
@@ -133,7 +134,7 @@ def _explore_system(
     means: Means,
     on_progress: Callable[[Figures], None],
 ) -> Exploration[E, M]:
-    if means.reduce and means.engine in COMPILED_ENGINES:
+    if means.reduce and means.engine != "symbolic":
         return _explore_reduced(system, budget, replace(means, reduce=False), on_progress)
     return ENGINES[means.engine](system, budget, means, on_progress)
 
@@ -195,8 +196,14 @@ def _reference(
     means: Means,
     on_progress: Callable[[Figures], None],
 ) -> Exploration[E, M]:
-    interned = InternedSystem(system)
+    is_reduced = (means.eager or means.forget) and system.network.is_monotonic
+    interned = (
+        ReducedSystem(system, eager=means.eager, forget=means.forget)
+        if is_reduced
+        else InternedSystem(system)
+    )
     found = explore(interned, budget, on_progress=on_progress)
+    found.is_reduced, found.is_shortest = is_reduced, not is_reduced
     actions: list[Action[E, M]] = [interned.original(action) for action in found.actions]
     translated = cast("Exploration[E, M]", found)
     return replace(translated, actions=actions, core_calls=interned.core_calls)
