@@ -104,19 +104,29 @@ def _reason_without_findings(result: PlanResult[CounterexampleT]) -> str:
     if result.inconclusive_reason:
         return result.inconclusive_reason
     runs = _random_runs(result)
-    work = [f"{runs:,} random runs" if runs else "", _describe_other_searches(result)]
-    return f"no violation found in {' and '.join(filter(None, work))}"
+    work = [*[f"{runs:,} random runs"] * bool(runs), *_other_searches(result)]
+    listed = filter(None, (", ".join(work[:-1]), *work[-1:]))
+    return f"no violation found in {' and '.join(listed)}"
 
 
 def _random_runs(result: PlanResult[CounterexampleT]) -> int:
     return sum(search.coverage.runs for search in result.results if search.coverage)
 
 
-def _describe_other_searches(result: PlanResult[CounterexampleT]) -> str:
-    """Return the number of completed searches other than guided runs, in words; empty for none."""
-    number = sum(not search.rung.steps for search in result.completed)
-    kind = "scripted or bounded search"
-    return count(number, kind, f"{kind}es") if number else ""
+def _other_searches(result: PlanResult[CounterexampleT]) -> Iterator[str]:
+    """Yield the completed searches other than guided runs, in words: those of a core that explored
+    every state within their bounds, and the rest."""
+    searches = [search for search in result.completed if not search.rung.steps]
+    sizes = [
+        search.size
+        for search in searches
+        if result.subject.kind == "core" and search.rung.is_exploration and not search.findings
+    ]
+    if sizes:
+        exhaustive = count(len(sizes), "exhaustive search", "exhaustive searches")
+        yield f"{exhaustive} of {sum(sizes):,} states"
+    if rest := len(searches) - len(sizes):
+        yield count(rest, "scripted or bounded search", "scripted or bounded searches")
 
 
 def _verbose_rows(result: PlanResult[CounterexampleT]) -> Iterator[tuple[str, str]]:
@@ -285,7 +295,7 @@ def _describe_effort(result: PlanResult[CounterexampleT]) -> str:
     if result.simulated_steps:
         parts = [f"{result.steps:,} fully checked steps", f"{result.simulated_steps:,} simulated"]
     if result.outcome != "passed" or result.known:
-        parts.append(_describe_other_searches(result))
+        parts += _other_searches(result)
     return "".join(f", {part}" for part in parts if part)
 
 

@@ -467,7 +467,7 @@ DEEP = b'{"violation": {"actions": [{"action": "occur", "event": ' + b"[" * 100_
             "--workers needs --engine compiled",
         ),
         (["check", "--engine", "reference", "--symmetry"], "--symmetry/--no-symmetry needs --"),
-        (["check", "--engine", "reference", "--eager"], "--eager/--no-eager needs --engine"),
+        (["check", "--engine", "symbolic", "--eager"], "--eager/--no-eager needs --engine"),
         (
             ["check", "--network", "fifo", "--eager"],
             "--eager/--no-eager needs --network replayable",

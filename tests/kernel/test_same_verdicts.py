@@ -15,6 +15,9 @@ from tests.support.same_verdicts import assert_same_verdict, world
 SYMBOLIC = Means(engine="symbolic")
 EXPLICIT = (
     Means(workers=1, eager=True),
+    Means(engine="reference", eager=True),
+    Means(engine="reference", forget=True),
+    Means(engine="reference", eager=True, forget=True),
     Means(workers=1, forget=True),
     Means(workers=1, eager=True, forget=True),
     Means(workers=1, eager=True, forget=True, symmetry=False),

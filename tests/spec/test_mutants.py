@@ -363,7 +363,7 @@ def test_check_uses_the_bounds_of_a_mutant_by_default(
 
 
 @pytest.mark.expensive
-@pytest.mark.parametrize("elsewhere", [["--network", "fifo"], ["--engine", "reference"]])
+@pytest.mark.parametrize("elsewhere", [["--network", "fifo"], ["--engine", "symbolic"]])
 def test_eager_sends_are_off_where_they_are_not_supported(
     elsewhere: list[str], capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -29,14 +29,18 @@ from model_check.raft.monitored import core_steps
 from spec.monitor.profiles import profile_named
 from spec.monitor.run import rule_violations
 
+_PAPER_NAMES = {
+    "ElectionSafety": "Election Safety",
+    "LeaderAppendOnly": "Leader Append-Only",
+    "LogMatching": "Log Matching",
+    "LeaderCompleteness": "Leader Completeness",
+    "StateMachineSafety": "State Machine Safety",
+}
+
 
 def check_answer(result: CheckResult) -> ShortAnswer:
     """Return the short answer on one exploration: verdict, bounds, and any counterexample."""
     setup, found = result.setup, result.exploration
-    names = setup.applicable_properties
-    checks = count(len(names), "property", "properties") if len(names) > 2 else ", ".join(names)
-    if setup.rules:
-        checks += f" and {len(setup.bounds.checker.rules)} rules"
     # Without bounds, the check of the reference also turns on extensions, such as snapshots.
     features = "" if setup.core else ", with all features"
     advice = {"holds": f"raft-ref check without bounds tries longer runs{features}"}
@@ -45,8 +49,9 @@ def check_answer(result: CheckResult) -> ShortAnswer:
     answer = ShortAnswer(
         headline=check_headline(result),
         is_pass=found.verdict == "holds",
-        checked=f"{core_name(setup.core, setup.mutant)}: {checks} in {found.states:,} states",
+        checked=f"{core_name(setup.core, setup.mutant)} in {found.states:,} states",
         caveats=[
+            ("properties", _describe_checks(setup)),
             bounds_caveat(setup),
             allowed_caveat(profile_named(setup.profile)),
             *note_rows(check_notes(result)),
@@ -54,6 +59,19 @@ def check_answer(result: CheckResult) -> ShortAnswer:
         advice=advice.get(found.verdict, ""),
     )
     return with_core_causes(answer, [(result, None)] if result.counterexample else [])
+
+
+def _describe_checks(setup: Setup) -> str:
+    """Return what each state was checked for: the paper's properties by the names in its Figure 3,
+    and the number of the others."""
+    names = setup.applicable_properties
+    named = [name for name in names if name in _PAPER_NAMES or len(names) <= 2]
+    parts = [_PAPER_NAMES.get(name, name) for name in named]
+    if others := len(names) - len(named):
+        parts.append(f"{others} more" if named else count(others, "property", "properties"))
+    if setup.rules:
+        parts.append(f"{len(setup.bounds.checker.rules)} rules")
+    return ", ".join(parts)
 
 
 def core_name(core: str | None, mutant: str | None) -> str:

@@ -25,9 +25,17 @@ def activated():
 
 def test_the_first_command_explores_the_core(tmp_path):
     """``.ci/run`` runs all of it, with the installation."""
-    lines = ("holds: everything within the bounds was explored", "3 servers, terms up to 2")
+    lines = (
+        "holds: everything within the bounds was explored",
+        "the reference core in ... states",
+        "Election Safety, ... Log Matching, Leader Completeness",
+        "3 servers, terms up to 2, logs of up to 1 entry",
+    )
     check = Shown(FIRST.rpartition(".venv/bin/")[2], lines)
-    assert check.problem(run(check.command, tmp_path, activated())) == ""
+    cache = tmp_path / "compiled"
+    done = run(check.command, tmp_path, activated() | {"NUMBA_CACHE_DIR": str(cache)})
+    assert check.problem(done) == ""
+    assert not cache.exists(), "compiling takes longer than this search"
 
 
 def test_the_commands_print_what_is_shown(tmp_path):
