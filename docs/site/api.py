@@ -18,10 +18,10 @@ def add_public_names(app: Sphinx, page: str, source: list[str]) -> None:
         path = Path(app.srcdir, "public-api.toml")
         app.env.note_dependency(str(path))
         topics = tomllib.loads(path.read_text("utf-8"))["names"]
-        source[0] = "\n\n".join([source[0], *_sections(topics)])
+        source[0] = "\n\n".join([source[0], *sections(topics)])
 
 
-def _sections(topics: dict[str, dict[str, list[str]]]) -> Iterator[str]:
+def sections(topics: dict[str, dict[str, list[str]]]) -> Iterator[str]:
     """Yield the Markdown. A class or function is described in the first module that has it.
     Constants are only named, since their values may fill pages."""
     described: list[object] = []

@@ -101,6 +101,19 @@ def test_pipx_installs_it_from_a_clone_and_adds_an_extra(repository, tmp_path):
     succeed([tmp_path / "pipx/venvs/raft-ref/bin/python", "-c", "import hiredis"], tmp_path)
 
 
+def test_the_extra_of_the_site_has_all_that_its_build_imports(wheel, tmp_path):
+    """The page of the API imports every public name. ``.ci/slow site`` builds all pages."""
+    succeed([*UV, "venv", "--python", PYTHON, tmp_path], tmp_path)
+    succeed([*UV, "pip", "install", "--python", tmp_path, f"{wheel}[site]"], tmp_path)
+    script = (
+        "import importlib, runpy, tomllib\n"
+        "for name in runpy.run_path('docs/conf.py')['extensions']: importlib.import_module(name)\n"
+        "from docs.site.api import sections\n"
+        "print(*sections(tomllib.load(open('public-api.toml', 'rb'))['names']))"
+    )
+    assert "model_check.raft.strategies" in succeed([tmp_path / "bin/python", "-c", script], ROOT)
+
+
 # --- beside a project ----------------------------------------------------------------------------
 
 OWN_TEST = """
