@@ -20,6 +20,7 @@ from model_check.kernel.stop_reason import StopReason
 from model_check.ladder.plan import RUNGS
 from model_check.ladder.verdict import PlanResult
 from model_check.oracle.adapter.cluster import Adapter
+from model_check.raft.bounds import Bounds
 from model_check.raft.runs.stored import recorded_runs
 from model_check.wiretap.answer import wire_causes
 from model_check.wiretap.files import read_and_check_wire
@@ -105,6 +106,31 @@ def test_a_pass_of_the_plan_begins_with_the_work_that_was_done(answer, monkeypat
     text = answer(0, "check --workers 1")
     assert re.match(r"holds: no violation found in [1-9]\d* random runs\n", text)
     assert "not a proof" in text
+
+
+def test_a_pass_of_the_plan_counts_the_states_of_its_exhaustive_searches(answer, monkeypatch):
+    plain = next(rung for rung in RUNGS["core"] if rung.stage == "plain")
+    rung = replace(plain, bounds=Bounds(servers=2))
+    plan = rung, replace(rung, name="again")
+    monkeypatch.setattr("model_check.ladder.subject.Subject.plan", lambda *_: plan)
+    monkeypatch.setattr(PlanResult, "inconclusive_reason", None)
+    alone = answer(0, "check --servers 2 --rules --engine reference")
+    states = re.search(r"in (\d+) states", alone)[1]
+    headline = f"holds: no violation found in 2 exhaustive searches of {2 * int(states)} states\n"
+    assert answer(0, "check --workers 1").startswith(headline)
+
+
+@pytest.mark.parametrize(
+    ("options", "expected"),
+    [
+        ("", r"Election Safety, .*Log Matching, Leader Completeness, .*, \d more bounds"),
+        ("--property LogMatching --property MonotonicTerm", "Log Matching, MonotonicTerm bounds"),
+        ("--property ElectionSafety --rules", r"Election Safety, \d+ rules bounds"),
+    ],
+)
+def test_an_exploration_names_the_properties_that_it_checked(answer, options, expected):
+    text = flat(answer(0, f"check --servers 2 --engine reference {options}"))
+    assert re.search(f"states properties {expected}", text)
 
 
 def test_a_failure_of_conform_is_replayed_as_printed(answer):

@@ -288,7 +288,8 @@ def test_a_run_that_may_be_longer_than_needed_is_shortened_while_there_is_time(i
             {"beam": Beam()},
             "nothing: the symbolic engine does not go with the other options",
         ),
-        (Once(), {"engine": "reference"}, None),
+        (Once(), {"engine": "reference"}, "--eager"),
+        (Once(), {"engine": "symbolic"}, None),
     ],
 )
 def test_the_reductions_suit_the_network_and_the_other_means(network, means, chosen):

@@ -8,6 +8,7 @@ from pathlib import Path
 import httpx
 
 import raft_ref
+from model_check.cli import main as cli
 from tests.integration.docs.test_docs import FIRST, Shown, examples, run, with_path
 from tests.support.explorer import explorer
 from tests.support.libraries import run_on
@@ -25,12 +26,8 @@ def activated():
 
 def test_the_first_command_explores_the_core(tmp_path):
     """``.ci/run`` runs all of it, with the installation."""
-    lines = (
-        "holds: everything within the bounds was explored",
-        "the reference core in ... states",
-        "Election Safety, ... Log Matching, Leader Completeness",
-        "3 servers, terms up to 2, logs of up to 1 entry",
-    )
+    (answer,) = (text for _, language, text in FENCED.findall(PAGE) if language == "text")
+    lines = (*answer.splitlines(), "3 servers, terms up to 2, logs of up to 1 entry")
     check = Shown(FIRST.rpartition(".venv/bin/")[2], lines)
     cache = tmp_path / "compiled"
     done = run(check.command, tmp_path, activated() | {"NUMBA_CACHE_DIR": str(cache)})
@@ -46,6 +43,14 @@ def test_the_commands_print_what_is_shown(tmp_path):
     with managed_servers():
         problems = [each.problem(run(each.command, tmp_path, activated())) for each in shown]
     assert not any(problems), "\n".join(problems)
+
+
+def test_the_commands_in_the_text_exist():
+    """They need a user's Raft, or take minutes. An unknown option fails even with ``--help``."""
+    results = re.findall(r"\| `([^`]+)`.*\|$", PAGE.partition("## Results")[2], re.MULTILINE)
+    commands = [*re.findall(r"`raft-ref ([^`]+)`", PAGE), *set(results) - {"raft-ref"}]
+    assert "prove" in commands
+    assert [each for each in commands if cli.run([*each.split(), "--help"]) != 0] == []
 
 
 def test_the_signature_is_that_of_the_core():
