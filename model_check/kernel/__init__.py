@@ -55,6 +55,7 @@ The modules, in the order in which to read them:
 - `contracts`: what an engine relies on, and how that is checked;
 - `explore`: the reference engine, which defines what the figures mean;
 - `interning`: the same system over numbers, which makes the reference engine faster;
+- `reductions`: an interned system with fewer states and the same verdict;
 - `counterexample`: replays runs, and `shortening`: leaves out the actions that they do not need;
 - `state_graph`: all states and transitions of a small system, as a graph of networkx;
 - `engine`: the compiled engine, and `checkpoints`: the files from which it resumes;
