@@ -16,6 +16,7 @@ from model_check.linearizability.check import UndecidedHistory, Work
 from model_check.linearizability.explanation import headline
 from model_check.linearizability.files import HistoryFormat
 from model_check.linearizability.format import AnyOperationLine, StoredValue
+from model_check.linearizability.initial_text import initial_advice, initial_explanation
 from model_check.linearizability.judging import (
     HistoryOutcome,
     UnreadHistory,
@@ -26,7 +27,6 @@ from model_check.linearizability.judging import (
 )
 from model_check.linearizability.stores.check import OrderedLines, RefutedLines
 from model_check.present.json.report import Count, Report, ReportPart
-from model_check.present.text.linearizable import history_reason, initial_advice
 
 
 class RefusalPart(ReportPart, frozen=True, kw_only=True):
@@ -145,7 +145,7 @@ def _history_report(outcome: HistoryOutcome) -> HistoryReport:
     if isinstance(outcome, UnreadHistory):
         return MalformedHistoryReport(files=files, verdict=outcome.verdict, reason=outcome.reason)
     if outcome.may_be_right:
-        reason = f"{history_reason(outcome)}: {initial_advice(outcome)}"
+        reason = f"{initial_explanation(outcome)}: {initial_advice(outcome)}"
         return MalformedHistoryReport(files=files, verdict="inconclusive", reason=reason)
     history, found = outcome.history, outcome.found
     common: dict[str, Any] = {

@@ -16,6 +16,7 @@ from model_check.linearizability.explanation import SHOWN, headline
 from model_check.linearizability.failed_writes import failed_writes
 from model_check.linearizability.format import GetLine
 from model_check.linearizability.history import Completed
+from model_check.linearizability.initial_text import initial_advice
 from model_check.linearizability.judging import (
     NOT_FURTHEST,
     HistoryOutcome,
@@ -36,7 +37,6 @@ from model_check.present.text.answer import (
 from model_check.present.text.linearizable import (
     history_headline,
     history_rows,
-    initial_advice,
     place_of_wrong_answer,
     tally,
 )
