@@ -49,6 +49,7 @@ from model_check.ladder.text import (
 )
 from model_check.ladder.variants import with_further_causes
 from model_check.ladder.verdict import PlanResult
+from model_check.ladder.worse import shows_harm, with_worse_findings
 from model_check.oracle.play.plan import Plan
 from model_check.present.text.tables import show_table
 from raft_ref.entry.systems import require
@@ -74,7 +75,7 @@ class LadderOptions:
     stop_at_first: bool = option_field(
         "--stop-at-first",
         is_flag=True,
-        help="Stop at the first finding, or soon after it if it risks no data.",
+        help="Stop at the first finding, or soon after it if it shows no harm.",
     )
     fail_on: FailOn = option_field(
         "--fail-on",
@@ -144,14 +145,21 @@ def run_ladder(
             pool = None
         on_rung, say = stack.enter_context(_progress())
         result = run(workers=pool, on_rung=on_rung)
-        return with_costs(
-            result if options.stop_at_first else with_further_causes(result, deadline, pool),
-            deadline,
+        costed = partial(
+            with_costs,
+            deadline=deadline,
             fail_on=options.fail_on,
             on_search=lambda names: say(f"looking for consequences of {names}"),
-            workers=None if options.stop_at_first else pool,  # they may still be busy with rungs
             stop_at_first=options.stop_at_first,
         )
+        if not options.stop_at_first:
+            return costed(with_further_causes(result, deadline, pool), workers=pool)
+        first = costed(result)  # without the workers, which may still be busy with rungs
+        if not first.costs or any(map(shows_harm, first.costs)):
+            return first
+        say("looking for a worse bug")
+        further = with_worse_findings(result, deadline)
+        return first if further is result else costed(further)
 
 
 class _Status:

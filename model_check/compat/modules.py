@@ -486,9 +486,7 @@ MOVED: dict[str, Homes] = {
         "model_check.drive.consequences.violation_strategies: * Attacks=ViolationStrategies"
     ),
     "model_check.drive.consequences.causes": (
-        "model_check.drive.consequences.causes: effective=effective_breaches "
-        "blamed=rules_to_blame precursors=earlier_liveness_rules "
-        "serve_liveness=are_liveness_rules"
+        "model_check.drive.consequences.causes: serve_liveness=are_liveness_rules"
     ),
     "model_check.drive.consequences.culprits": (
         "model_check.drive.consequences.cause_names: * Culprits=CauseNames"

@@ -5,11 +5,9 @@ what they found. Each *finding* is a run of the system under test (the *subject*
 violation: a broken *rule* (a condition on one step of one server), a violated safety property, a
 crash, or a *stall* (no progress in the run's final, fault-free phase). Grouping has four steps:
 
-1. List the run's *breaches*, the steps that break a rule. Keep as *suspects* the breaches that can
-   have affected its end.
-2. Pick the rules to blame among the suspects. A broken rule is blamed on itself and on an earlier
-   rule that explains it; a safety property on the broken safety rules; a crash or a stall on the
-   first broken rule.
+1. List the run's *breaches*, the steps that break a rule. Test which of them its end needs, by
+   repeating the run with each repaired.
+2. Pick the rules to blame among those, unless other runs have shown the violation without them.
 3. Turn each rule into a *cause name*. That is the rule's id, with a number if two bugs break the
    rule. They are told apart by *signature*: the rule with its run's conditions, such as a restart.
 4. Group the findings that share a name. `single_causes` leaves out the findings that need several
@@ -31,13 +29,11 @@ from model_check.drive.consequences.causes import (
     SharedCause,
     all_causes,
     are_liveness_rules,
-    cannot_explain_stall,
-    earlier_harm,
-    earlier_liveness_rules,
-    effective_breaches,
+    early_signs,
     rules_to_blame,
     single_causes,
 )
+from model_check.drive.consequences.dependence import earlier_harm, needed_breaches
 from model_check.drive.consequences.guides import Guide, guide_of
 from model_check.drive.failures import is_failure, is_stall
 from model_check.drive.guided.earlier_violations import EarlierViolations
@@ -59,15 +55,15 @@ class AnalysedFinding(Generic[CounterexampleT]):
     reported: RungFinding[CounterexampleT]
     guide: Guide
     breaches: Sequence[RuleViolation]
-    suspects: Sequence[RuleViolation]
-    """The breaches that may be to blame."""
+    needed: Sequence[RuleViolation]
+    """The breaches that its violation needs, the likeliest cause first."""
     is_found_by_rung: bool
     """Whether a rung found it, rather than a search for consequences."""
     follows_harm: bool
     """Whether it is a breach, a crash or a stall that comes after a violated safety property."""
     is_explained_stall: bool
     """Whether it is a stall with an explanation in its own run: an earlier violation of safety, or
-    a suspect before the fault-free phase."""
+    a needed breach before the fault-free phase."""
     lesser_harm: LesserHarm | None = None
     """The harm that the run shows, if that is less than the usual consequence."""
 
@@ -162,31 +158,15 @@ class FindingGroups(Generic[CounterexampleT]):
         violates_property = (
             reported.names[0] in SAFETY_VIOLATIONS and reported.names[0] not in RULES_BY_ID
         )
-        earlier = earlier_harm(run.initial, steps, checker)
-        follows_harm = not violates_property and earlier is not None
-        # A vote that is sent before it is on disk, say, has an effect only if the voter restarts.
-        # The rule that the finding itself reports is a suspect in any case.
-        effective = effective_breaches(breaches, steps)
-        suspects = [
-            breach
-            for breach in breaches
-            if breach in effective or breach.rule.id == reported.names[0]
-            if not cannot_explain_stall(breach, run)
-        ]
-        if violates_property and are_liveness_rules(breach.rule.id for breach in suspects):
-            suspects = breaches  # liveness rules alone cannot explain a violation of safety
-        if violates_property and earlier:
-            # Under two leaders, say, correct servers break rules, too. The fault lies before that.
-            before = [breach for breach in suspects if breach.action <= earlier[0]]
-            if not are_liveness_rules(breach.rule.id for breach in before):
-                suspects = before
+        follows_harm = not violates_property and bool(earlier_harm(run.initial, steps, checker))
+        needed = needed_breaches(run, steps, checker, breaches)
         is_explained = isinstance(stall := run.violation, Stall) and (
-            follows_harm or any(breach.action <= stall.begins for breach in suspects)
+            follows_harm or any(breach.action <= stall.begins for breach in needed)
         )
         guide = guide_of(run, steps)
         harm = lesser_harm(run.violation, steps) if run.violation else None
         return AnalysedFinding(
-            reported, guide, breaches, suspects, is_found_by_rung, follows_harm, is_explained, harm
+            reported, guide, breaches, needed, is_found_by_rung, follows_harm, is_explained, harm
         )
 
     def blame(self, finding: AnalysedFinding[CounterexampleT]) -> Blame:
@@ -211,39 +191,36 @@ class FindingGroups(Generic[CounterexampleT]):
         return Blame(finding.name, tuple(dict.fromkeys(names)))
 
     def _rules_to_blame(self, finding: AnalysedFinding[CounterexampleT]) -> tuple[str, ...]:
-        """Return the rules that explain ``finding``, preferring rules that a rung has reported.
+        """Return the rules that explain ``finding``.
 
-        For example, a run with two leaders breaks VOTE-ONCE and VOTE-SELF. If the rungs reported
-        only VOTE-ONCE, it alone is blamed: the other breach may be a harmless deviation.
+        Harm joins the cause of a rule that a rung has reported. If it needs none of those, it joins
+        that of an early sign of the same bug. For example, a follower acknowledges and commits an
+        unconfirmed entry in one step. The harm needs only the commit, but a rung has reported the
+        acknowledgement.
         """
         if is_promise(finding.name) and not finding.follows_harm:
             # A promise is a guarantee in the library's documentation, which no rule of Raft covers.
             return ()
-        # Other runs can clear a suspect: if this crash follows a second vote, but also occurs in a
-        # run without a breach, VOTE-ONCE is not blamed. They do not clear an explained stall:
+        # Other runs can clear a breach: if this crash needs a second vote here, but also occurs in
+        # a run without a breach, VOTE-ONCE is not blamed. They do not clear an explained stall:
         # their own breaches may have gone unseen, since a fault-free phase checks no rule.
         broken_in_other_runs: Sequence[frozenset[str]] = ()
         if not finding.is_explained_stall:
             broken_in_other_runs = self._earlier_violations.sets.get(finding.reported.labels[0], ())
-        preferred = [breach for breach in finding.suspects if breach.rule.id in self.found_by_rungs]
         rules = rules_to_blame(
             finding.name,
-            preferred or finding.suspects,
+            finding.needed,
+            finding.breaches,
             self.routine,
             broken_in_other_runs,
             after_harm=finding.follows_harm,
         )
-        if rules or finding.name not in SAFETY_VIOLATIONS:
+        reported = {other.name for other in self.findings}
+        if finding.name in RULES_BY_ID or not reported.isdisjoint(rules):
             return rules
-        # Safety is violated, but no preferred suspect explains it, so all breaches count.
-        # A reported liveness rule is blamed, too, if it may be an early sign of the same bug. For
-        # example, a server first only reports the wrong members, and later counts a wrong quorum.
-        early_signs = (
-            rule
-            for rule in earlier_liveness_rules(finding.breaches, self.routine)
-            if rule in self.found_by_rungs
-        )
-        return *early_signs, *rules_to_blame(finding.name, finding.breaches, self.routine)
+        blamed = [breach for breach in finding.needed if breach.rule.id in rules]
+        signs = (breach.rule.id for breach in early_signs(blamed, finding.breaches, self.routine))
+        return *rules, *[rule for rule in signs if rule in reported][:1]
 
     def causes(
         self, group: Callable[[Sequence[Blame]], list[SharedCause]]

@@ -13,47 +13,25 @@ from model_check.liveness.assumptions import Assumptions
 from model_check.liveness.table import LivenessTable, core_column
 from model_check.present.text.allowed import allowed_by_rule, allowed_caveat
 from model_check.present.text.causality import deliveries_in, earlier_votes
-from model_check.present.text.causes import ExplainedRun, decisive_breach
+from model_check.present.text.causes import ExplainedRun
 from model_check.present.text.notes import HarmfulDeviationNote, note_rows
 from model_check.present.text.story import story
+from model_check.raft.monitored import core_steps
 from model_check.raft.mutants.catalogue import ALL_MUTANTS
 from model_check.raft.runs.replays import run_of_mutant
-from raft_ref import ElectionTimeout, Restart
+from raft_ref import ElectionTimeout
 from spec.monitor.profiles import PROFILES, profile_named
-from spec.monitor.run import RuleViolation
-from spec.rules import RULES_BY_ID
 from tests.support.answers import flat
 
 LOCAL_TERM = "prevote-reply-carries-local-term"
 
 
-def breach(run, action, rule):
-    return RuleViolation(action, run.moments[action - 1].node, RULES_BY_ID[rule], None)
-
-
-def test_an_early_message_is_blamed_only_before_a_crash_of_its_sender():
-    run = run_of_mutant(ALL_MUTANTS["entries-acknowledged-before-durable"])
-    events = [getattr(each.action, "event", None) for each in run.moments]
-    crash = next(at for at, each in enumerate(events) if isinstance(each, Restart))
-    breaches = [breach(run, at + 1, "ACK-DURABLE") for at in range(len(events)) if at != crash]
-    node = run.moments[crash].node
-    last = [each for each in breaches if each.node == node and each.action <= crash][-1]
-    assert decisive_breach(run, breaches, None) == last
-    assert "in memory only" in {it.place: it.text for it in story(run, last, {})}[str(last.action)]
-
-
-def test_a_stale_read_is_blamed_on_a_rule_of_reads():
-    run = run_of_mutant(ALL_MUTANTS["read-without-round"])
-    last = len(run.moments)
-    breaches = [breach(run, 1, "VOTE-ONCE"), breach(run, last, "VOTE-REQUEST-DURABLE")]
-    breaches.insert(1, read := breach(run, 2, "READ-CONFIRMED"))
-    assert decisive_breach(run, breaches, None) == read
-
-
-def test_a_breach_that_follows_from_another_is_not_blamed():
-    run = run_of_mutant(ALL_MUTANTS["campaign-with-unapplied-configuration"])
-    breaches = [breach(run, 1, "CAMPAIGN-APPLIED"), breach(run, len(run.moments), "ELECT-QUORUM")]
-    assert decisive_breach(run, breaches, None) == breaches[0]
+def test_an_early_message_is_told_with_the_entry_that_its_sender_loses():
+    mutant = ALL_MUTANTS["entries-acknowledged-before-durable"]
+    run = run_of_mutant(mutant)
+    blamed = ExplainedRun.of(run, [*core_steps(run.moments)], mutant.bounds.checker).breach
+    told = {it.place: it.text for it in story(run, blamed, {})}
+    assert "in memory only" in told[str(blamed.action)]
 
 
 def test_a_warning_names_a_deviation_as_the_allowed_row_does():

@@ -6,12 +6,12 @@ from types import SimpleNamespace
 import pytest
 
 from model_check.drive.consequences.cause_names import CauseNames
+from model_check.drive.consequences.dependence import is_bystander
 from model_check.drive.healing.finding import PeriodEnd, with_stall
 from model_check.drive.healing.goals import NO_LEADER
 from model_check.findings.conditions import CHANGE, SINGLE_VOTER
 from model_check.findings.signature import Signature, widest
 from model_check.findings.stall import NON_VOTER_SILENT, PROGRESS, Stall, StuckRead
-from model_check.present.text.causes import decisive_breach
 from spec.rules import RULES_BY_ID
 from tests.oracle.test_healing_parts import ASK, symptom
 from tests.support.given_runs import configuration, on_link, run_in
@@ -112,7 +112,7 @@ def test_a_stuck_read_is_not_blamed_on_a_bystanders_liveness_rule(rule, node, is
     breach = SimpleNamespace(rule=RULES_BY_ID[rule], node=node, action=1)
     violation = replace(STALL, read=StuckRead(2))
     run = SimpleNamespace(violation=violation, last=[LED, server(), server()], moments=[breach])
-    assert (decisive_breach(run, [breach], None) is breach) == is_blamed
+    assert is_bystander(breach, run) != is_blamed
 
 
 def test_two_ways_to_send_a_wrong_read_reply_are_two_causes():

@@ -15,7 +15,7 @@ import pytest
 
 from model_check.cli.known_bugs import _one_for_each_bug
 from model_check.cli.main import run
-from model_check.drive.consequences.causes import earlier_liveness_rules, grouped, rules_to_blame
+from model_check.drive.consequences.causes import grouped, rules_to_blame
 from model_check.drive.consequences.guides import known_guides
 from model_check.drive.consequences.search import ConsequenceSearch
 from model_check.drive.core import CoreServers, Swarm
@@ -141,26 +141,16 @@ def breaches(*broken):
 def test_a_rule_that_every_run_breaks_is_blamed_only_if_no_other_is():
     routine = {"VOTE-SELF"}
     both = breaches((1, 1, "VOTE-SELF"), (4, 1, "COMMIT-QUORUM"))
-    assert rules_to_blame("LeaderCompleteness", both, routine) == ("COMMIT-QUORUM",)
-    assert rules_to_blame("COMMIT-QUORUM", both, routine) == ("COMMIT-QUORUM",)
-    assert rules_to_blame("ElectionSafety", both[:1], routine) == ("VOTE-SELF",)
-    assert rules_to_blame("Totality", both[:1], routine) == ()
-    assert rules_to_blame("Progress", both, ()) == ("VOTE-SELF",)
-
-
-def test_a_rule_of_liveness_is_blamed_for_damage_only_if_its_server_goes_on_to_do_it():
-    run = breaches((1, 1, "MEMBERS-APPLIED"), (2, 2, "REJOIN"), (3, 1, "COMMIT-QUORUM"))
-    assert earlier_liveness_rules(run, ()) == ("MEMBERS-APPLIED",)
-    assert (
-        earlier_liveness_rules(run, {"MEMBERS-APPLIED"})
-        == earlier_liveness_rules(run[:2], ())
-        == ()
-    )
+    assert rules_to_blame("LeaderCompleteness", both, both, routine) == ("COMMIT-QUORUM",)
+    assert rules_to_blame("COMMIT-QUORUM", both, both, routine) == ("COMMIT-QUORUM",)
+    assert rules_to_blame("ElectionSafety", both[:1], both[:1], routine) == ("VOTE-SELF",)
+    assert rules_to_blame("Totality", both[:1], both[:1], routine) == ()
+    assert rules_to_blame("Progress", both, both, ()) == ("VOTE-SELF",)
 
 
 def test_rules_have_one_cause_if_one_server_breaks_them_in_one_run():
     run = breaches((1, 2, "RESTART-LOG"), (2, 1, "RESTART-VOTE"), (5, 1, "VOTE-ONCE"))
-    assert rules_to_blame("VOTE-ONCE", run, ()) == ("RESTART-VOTE", "VOTE-ONCE")
+    assert rules_to_blame("VOTE-ONCE", run, run, ()) == ("RESTART-VOTE", "VOTE-ONCE")
     assert grouped(["ab", "c", "d", "bd", "e"]) == [[0, 2, 3], [1], [4]]
 
 

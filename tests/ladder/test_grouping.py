@@ -12,23 +12,31 @@ from model_check.ladder.results import RungFinding
 from tests.oracle.test_blame import MINOR, ONCE, SELF, breach
 
 DURABLE, HARM, READS = "VOTE-DURABLE", "ElectionSafety", "LinearizableReads"
+MEMBERS = "MEMBERS-APPLIED"
 CRASH, STALL, PROMISE = "Totality: panic", "Progress: no-leader", "MinorPromise: window"
+
+
+def needed_breaches(run, _steps, _checker, breaches):
+    return [breach for breach in breaches if breach.rule.id not in run.needless]
 
 
 @pytest.fixture(autouse=True)
 def _given_runs(monkeypatch):
     monkeypatch.setattr(grouping, "rule_violations", lambda run, *_: run.breaches)
+    monkeypatch.setattr(grouping, "needed_breaches", needed_breaches)
     monkeypatch.setattr(grouping, "earlier_harm", lambda run, *_: run.earlier)
     monkeypatch.setattr(grouping, "lesser_harm", lambda it, _: getattr(it, "lesser", None))
     monkeypatch.setattr(grouping, "guide_of", lambda *_: None)
 
 
-def finding(label, *rules, accepted=0, earlier=None, lesser=None, begins=0):
+def finding(label, *rules, accepted=0, earlier=None, lesser=None, begins=0, needless=()):
     """Return a finding whose run breaks one of ``rules`` in each step."""
     breaches = [breach(rule, action) for action, rule in enumerate(rules, start=1)]
     stall = label == STALL and Stall("Progress", "", begins=begins, timeouts=1)
     run = Fake(
-        initial=Fake(breaches=breaches, earlier=earlier), violation=stall or Fake(lesser=lesser)
+        initial=Fake(breaches=breaches, earlier=earlier),
+        violation=stall or Fake(lesser=lesser),
+        needless=needless,
     )
     name = label.partition(":")[0]
     return RungFinding((name,), 9, run, failure=label, accepted_breaches=breaches[:accepted])
@@ -45,15 +53,14 @@ def groups_of(*findings):
     ("found", "reported", "blamed"),
     [
         (finding(HARM, ONCE, SELF), [], [ONCE, SELF]),
-        (finding(HARM, ONCE, SELF), [ONCE], [ONCE]),
+        (finding(HARM, ONCE, SELF), [ONCE], [ONCE, SELF]),
+        (finding(HARM, ONCE, SELF, needless=[ONCE]), [ONCE], [SELF]),
         (finding(HARM, ONCE, SELF, accepted=1), [], [SELF]),
-        (finding(HARM, ONCE, SELF, earlier=(1, HARM)), [SELF], [ONCE]),
-        (finding(HARM, MINOR, SELF, earlier=(1, HARM)), [], [SELF]),
-        (finding(HARM, DURABLE, SELF), [], [SELF]),
-        (finding(HARM, DURABLE, MINOR), [], [DURABLE]),
-        (finding(HARM, MINOR, ONCE), [MINOR], [MINOR, ONCE]),
+        (finding(HARM, MINOR, ONCE, needless=[MINOR]), [MINOR], [ONCE]),
+        (finding(HARM, MEMBERS, ONCE, needless=[MEMBERS]), [MEMBERS], [ONCE, MEMBERS]),
+        (finding(HARM, MEMBERS, ONCE, needless=[MEMBERS]), [MEMBERS, ONCE], [ONCE]),
         (finding(DURABLE, ONCE, DURABLE), [ONCE], [ONCE, DURABLE]),
-        (finding(CRASH, DURABLE), [], [CRASH]),
+        (finding(CRASH, DURABLE, needless=[DURABLE]), [], [CRASH]),
         (finding(PROMISE, ONCE), [], [PROMISE]),
         (finding(PROMISE, ONCE, earlier=HARM), [], [ONCE]),
         (finding(STALL, ONCE), [], [STALL]),

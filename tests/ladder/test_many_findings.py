@@ -107,9 +107,9 @@ def test_an_adapter_that_fails_in_one_search_ends_no_other(monkeypatch):
 @pytest.mark.parametrize("name", ["Progress", "Totality"])
 def test_a_stall_or_failure_after_harm_has_all_culprits_of_the_harm(name):
     run = breaches((1, 1, "ELECT-QUORUM"), (2, 2, "COMMIT-QUORUM"))
-    assert rules_to_blame(name, run, ()) == ("ELECT-QUORUM",)
-    assert rules_to_blame(name, run, (), after_harm=True) == ("ELECT-QUORUM", "COMMIT-QUORUM")
-    assert rules_to_blame(name, run, (), [frozenset()], after_harm=True) == ()
+    assert rules_to_blame(name, run, run, ()) == ("ELECT-QUORUM",)
+    assert rules_to_blame(name, run, run, (), after_harm=True) == ("ELECT-QUORUM", "COMMIT-QUORUM")
+    assert rules_to_blame(name, run, run, (), [frozenset()], after_harm=True) == ()
 
 
 def test_a_range_of_rungs_includes_none_that_is_missing():

@@ -11,7 +11,6 @@ import pytest
 from model_check.drive.consequences.causes import (
     Blame,
     all_causes,
-    effective_breaches,
     rules_to_blame,
     single_causes,
 )
@@ -38,9 +37,6 @@ from model_check.raft.check import Setup
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.runs.stored import recorded_runs
 from raft_ref import ClientRequest, Restart
-from spec.monitor.run import RuleViolation
-from spec.property_forms import Step
-from spec.rules import RULES_BY_ID
 from tests.ladder.test_costs import breaches
 from tests.ladder.test_ladder import TOY, Copying, rung_named
 from tests.support import in_process
@@ -78,16 +74,6 @@ def test_bugs_that_are_planted_together_stay_apart(monkeypatch):
     bugs = "vote-not-persisted", "vote-without-log-check", "vote-named-as-leader"
     monkeypatch.setattr("model_check.ladder.costs.STEPS", dict.fromkeys(DEPTHS, 60))
     assert_apart(causes_of(with_bugs(monkeypatch, *bugs), guided("core", 500)), bugs)
-
-
-@pytest.mark.parametrize(("crashing", "count"), [(1, 2), (2, 1)])
-def test_a_message_ahead_of_its_write_is_blamed_only_after_a_crash(crashing, count):
-    rules = RULES_BY_ID["VOTE-REQUEST-DURABLE"], RULES_BY_ID["VOTE-ONCE"]
-    broken = [RuleViolation(1, 1, each, None) for each in rules]
-    assert (
-        effective_breaches(broken, [None, Step(crashing, None, Restart(), None, ())])
-        == broken[-count:]
-    )
 
 
 @pytest.mark.expensive
@@ -231,15 +217,15 @@ def test_a_rule_follows_from_one_that_other_runs_have_broken_before_it_too():
     evidence = EarlierViolations()
     for rules in ({"RESTART-LOG", "VOTE-SELF"}, {"RESTART-LOG", "RESTART-VOTE"}):
         evidence.add("VOTE-ONCE", frozenset(rules))
-    assert rules_to_blame("VOTE-ONCE", run, (), evidence.sets["VOTE-ONCE"]) == (
+    assert rules_to_blame("VOTE-ONCE", run, run, (), evidence.sets["VOTE-ONCE"]) == (
         "RESTART-LOG",
         "VOTE-ONCE",
     )
     evidence.add("VOTE-ONCE", frozenset({"VOTE-SELF"}))
-    assert rules_to_blame("VOTE-ONCE", run, {"VOTE-SELF"}, evidence.sets["VOTE-ONCE"]) == (
+    assert rules_to_blame("VOTE-ONCE", run, run, {"VOTE-SELF"}, evidence.sets["VOTE-ONCE"]) == (
         "VOTE-ONCE",
     )
-    assert rules_to_blame("Totality", run, (), [frozenset()]) == ()
+    assert rules_to_blame("Totality", run, run, (), [frozenset()]) == ()
 
 
 @pytest.mark.expensive
@@ -259,10 +245,3 @@ def test_a_run_with_two_bugs_goes_to_the_first_unless_the_other_does_as_much_har
     assert all_causes(blames) == [((one,), [0, 2]), ((other,), [1])]
     blames.append(Blame("StateMachineSafety", (other,)))
     assert all_causes(blames) == [((one,), [0]), ((other,), [1, 2, 3])]
-
-
-@pytest.mark.expensive
-def test_a_stale_read_is_blamed_on_a_rule_on_reads_if_one_is_broken():
-    run = breaches((1, 1, "VOTE-REQUEST-DURABLE"), (5, 2, "READ-CONFIRMED"))
-    assert rules_to_blame("LinearizableReads", run, ()) == ("READ-CONFIRMED",)
-    assert rules_to_blame("LinearizableReads", run[:1], ()) == ("VOTE-REQUEST-DURABLE",)

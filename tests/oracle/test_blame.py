@@ -4,8 +4,9 @@ import pytest
 
 from model_check.drive.consequences import causes
 from model_check.drive.consequences.causes import Blame
+from model_check.drive.consequences.dependence import earlier_harm
 from model_check.drive.consequences.monitor import ConsequenceChecker
-from raft_ref import HeartbeatTimeout, Receive, Restart, Send
+from raft_ref import HeartbeatTimeout, Receive, Send
 from spec.monitor.run import RuleViolation
 from spec.property_forms import Step
 from spec.rules import RULES_BY_ID
@@ -49,17 +50,8 @@ def test_the_fault_free_run_has_a_command_and_a_read_at_one_leader():
 
 def test_harm_is_earlier_only_before_the_last_step():
     servers, steps = build(), [step(3, server(log=(A,))), None, step(2, server(log=(B,))), None]
-    found = [
-        causes.earlier_harm(servers.initial, steps[:end], servers.checks.checker) for end in (3, 4)
-    ]
+    found = [earlier_harm(servers.initial, steps[:end], servers.checks.checker) for end in (3, 4)]
     assert found == [None, (3, "LogMatching")]
-
-
-def test_a_breach_of_durability_matters_only_if_its_server_crashes_afterwards():
-    steps = None, step(1, server(), Restart()), step(1, server())
-    effective = [breach("VOTE-DURABLE", 2), breach(ONCE, 3)]
-    others = breach("VOTE-DURABLE", 3), breach("VOTE-DURABLE", node=2)
-    assert causes.effective_breaches([*effective, *others], steps) == effective
 
 
 @pytest.mark.parametrize(
@@ -68,7 +60,7 @@ def test_a_breach_of_durability_matters_only_if_its_server_crashes_afterwards():
         ("LogMatching", ONCE, [ONCE], [], False, [SELF]),
         ("LogMatching", ONCE, [ONCE, SELF], [], False, [ONCE, SELF]),
         ("ClientAnswers", ONCE, [ONCE, SELF], [], False, []),
-        ("Totality", ONCE, [ONCE], [], True, [ONCE, SELF]),
+        ("Totality", ONCE, [], [], True, [ONCE, SELF]),
         ("Totality", ONCE, [], [{MINOR, SELF}], False, [ONCE]),
         ("Totality", ONCE, [], [{MINOR}], True, []),
         ("Totality", ONCE, [SELF], [{SELF}], False, []),
@@ -80,13 +72,22 @@ def test_a_breach_of_durability_matters_only_if_its_server_crashes_afterwards():
 def test_which_of_two_servers_is_blamed(name, first, routine, elsewhere, after_harm, blamed):
     breaches, others = [breach(first), breach(SELF, 2, node=2)], [*map(frozenset, elsewhere)]
     assert [
-        *causes.rules_to_blame(name, breaches, routine, others, after_harm=after_harm)
+        *causes.rules_to_blame(name, breaches, breaches, routine, others, after_harm=after_harm)
     ] == blamed
 
 
-def test_a_rule_of_liveness_is_an_early_sign_up_to_the_step_of_a_worse_breach():
-    found = [causes.earlier_liveness_rules([breach(ONCE), breach(MINOR, at)], ()) for at in (1, 2)]
-    assert found == [(MINOR,), ()]
+def test_early_signs_are_in_the_same_step_or_are_wrong_members_before_it():
+    needed = breach("COMMIT-QUORUM", 3)
+    signs = [needed, breach(ONCE, 3), breach("MEMBERS-APPLIED", 2)]
+    others = breach(MINOR), breach("MEMBERS-APPLIED", 4), breach("MEMBERS-APPLIED", node=2)
+    assert causes.early_signs([needed], [*signs, *others], ()) == signs
+    assert causes.early_signs([needed], signs, [ONCE, "MEMBERS-APPLIED"]) == [needed]
+
+
+def test_a_rule_is_merged_with_an_earlier_one_only_if_it_needs_that():
+    run = [breach(ONCE), breach(SELF, 2)]
+    assert causes.rules_to_blame(SELF, run, run, ()) == (ONCE, SELF)
+    assert causes.rules_to_blame(SELF, run[1:], run, ()) == (SELF,)
 
 
 def test_joint_harm_merges_only_the_causes_that_it_needs():
@@ -107,4 +108,6 @@ def test_distinct_bugs_stay_apart_although_they_do_harm_together():
     ("routine", "blamed"), [([], (ONCE, SELF)), ([ONCE], (SELF,)), ([ONCE, SELF], (ONCE, SELF))]
 )
 def test_a_routine_rule_is_not_merged_with_another_rule_of_its_step(routine, blamed):
-    assert causes.rules_to_blame(SELF, [breach(ONCE), breach(SELF)], routine) == blamed
+    assert (
+        causes.rules_to_blame(SELF, [breach(SELF)], [breach(ONCE), breach(SELF)], routine) == blamed
+    )

@@ -16,6 +16,8 @@ from model_check.libraries.checkout import Checkout, mirror
 from model_check.libraries.coverage.jacoco import JacocoMeter
 from model_check.libraries.coverage.llvm import LlvmMeter
 from model_check.libraries.locating.changes import changed_lines
+from model_check.libraries.locating.location import CodePlace
+from model_check.libraries.locating.locator import with_crash_first
 from model_check.libraries.locating.ranking import FunctionRanking
 from model_check.libraries.locating.stacks import library_stack, stack_without_sources
 from model_check.libraries.probes.braces import with_probes
@@ -132,6 +134,17 @@ def test_each_kind_of_evidence_raises_a_function(passing, weights, words, stack)
 def test_a_stack_has_only_the_librarys_frames(library, printed, expected):
     stack = library_stack(printed, ProbeTable(SOURCES, origin="x/v3"), choose(library).library)
     assert [(frame.name, frame.line) for frame in stack] == expected
+
+
+def test_the_line_of_a_panic_comes_first_among_functions_of_one_name():
+    def steps(*lines, **fields):
+        return [CodePlace(name="RawNode::step", file="node.rs", line=at, **fields) for at in lines]
+
+    assert with_crash_first(steps(120, 470, 800), steps(486, 90)) == steps(486, 120, 800)
+    assert with_crash_first(steps(120), []) == steps(120)
+    changed = steps(470, changed=True)
+    assert with_crash_first(changed, steps(486)) == [*steps(486), *changed]
+    assert with_crash_first(changed, steps(470)) == changed
 
 
 def test_a_jar_without_sources_has_a_stack():

@@ -4,7 +4,8 @@ A change of timing or batching opens other ways to an old bug: the base may need
 trip, heartbeat or write to get as far. So each try takes the run's *moves* (events, deliveries and
 losses), and inserts such moves where a message is missing or a server lags behind its state in the
 run. If the base is the faster build, a delivery may take its server beyond that state. Later tries
-may lose such a message.
+may lose such a message. The base may also need one write or heartbeat less to get as far, and be
+past the bug after it. So each of those moves is also left out alone.
 
 The search must not wander off to an old bug that merely breaks the same rule. So it adds no
 request, election timeout, crash or duplicate, and the violation must be at the same server.
@@ -13,6 +14,7 @@ request, election timeout, crash or duplicate, and the violation must be at the 
 from __future__ import annotations
 
 from collections.abc import Callable, Collection
+from dataclasses import replace
 from random import Random
 from typing import Any
 
@@ -35,6 +37,8 @@ MOST_TRIES = 200
 """The number of tries for a run that the base does not follow."""
 LITERAL_TRIES = 12
 """The number of tries if the base takes the same moves, which leaves little to vary."""
+MOST_OMISSIONS = 16
+"""The number of a run's last writes, applies and heartbeats that are each left out in a try."""
 INSERTIONS = 8, 24, 2, 64
 """The limits on the moves that are inserted at one place, which the tries take in turn."""
 ROUND_TRIP_MOVES = 24
@@ -74,9 +78,13 @@ class NearbySearch:
         """The positions of the deliveries by which a try has got ahead of the run."""
         self._earlier: list[int] = []
         """The positions of the earlier violations in the run that are like the occurrence."""
+        self._own_moves: list[int] = []
+        """The positions of the writes, applies, due events and heartbeats."""
         run, last = listing_run(changed, occurrence.checked), len(occurrence.moves) - 1
         run.prefetch(move.action for move in occurrence.moves[:last])
         for position, move in enumerate(occurrence.moves):
+            if isinstance(move.event, HeartbeatTimeout) or move in run.work_left([move.node]):
+                self._own_moves.append(position)
             is_like = any(map(occurrence.is_like, violations_by(run, [move])))
             if is_like and position < last and self.is_in_place(move.node):
                 self._earlier.append(position)
@@ -97,14 +105,37 @@ class NearbySearch:
     def finds(self, base: Servers[Any], steps: int, *, is_literal: bool) -> bool:
         """Return whether the base shows the violation within about ``steps`` steps. ``is_literal``
         says that the base could take exactly the moves of the run."""
-        delivers = not is_literal or self.occurrence.stall is not None
+        delivers, limit = not is_literal or self.occurrence.stall is not None, steps
         for number in range(LITERAL_TRIES if is_literal else MOST_TRIES):
             replay = _VariedReplay(self, base, number, delivers=delivers)
             if replay.shows_violation():
                 return True
             if (steps := steps - len(replay.run.moves)) <= 0:
                 break
+        if self._needs_one_move_less(base, limit):
+            return True
         return is_literal and self.occurrence.is_of_one_server and self._is_sent_later(base)
+
+    def _needs_one_move_less(self, base: Servers[Any], steps: int) -> bool:
+        """Return whether the base shows the violation without one of the servers' own moves: a
+        write, an apply, a due event or a heartbeat. It tries the last first, for about ``steps``.
+        """
+        occurrence = self.occurrence
+        for omitted in reversed(self._own_moves[-MOST_OMISSIONS:]):
+            replay, found = TolerantReplay(occurrence, base, self.before_each), list[Signature]()
+            for position, move in enumerate(occurrence.moves):
+                is_taken = position != omitted and replay.run.failure is None
+                found = replay.take(position, replay.counterpart(move) if is_taken else None)
+            # A stall is told by its symptom, even if a crash now loses the omitted write.
+            stalls = (
+                replace(stall, needs=stall.needs - {LOST_WRITE})
+                for stall in (replay.healed() if occurrence.stall else ())
+            )
+            if any(map(self.is_same, stalls if occurrence.stall else found)):
+                return True
+            if (steps := steps - len(replay.run.moves)) <= 0:
+                break
+        return False
 
     def _is_sent_later(self, base: Servers[Any]) -> bool:
         """Return whether the violating step sends a message that the base sends only after the

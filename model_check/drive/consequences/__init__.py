@@ -15,8 +15,9 @@ right server must be elected after it. `search` looks for such a run on the same
 - It returns to the states that are closest to a violation, such as a state in which a server that
   lacks a committed entry could win an election (`model_check.drive.consequences.risk`).
 
-`monitor` checks a run that continues after a broken rule. `causes` and `cause_names` decide which
-findings have the same *cause*, that is, probably come from one bug.
+`monitor` checks a run that continues after a broken rule. `dependence` tests which broken rules the
+harm of a run needs, by repeating it with each repaired (`repaired_run`, `corrections`). `causes`
+and `cause_names` decide which findings have the same *cause*, that is, probably come from one bug.
 
 The search uses up to five servers. It avoids the rules of other causes, so that a harmless fault is
 not blamed for another bug. A cause gets 10,000 steps at the depth ``quick``, 30,000 at ``standard``

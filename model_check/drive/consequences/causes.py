@@ -1,4 +1,4 @@
-"""Heuristics that blame each finding on broken rules, and group the findings that one bug causes.
+"""Groups the findings that one bug causes, by the rules that each finding is blamed on.
 
 A *finding* is a run that ends in a broken rule, a violated safety property, a crash (`TOTALITY`) or
 a stall (a lack of progress). A *rule* is a condition on one step of one server, and a *breach* is a
@@ -6,12 +6,12 @@ step that breaks it. A *liveness rule* is a rule that safety does not need. The 
 breach is the number of its step in the run, from 1.
 
 One bug often gives several findings: it breaks several rules at the same server, often in the same
-step, and later violates a property. `rules_to_blame` picks the rules that explain one finding.
-`all_causes` then groups findings with common rules into *causes*, so that a report lists each bug
-once.
+step, and later violates a property. `model_check.drive.consequences.dependence` tests which
+breaches one run needs. `rules_to_blame` clears those that other runs have avoided. `all_causes`
+then groups findings with common rules into *causes*, so that a report lists each bug once.
 
-A rule that the servers break even in a fault-free run is called *routine*. Nearly every run breaks
-it, so it is blamed only as a last resort.
+A rule that the servers break even in a fault-free run is called *routine*. No run can avoid it, so
+it is blamed only if the run needs no other.
 """
 
 from __future__ import annotations
@@ -19,28 +19,23 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Sequence
 from contextlib import suppress
 from dataclasses import replace
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from model_check.drive.consequences.cause_names import topics
 from model_check.drive.consequences.monitor import ConsequenceChecker
 from model_check.drive.goals import GoalDriver, RunEnded
 from model_check.drive.run import Run, RunMove
-from model_check.drive.run_checker import RunChecker
-from model_check.drive.servers import Checks, MessageT, Servers
+from model_check.drive.servers import MessageT, Servers
 from model_check.findings.cost import (
-    CASCADING_VIOLATIONS,
     CLIENT_ANSWERS,
     DATA_DAMAGE,
     SAFETY_VIOLATIONS,
     rank,
+    risks_no_data,
 )
-from model_check.findings.stall import Stall
-from model_check.kernel.counterexample import Replay
 from model_check.kernel.monitor import TOTALITY
-from raft_ref import ClientRequest, Leader, NodeState, ReadRequest, Restart
-from spec.monitor.checker import RuleChecker
-from spec.monitor.run import MonitoredStep, RuleViolation
-from spec.properties import PROPERTIES
+from raft_ref import ClientRequest, ReadRequest
+from spec.monitor.run import RuleViolation
 from spec.rules import RULES_BY_ID
 
 
@@ -69,160 +64,77 @@ def routine_rules(servers: Servers[MessageT], before_each: Callable[[], None]) -
     return checker.broken
 
 
-def earlier_harm(
-    initial: tuple[NodeState, ...], steps: Sequence[MonitoredStep | None], checker: RuleChecker
-) -> tuple[int, str] | None:
-    """Return the action number and the name of the first `CASCADING_VIOLATIONS` property that a run
-    violates before its last step, or None. After such harm, as with two leaders, correct servers
-    misbehave, too."""
-    without_rules = replace(checker, ignored=frozenset(RULES_BY_ID))
-    properties = tuple(prop for prop in PROPERTIES if prop.name in CASCADING_VIOLATIONS)
-    run_checker = RunChecker(
-        Checks(checker=without_rules, properties=properties, milestones=()), initial
-    )
-    states = [*initial]
-    for number, step in enumerate(steps[:-1], start=1):
-        if step is not None:
-            states[step.node - 1] = step.after
-            if name := run_checker.violated(step, states):
-                return number, name
-    return None
-
-
-def effective_breaches(
-    breaches: Sequence[RuleViolation], steps: Sequence[MonitoredStep | None]
-) -> list[RuleViolation]:
-    """Return the breaches that can have affected the end of a run.
-
-    That excludes breaches of durability rules without a later crash. For example, a vote that is
-    sent before it is on disk explains nothing unless the voter restarts afterwards.
-    """
-    numbered = enumerate(steps, start=1)
-    last_restart = {
-        step.node: number for number, step in numbered if step and isinstance(step.event, Restart)
-    }
-    return [
-        breach
-        for breach in breaches
-        if not breach.rule.id.endswith("-DURABLE")
-        or breach.action <= last_restart.get(breach.node, 0)
-    ]
-
-
-def cannot_explain_stall(breach: RuleViolation, run: Replay[Any, Any, Any, Any]) -> bool:
-    """Whether ``run`` ends with a stuck read, to which ``breach`` is unrelated.
-
-    A read counts as stuck only once all members follow a leader and have caught up. So a liveness
-    rule matters only at the reader or at a leader.
-    """
-    stall = run.violation
-    if not (isinstance(stall, Stall) and stall.read and breach.rule.serves_liveness):
-        return False
-    leads = isinstance(run.last[breach.node - 1].role, Leader)
-    return breach.node != stall.read.server and not leads
-
-
 def rules_to_blame(
     name: str,
+    needed: Sequence[RuleViolation],
     breaches: Sequence[RuleViolation],
     routine: Collection[str],
     broken_in_other_runs: Sequence[frozenset[str]] = (),
     *,
     after_harm: bool = False,
 ) -> tuple[str, ...]:
-    """Return the rules to blame when a run with these ``breaches`` ends by violating ``name``.
+    """Return the rules to blame when a run ends by violating ``name``, given all its ``breaches``
+    and those that the violation has ``needed``, the likeliest cause first.
 
     - For a rule: itself, with one earlier rule that explains it or the other rules of its step.
-    - For a safety property: the safety rules that the run has broken.
-    - For a crash or a stall: the first broken rule, unless other runs get there without a breach.
+    - For a safety property: the needed rules.
+    - For a crash or a stall: the first needed rule, unless other runs get there without a breach.
 
     ``broken_in_other_runs`` has the sets of rules that other runs had broken before they violated
-    ``name``. ``after_harm`` says that the run has violated a property earlier (`earlier_harm`).
-    Then any server's breach may be to blame, and a crash or a stall is blamed like that property.
+    ``name``. ``after_harm`` says that the run has violated a property earlier. Then any server's
+    breach may be to blame, and a crash or a stall is blamed like that property.
     """
-    routine = () if after_harm else routine
+    avoidable = [breach for breach in needed if breach.rule.id not in routine]
     occurs_alone = any(
-        all(_is_incidental(rule, routine) for rule in rules) for rules in broken_in_other_runs
+        all(_is_incidental(rule, () if after_harm else routine) for rule in rules)
+        for rules in broken_in_other_runs
     )
-    if any(breach.rule.id == name for breach in breaches):
-        found = _breaches_behind_rule(
-            name,
-            breaches,
-            routine,
-            broken_in_other_runs,
-            after_harm=after_harm,
-            occurs_alone=occurs_alone,
-        )
+    if own := [breach for breach in breaches if breach.rule.id == name][-1:]:
+        earlier = [
+            breach
+            for breach in ((avoidable or needed) if after_harm else avoidable)
+            if breach.action < own[0].action and (after_harm or breach.node == own[0].node)
+        ]
+        sources = [
+            breach
+            for breach in earlier
+            if all(breach.rule.id in rules for rules in broken_in_other_runs)
+            or not (occurs_alone or breach.rule.serves_liveness)
+        ]
+        # Only one source is taken, so that this finding cannot merge two causes.
+        found = [*sources[:1], *own] if sources else in_same_steps(own, breaches, routine)
     elif name in SAFETY_VIOLATIONS or (after_harm and not occurs_alone):
-        safety_breaches = [breach for breach in breaches if not breach.rule.serves_liveness]
-        found = [breach for breach in safety_breaches if breach.rule.id not in routine]
         # The rules do not imply correct answers to clients.
-        if not found and name != CLIENT_ANSWERS:
-            found = safety_breaches
-        if name == "LinearizableReads":  # a broken rule on reads explains it alone
-            found = [breach for breach in found if breach.rule.group == "read"] or found
-    else:  # the run to a stall or a crash may break the rules of other causes, too
-        found = [breach for breach in breaches if breach.rule.id not in routine][:1]
-        if occurs_alone and not are_liveness_rules(breach.rule.id for breach in found):
-            found = []
+        found = avoidable or ([] if name == CLIENT_ANSWERS else [*needed])
+    elif occurs_alone and not are_liveness_rules(breach.rule.id for breach in avoidable[:1]):
+        found = []
+    else:
+        found = avoidable[:1]
     return tuple(dict.fromkeys(breach.rule.id for breach in found))
 
 
-def _breaches_behind_rule(
-    name: str,
-    breaches: Sequence[RuleViolation],
-    routine: Collection[str],
-    broken_in_other_runs: Sequence[frozenset[str]],
-    *,
-    after_harm: bool,
-    occurs_alone: bool,
+def in_same_steps(
+    some: Sequence[RuleViolation], breaches: Sequence[RuleViolation], routine: Collection[str]
 ) -> list[RuleViolation]:
-    """Return the breaches to blame for the broken rule ``name``; see `rules_to_blame`.
+    """Return the ``breaches`` in the steps of ``some``. A routine rule goes only with other routine
+    rules: it is broken in the steps of many bugs, and would merge them all."""
+    steps = {(breach.action, breach.rule.id in routine) for breach in some}
+    return [breach for breach in breaches if (breach.action, breach.rule.id in routine) in steps]
 
-    For example, if every run that breaks rule B has broken rule A before, and here the same server
-    did so, A and B are blamed. If B ``occurs_alone`` in some run, only the rules of its own step
-    are.
-    """
-    same_rule = [breach for breach in breaches if breach.rule.id == name]
-    first, last = same_rule[0], same_rule[-1]
-    earlier = [
+
+def early_signs(
+    needed: Sequence[RuleViolation], breaches: Sequence[RuleViolation], routine: Collection[str]
+) -> list[RuleViolation]:
+    """Return the ``breaches`` that probably show the same bug as the ``needed`` ones: those in the
+    same steps, and the wrong members that a server reports before it counts a wrong quorum."""
+    wrong_members = [
         breach
         for breach in breaches
-        if breach.action < first.action and breach.rule.id not in routine
-        if after_harm or breach.node == last.node
+        if breach.rule.serves_liveness and not risks_no_data(breach.rule.id)
+        if any(breach.node == later.node and breach.action <= later.action for later in needed)
+        if breach.rule.id not in routine
     ]
-    always_earlier = (
-        frozenset.intersection(*broken_in_other_runs) if broken_in_other_runs else frozenset[str]()
-    )
-    sources = [breach for breach in earlier if breach.rule.id in always_earlier]
-    if not sources and not occurs_alone:
-        sources = [breach for breach in earlier if not breach.rule.serves_liveness]
-    if sources:  # only one is taken, so that this finding cannot merge two causes
-        return [sources[0], last]
-    # A routine rule is broken in the steps of many other bugs, and would merge them all.
-    same_step = (breach for breach in breaches if breach.action == last.action)
-    return [breach for breach in same_step if (breach.rule.id in routine) == (name in routine)]
-
-
-def earlier_liveness_rules(
-    breaches: Sequence[RuleViolation], routine: Collection[str]
-) -> tuple[str, ...]:
-    """Return the liveness rules that a server breaks no later than it breaks a safety rule.
-
-    They may be early signs of the same bug. For example, a server with the wrong members first only
-    reports them, which is harmless, and later counts a wrong quorum.
-    """
-    last_safety_breach = {
-        breach.node: breach.action for breach in breaches if not breach.rule.serves_liveness
-    }
-    early = (
-        breach.rule
-        for breach in breaches
-        if breach.action <= last_safety_breach.get(breach.node, 0)
-    )
-    return tuple(
-        dict.fromkeys(rule.id for rule in early if rule.serves_liveness and rule.id not in routine)
-    )
+    return [*in_same_steps(needed, breaches, routine), *wrong_members]
 
 
 def _is_incidental(rule: str, routine: Collection[str]) -> bool:

@@ -4,7 +4,7 @@ A *rule* is a condition on one step of one Raft server. A *violation* is a broke
 property of the cluster or a crash, and its *label* is its name. The record helps to group
 violations by bug: if every run that violates B has broken rule A before, B is probably a result of
 A. If some run violates B with nothing broken before, B is probably a bug of its own.
-`model_check.drive.consequences.causes.rules_to_blame` decides, also from the reported run's rules.
+`model_check.drive.consequences.causes.rules_to_blame` decides, given what the reported run needs.
 """
 
 from __future__ import annotations

@@ -56,6 +56,22 @@ def probe_table_of(library: Library, command: Sequence[str]) -> ProbeTable | Non
     return read_probe_table(TOOLCHAINS[library.language].build_of(command))
 
 
+def with_crash_first(places: list[CodePlace], stack: Sequence[CodePlace]) -> list[CodePlace]:
+    """Return ``places`` led by the line of the innermost frame, in place of its function's line."""
+    if not stack:
+        return places
+    site = stack[0]
+    same = [place for place in places if (place.name, place.file) == (site.name, site.file)]
+    # Several functions may have one name. The line of a change stays, since it is a second hint.
+    nearest = min(same, key=lambda place: abs(place.line - site.line), default=None)
+    if nearest and nearest.line == site.line:
+        site = nearest
+    return [
+        site,
+        *(place for place in places if place != site and (place != nearest or place.changed)),
+    ]
+
+
 class SourceLocator(ABC):
     """Locates the findings of one check, in a shipped library or in a user's project."""
 
@@ -110,6 +126,7 @@ class SourceLocator(ABC):
             key=lambda suspect: (suspect.function not in first, suspect.function not in changed)
         )
         places = self._shown([*map(self._place_of, suspects)], spectra)
+        places = with_crash_first(places, stack)
         return CauseLocation(
             cause=cause, functions=places[:MOST_FUNCTIONS], stack=stack, diverges_at=diverges_at
         )

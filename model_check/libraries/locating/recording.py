@@ -17,7 +17,9 @@ from tempfile import NamedTemporaryFile
 from typing import NamedTuple, TypeAlias
 
 from model_check.drive.guided.search import GuidedSearch
+from model_check.drive.run import Run
 from model_check.drive.servers import Stepped
+from model_check.findings.cost import CASCADING_VIOLATIONS
 from model_check.kernel.monitor import TOTALITY
 from model_check.libraries.probes.table import VARIABLE, ProbeTable
 from model_check.oracle.adapter.observed import ForeignEvent, ForeignReplay, ObservedState
@@ -93,11 +95,18 @@ class _PassingSearch(GuidedSearch[ForeignMessage]):
 
     def take_runs(self, steps: int) -> None:
         """Take ``steps`` steps, but stop once crashes and hangs have cost `PASSING_STEPS`."""
-        for run in self._runs(steps):
-            if run.violated is not None:
-                self._probed.spectra.pop()
+        for _ in self._runs(steps):
             if self._probed.waste > PASSING_STEPS:
                 return
+
+    def _goes_on_after(self, run: Run[ForeignMessage]) -> bool:
+        """Go on, unless the cluster is damaged. If a second, harmless bug ended every run early,
+        all code after it would look as rare as the bug that is sought."""
+        self._probed.spectra.pop()
+        if run.violated in (TOTALITY, *CASCADING_VIOLATIONS):
+            return False
+        run.violated = None
+        return True
 
 
 @contextmanager

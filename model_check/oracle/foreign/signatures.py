@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from model_check.drive.consequences.causes import earlier_harm
+from model_check.drive.consequences.dependence import earlier_harm
 from model_check.findings.monitor import BaselineMonitor
 from model_check.findings.promises import PromiseViolation
 from model_check.findings.signature import RunSignatures, Signature

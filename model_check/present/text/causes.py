@@ -17,7 +17,7 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import Any
 
-from model_check.drive.consequences.causes import cannot_explain_stall
+from model_check.drive.consequences.dependence import needed_breaches
 from model_check.findings.conditions import LEADER_WITHOUT_VOTE, OLD_CLUSTER, essential
 from model_check.findings.cost import (
     CONSEQUENCES,
@@ -38,7 +38,6 @@ from model_check.oracle.describe import AnyMoment, AnyReplay
 from model_check.oracle.describe_violation import harm_of_failure, violation_title
 from model_check.oracle.foreign.finding import monitored_steps
 from model_check.present.text.answer import AnswerCause, AnswerRow
-from model_check.present.text.causality import needs_crash, next_restart
 from model_check.present.text.crashes import (
     brief_crash_line,
     crash_line,
@@ -53,7 +52,8 @@ from model_check.present.text.worst_cases import at_worst
 from model_check.raft.age import age_of
 from model_check.raft.monitored import core_steps
 from spec.extensions.reads.rules import REPLIED_REQUEST
-from spec.monitor.run import RuleViolation
+from spec.monitor.checker import RuleChecker
+from spec.monitor.run import MonitoredStep, RuleViolation, rule_violations
 from spec.rules import RULES_BY_ID
 
 _STALE_READ = "LinearizableReads"
@@ -75,57 +75,16 @@ def harmful_rules(costs: Iterable[Cost | None]) -> frozenset[str]:
     )
 
 
-def decisive_breach(
-    run: AnyReplay, breaches: Sequence[RuleViolation], cost: Cost | None
-) -> RuleViolation | None:
-    """Return the breach to blame for the violation of ``run``; None if no breach explains it.
+def _first_of_each(breaches: Iterable[RuleViolation]) -> list[RuleViolation]:
+    """Return the first of ``breaches`` for each rule."""
+    firsts: dict[str, RuleViolation] = {}
+    for breach in breaches:
+        firsts.setdefault(breach.rule.id, breach)
+    return [*firsts.values()]
 
-    Of the rules that can explain the harm, the rule that is broken first is chosen, since later
-    breaches may only follow from it. Of that rule's breaches, the last is chosen, if possible at
-    the server where the harm shows. For example, if a run has a double vote and later an
-    unconfirmed read, two leaders are blamed on the vote, but a stale read is blamed on the read.
 
-    ``cost`` only narrows the candidates. It does not affect their order, so that a replay, which
-    has no cost, ranks the breaches in the same way.
-    """
-    name = run.violation.property if run.violation else ""
-    of_violated_rule = [breach for breach in breaches if breach.rule.id == name]
-    # A few rules, such as APPLY-ORDER, count as harm themselves, and may have an earlier culprit.
-    if of_violated_rule and name not in CONSEQUENCES:
-        return max(of_violated_rule, key=lambda breach: breach.action)
-    moments: Sequence[AnyMoment] = run.moments
-
-    def is_unrelated(breach: RuleViolation) -> bool:
-        """Return whether ``breach`` cannot have contributed to the violation."""
-        if cannot_explain_stall(breach, run):
-            return True
-        if needs_crash(breach):  # such as a vote that is not on disk, which only a restart loses
-            return next_restart(moments, breach.action) is None
-        # A READ- rule concerns only the answers to reads, so it explains no other safety property.
-        return (
-            breach.rule.id.startswith("READ-") and name in SAFETY_VIOLATIONS and name != _STALE_READ
-        )
-
-    def implausibility(breach: RuleViolation) -> tuple[bool, ...]:
-        """Return a sort key that puts the most likely culprits first."""
-        return (
-            is_unrelated(breach),
-            breach.rule.serves_liveness,
-            name == _STALE_READ and breach.rule.group != "read",
-        )
-
-    candidates = [breach for breach in breaches if cost is None or breach.rule.id in cost.rules]
-    # A server can fail or stall without breaking a rule.
-    if cost is None and name not in SAFETY_VIOLATIONS:
-        candidates = [breach for breach in candidates if not is_unrelated(breach)]
-    if (first := min(candidates or of_violated_rule, key=implausibility, default=None)) is None:
-        return None
-    alike = (
-        breach
-        for breach in breaches
-        if breach.rule.id == first.rule.id and implausibility(breach) == implausibility(first)
-    )
-    return max(alike, key=lambda breach: (breach.node == moments[-1].node, breach.action))
+def _places_text(breaches: Sequence[RuleViolation]) -> str:
+    return joined([f"{breach.rule.id} in step {breach.action}" for breach in breaches])
 
 
 @dataclass(frozen=True)
@@ -137,6 +96,43 @@ class ExplainedRun:
     cost: Cost | None = None
     harmful: Collection[str] = ()
     """The `harmful_rules` of the whole report."""
+    candidates: Sequence[RuleViolation] = ()
+    """The breaches of other rules, in other steps, that the violation of this run needs too."""
+    needless: Sequence[RuleViolation] = ()
+    """The first breach of each rule without which the violation remains."""
+
+    @classmethod
+    def of(
+        cls,
+        run: AnyReplay,
+        steps: Sequence[MonitoredStep | None],
+        checker: RuleChecker,
+        cost: Cost | None = None,
+        harmful: Collection[str] = (),
+    ) -> ExplainedRun:
+        """Return ``run`` with the breach that its violation needs.
+
+        If it needs several, ``cost`` narrows them to the rules of its cause, for which other runs
+        have been compared. The others are named as candidates.
+        """
+        assert run.violation is not None
+        name, breaches = run.violation.property, [*rule_violations(run.initial, steps, checker)]
+        own = [breach for breach in breaches if breach.rule.id == name][-1:]
+        # A few rules, such as APPLY-ORDER, count as harm themselves, and may have an earlier cause.
+        if own and name not in CONSEQUENCES:
+            return cls(run, own[0], cost, harmful)
+        needed = needed_breaches(run, steps, checker, breaches)
+        of_cause = [breach for breach in needed if cost is None or breach.rule.id in cost.rules]
+        blamed = next(iter(of_cause or own), None)
+        rules = {breach.rule.id for breach in breaches if blamed and breach.action == blamed.action}
+        others = [breach for breach in needed if blamed and breach.rule.id not in rules]
+        rules |= {breach.rule.id for breach in needed}
+        needless = (
+            breach
+            for breach in breaches
+            if name in SAFETY_VIOLATIONS and breach.rule.id not in rules
+        )
+        return cls(run, blamed, cost, harmful, _first_of_each(others), _first_of_each(needless))
 
     @property
     def _violation(self) -> Violation:
@@ -264,11 +260,11 @@ class ExplainedRun:
             yield "property", statement
         elif violation.property != TOTALITY and not promise:
             yield "property", " ".join(statement_of(violation.property).split("\n\n")[0].split())
-        if rules and is_stall:  # The run does not show that the stall needs this breach.
+        if rules and is_stall:  # The rules do not say when a cluster stalls.
             yield "suspect", rule_row(rules[0])[1]
         if age := age_of(self.run.initial):
             yield "start", f"all servers begin in {age}"
-        yield from (("also breaks", name) for name in rules[1:])
+        yield from self._rows_on_other_rules()
         yield "harmful", self.cost.together_text if self.cost else ""
         yield from self._notes()
         if violation.property == TOTALITY:
@@ -277,6 +273,15 @@ class ExplainedRun:
             yield from stall_rows(self.run, violation)
         elif self._lesser_harm:
             yield "in this run", self._lesser_harm.reason
+
+    def _rows_on_other_rules(self) -> Iterator[AnswerRow]:
+        """Yield the rows on the broken rules beside the blamed one."""
+        if self.candidates:
+            yield "or", f"{_places_text(self.candidates)}, which this run needs too"
+        named = {breach.rule.id for breach in (*self.candidates, *self.needless)}
+        yield from (("also breaks", name) for name in self._rules[1:] if name not in named)
+        if self.needless:
+            yield "also breaks", f"{_places_text(self.needless)}, which this harm does not need"
 
     def _notes(self) -> list[AnswerRow]:
         """Return the adapter's last notes on the blamed server, up to the blamed step."""
@@ -344,6 +349,6 @@ class ExplainedRun:
             marks = {last: f"breaks {violation.property}: {plain(violation.explanation)}"}
         else:
             marks = {last: f"violates {violation.property}"}
-        if breach is not None:
-            marks[breach.action] = f"breaks {breach.rule.id}: {plain_mismatch(breach.mismatch)}"
+        for marked in filter(None, (*reversed(self.candidates), breach)):
+            marks[marked.action] = f"breaks {marked.rule.id}: {plain_mismatch(marked.mismatch)}"
         return marks

@@ -16,7 +16,7 @@ from model_check.present.json.report import as_json
 from model_check.present.text.advice import advice_after_stop
 from model_check.present.text.allowed import allowed_caveat
 from model_check.present.text.answer import ShortAnswer
-from model_check.present.text.causes import ExplainedRun, decisive_breach, harmful_rules
+from model_check.present.text.causes import ExplainedRun, harmful_rules
 from model_check.present.text.notes import note_rows
 from model_check.present.text.summary import (
     bounds_caveat,
@@ -27,7 +27,6 @@ from model_check.present.text.summary import (
 from model_check.raft.check import CheckResult, RaftReplay, Setup
 from model_check.raft.monitored import core_steps
 from spec.monitor.profiles import profile_named
-from spec.monitor.run import rule_violations
 
 _PAPER_NAMES = {
     "ElectionSafety": "Election Safety",
@@ -121,10 +120,9 @@ def _explain_run(
 ) -> ExplainedRun:
     """Check each step of ``run`` against the rules, and return the run with the step to blame.
 
-    That step breaks the earliest broken rule that can explain the violation. The ``harmful`` rules
-    have led to harm in some run of this check, so the output never calls them minor.
+    The ``harmful`` rules have led to harm in some run of this check, so the output never calls them
+    minor.
     """
     assert run is not None
     checker = replace(setup.bounds.checker, profile=profile_named(setup.profile))
-    breaches = [*rule_violations(run.initial, core_steps(run.moments), checker)]
-    return ExplainedRun(run, decisive_breach(run, breaches, cost), cost, harmful)
+    return ExplainedRun.of(run, [*core_steps(run.moments)], checker, cost, harmful)

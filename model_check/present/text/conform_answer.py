@@ -15,7 +15,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
-from model_check.findings.cost import Cost, rank
+from model_check.findings.cost import CONSEQUENCES, Cost, rank
 from model_check.findings.settings import settings_phrase
 from model_check.findings.stall import Stall
 from model_check.kernel.actions import Deliver
@@ -26,7 +26,7 @@ from model_check.oracle.wire.messages import ForeignMessage, understood
 from model_check.present.text.allowed import allowed_by_rule, allowed_caveat
 from model_check.present.text.answer import AnswerCause, Caveat, ShortAnswer, word_without_findings
 from model_check.present.text.availability import availability_caveat
-from model_check.present.text.causes import ExplainedRun, decisive_breach, harmful_rules
+from model_check.present.text.causes import ExplainedRun, harmful_rules
 from model_check.present.text.commands import chosen_properties, replay_command
 from model_check.present.text.known import known_caveat, marked, with_mark
 from model_check.present.text.locations import location_rows
@@ -39,7 +39,6 @@ from model_check.present.text.verdict_text import (
 from model_check.present.text.wording import plain, unjudged_rows
 from raft_ref import PreVote, PreVoteReply, RequestVote, RequestVoteReply
 from spec.describe import describe_undecidable, unknown_kinds
-from spec.monitor.run import rule_violations
 
 _VOTING = RequestVote, RequestVoteReply, PreVote, PreVoteReply
 _COMMITS_BY_VOTE = (
@@ -129,11 +128,11 @@ def findings_by_cause(findings: Sequence[Finding], costs: Sequence[Cost | None])
 
 def explained_finding(text: VerdictText, finding: Finding, cost: Cost | None) -> ExplainedRun:
     """Return the run of ``finding`` together with the step to blame for it."""
-    run, breaches = finding.run, [finding.breach] if finding.breach else []
-    if breaches and not finding.is_broken_rule:
-        checker = text.setup.checker_of(run, text.hidden)
-        breaches += rule_violations(run.initial, monitored_steps(run), checker)
-    return ExplainedRun(run, decisive_breach(run, breaches, cost), cost, harmful_rules(text.costs))
+    run, harmful = finding.run, harmful_rules(text.costs)
+    if finding.breach is None or (finding.is_broken_rule and finding.label not in CONSEQUENCES):
+        return ExplainedRun(run, finding.breach, cost, harmful)
+    checker = text.setup.checker_of(run, text.hidden)
+    return ExplainedRun.of(run, [*monitored_steps(run)], checker, cost, harmful)
 
 
 def _commit_by_vote_hint(explained: ExplainedRun) -> Caveat:

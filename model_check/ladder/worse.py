@@ -1,0 +1,56 @@
+"""Looks briefly for a worse bug, if a check has stopped at a first finding that shows no real harm.
+
+A harmless bug mostly shows in the first steps of every run, and so ends a check with
+``--stop-at-first`` before a rarer, harmful bug can show. The searches here go on past each finding.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from model_check.findings.cost import CASCADING_VIOLATIONS, DATA_DAMAGE, Cost
+from model_check.kernel.deadline import Deadline
+from model_check.ladder.results import CounterexampleT
+from model_check.ladder.rungs import Rung
+from model_check.ladder.verdict import PlanResult
+
+RANDOM_STEPS = 2_000
+"""The steps of the random search."""
+
+
+def shows_harm(cost: Cost) -> bool:
+    """Whether a cause damages data, lets servers disagree, crashes a server or stops progress."""
+    is_grave = not {*cost.violated}.isdisjoint((*DATA_DAMAGE, *CASCADING_VIOLATIONS))
+    return is_grave or cost.kind in ("failure", "progress")
+
+
+def with_worse_findings(
+    result: PlanResult[CounterexampleT], deadline: Deadline
+) -> PlanResult[CounterexampleT]:
+    """Return ``result`` with the new findings of the known bugs' runs, or else of a short random
+    search. They count for its last rung, so the plan remains as unfinished as it was."""
+    known = frozenset(label for finding in result.rung_findings for label in finding.labels)
+    for rung in _short_searches(result):
+        if deadline.ended or not result.subject.is_deterministic:
+            break
+        found = result.subject.complete(rung, known, deadline, stop_at_first=False).findings
+        if found:
+            *earlier, last = result.results
+            last = replace(last, findings=(*last.findings, *found))
+            result = replace(result, results=(*earlier, last))
+            known = known.union(*(finding.labels for finding in found))
+            if not all(finding.is_safe for finding in found):
+                break
+    return result
+
+
+def _short_searches(result: PlanResult[CounterexampleT]) -> list[Rung]:
+    """Return the first prepared and the first random search of the plan, unless it was finished."""
+    finished = [done.rung for done in result.results if done.is_done]
+    prepared = [rung for rung in result.planned if rung.plan][:1]
+    random = [rung for rung in result.planned if rung.name == "random-1"]
+    return [
+        replace(rung, steps=min(rung.steps, RANDOM_STEPS))
+        for rung in (*prepared, *random)
+        if rung not in finished
+    ]
