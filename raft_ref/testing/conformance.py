@@ -36,7 +36,7 @@ def assert_conforms(
     step_timeout: float | None = None,
     workers: int = 1,
 ) -> None:
-    """Check a Raft by the plan of ``raft-ref conform``, up to its first finding.
+    """Check a Raft by the plan of ``raft-ref conform``, up to its first harmful finding.
 
     ``server`` is a subclass of `raft_ref.aio.AsyncioServer` or `raft_ref.adapter.AdapterServer`.
     Other processes import it anew, so fixtures and patches do not reach it; ``options`` and

@@ -79,6 +79,11 @@ def clearing_vote(role):
     return edit
 
 
+def forgetting(stepped, step):
+    """S2 forgets its vote when a client calls."""
+    return step.node == 2 and gets(ClientRequest)(step) and with_persistent(stepped, voted_for=None)
+
+
 def malformed(stepped, step):
     """A candidate with an empty log names a term for its last entry."""
     if any(isinstance(sent, RequestVote) and not sent.last_log_index for sent in stepped.messages):
@@ -141,9 +146,6 @@ def test_a_lost_entry_is_blamed_on_the_vote_and_not_on_breaches_before_and_after
 
 
 def test_a_cleared_vote_is_blamed_where_the_harm_needs_it():
-    def forgetting(stepped, step):
-        return gets(ClientRequest)(step) and with_persistent(stepped, voted_for=None)
-
     servers = build(clearing_vote(Leader), forgetting)
     run = explained(servers, f"3t {ELECTED} 2c 32 23", "ElectionSafety")
     assert (place(run.breach), run.candidates) == (("VOTE-ONCE", 5), [])
@@ -178,19 +180,30 @@ def test_the_first_of_repeated_faulty_steps_is_marked():
     assert place(run.breach) == ("COMMIT-QUORUM", 4)
 
 
-def test_a_breach_that_only_sets_the_scene_is_named_as_a_second_candidate(monkeypatch):
-    mutant = with_bugs(monkeypatch, "two-changes-at-once", "leader-counts-what-it-has-not-written")
-    servers = build(mutant=mutant.mutant, features=["single_server_changes", ASYNC_DISK])
-    script = "1t ** 1c ** 1b 1e ** 1b ** 1a 1w 1d 1r 1t 1c"
-    run = explained(servers, script, "StateMachineSafety")
-    assert run.breach.rule.id == "COMMIT-QUORUM"
-    (other,) = run.candidates
-    assert (other.rule.id, other.action < run.breach.action) == ("MEMBERS-ONE", True)
-    words = f"MEMBERS-ONE in step {other.action}, which this run needs too"
-    assert ("or", words) in run.cause().rows
-    other_runs_say = Cost(rules=("MEMBERS-ONE",), violated=("StateMachineSafety",))
-    run = explained(servers, script, "StateMachineSafety", other_runs_say)
-    assert [run.breach.rule.id, run.candidates[0].rule.id] == ["MEMBERS-ONE", "COMMIT-QUORUM"]
+def test_a_sole_voters_early_commit_is_blamed_and_not_an_earlier_change(monkeypatch):
+    both = with_bugs(monkeypatch, "two-changes-at-once", "leader-counts-what-it-has-not-written")
+    servers = build(mutant=both.mutant, features=["single_server_changes", ASYNC_DISK])
+    run = explained(servers, "1t ** 1c ** 1b 1e ** 1b ** 1a 1w 1d 1r 1t 1c", "StateMachineSafety")
+    assert (run.breach.rule.id, run.candidates) == ("COMMIT-QUORUM", [])
+    assert [breach.rule.id for breach in run.needless] == ["MEMBERS-ONE"]
+
+
+def test_a_message_ahead_of_its_write_is_needless_without_a_crash(monkeypatch):
+    both = with_bugs(monkeypatch, "entries-acknowledged-before-durable", "vote-without-log-check")
+    script = "1t 1w 12 2w 21 1c 1w 12 21 2w 3t 3w 3t 3w 32 2w 23"
+    run = explained(build(mutant=both.mutant, features=[ASYNC_DISK]), script, "LeaderCompleteness")
+    assert (run.breach.rule.id, run.candidates) == ("VOTE-UP-TO-DATE", [])
+    assert [breach.rule.id for breach in run.needless] == ["ACK-DURABLE"]
+
+
+def test_a_breach_that_only_sets_the_scene_is_named_as_a_second_candidate():
+    servers, script = build(forgetting, mutant="commit-on-append"), "3t 1t 32 2c 12 21 1c 3t 32 23"
+    run = explained(servers, script, "LeaderCompleteness")
+    assert place(run.breach) == ("COMMIT-QUORUM", 7)
+    assert ("or", "VOTE-ONCE in step 4, which this run needs too") in run.cause().rows
+    other_runs_say = Cost(rules=("VOTE-ONCE",), violated=("LeaderCompleteness",))
+    run = explained(servers, script, "LeaderCompleteness", other_runs_say)
+    assert [run.breach.rule.id, run.candidates[0].rule.id] == ["VOTE-ONCE", "COMMIT-QUORUM"]
 
 
 def test_a_run_that_is_too_costly_to_repair_keeps_all_candidates(monkeypatch):
