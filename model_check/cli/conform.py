@@ -56,7 +56,6 @@ from model_check.present.text.baseline import with_baseline
 from model_check.present.text.verdict_text import (
     VerdictText,
     describe_failure,
-    describe_finding,
     text_of_failure,
 )
 
@@ -153,7 +152,8 @@ def _check_by_plan(options: _ConformOptions) -> int:
     failure, against = subject.failure, against_part(base.name, result.old) if base else None
     error = None if failure is None else describe_failure(text_of_failure(setup, failure))
     if options.ladder.junit_path is not None:  # its detection power takes a second
-        write_junit(as_junit(result, describe_finding, error, against))
+        describe = text_of_foreign_ladder(result, subject).describe
+        write_junit(as_junit(result, describe, error, against))
     if failure is not None and not result.rung_findings:
         return adapter_failed(failure, setup, sinks, github=options.github)
     text = text_of_foreign_ladder(result, subject)

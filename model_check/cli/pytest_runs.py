@@ -48,6 +48,7 @@ from model_check.present.text.summary import as_rows, describe_vacuous, reached_
 from model_check.present.text.verdict_text import (
     describe_failure,
     describe_finding,
+    explain,
     text_of_failure,
 )
 from model_check.raft.bounds import Bounds
@@ -254,9 +255,10 @@ class _PlayedRuns:
             self._setup, self._player = replace(setup, profile=self._choice.profile), None
             return self._played(run, is_known=is_known)
         finding = confirmed_finding(player, played.finding)
+        blamed = explain(setup, player.reader.hidden, finding).breach
         return RunResult(
             verdict="failed-step" if finding.is_failure else "violates",
-            text=f"{describe_finding(finding)}\n\n{as_mermaid(finding.run)}",
+            text=f"{describe_finding(finding, blamed=blamed)}\n\n{as_mermaid(finding.run)}",
             schedule=schedule_text(setup, finding.run),
             replay_options=[*profile_arguments(setup), *setup.adapter.arguments],
         )

@@ -56,7 +56,7 @@ def test_a_failure_of_check_marks_the_step_that_breaks_the_rule(answer):
     text = answer(1, TWO_LEADERS)
     assert text.startswith("violated: ElectionSafety after 6 actions: elects two leaders")
     assert "VOTE-ONCE (§5.2)" in text
-    assert "> 4  S1 gets a vote request" in text
+    assert "> 3  S2 gets a vote request" in text
     assert "what the server puts out" in details_in(text)
     again = answer(1, "", *replay_in(text))
     assert again.startswith(text.split("  replay ")[0])

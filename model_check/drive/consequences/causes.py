@@ -92,15 +92,17 @@ def rules_to_blame(
     if own := [breach for breach in breaches if breach.rule.id == name][-1:]:
         earlier = [
             breach
-            for breach in ((avoidable or needed) if after_harm else avoidable)
+            for breach in (needed if after_harm else avoidable)
             if breach.action < own[0].action and (after_harm or breach.node == own[0].node)
         ]
         sources = [
             breach
             for breach in earlier
-            if all(breach.rule.id in rules for rules in broken_in_other_runs)
-            or not (occurs_alone or breach.rule.serves_liveness)
+            if broken_in_other_runs
+            and all(breach.rule.id in rules for rules in broken_in_other_runs)
         ]
+        if not sources and not occurs_alone:
+            sources = [breach for breach in earlier if not breach.rule.serves_liveness]
         # Only one source is taken, so that this finding cannot merge two causes.
         found = [*sources[:1], *own] if sources else in_same_steps(own, breaches, routine)
     elif name in SAFETY_VIOLATIONS or (after_harm and not occurs_alone):

@@ -23,7 +23,7 @@ def annotate(text: VerdictText, *, err: bool) -> None:
         click.echo(annotation(word, reason, is_error=word != "passed"), err=err)
     for index in worst_findings(text):
         finding, cost = text.costed[index]
-        lines = [finding_details(finding, cost)]
+        lines = [finding_details(finding, cost, text.blamed(finding, cost))]
         if path := text.saved_runs.get(index):
             lines += as_rows([("replay", shlex.join(replay_command(text.setup, path)))])
         fails = cost is None or cost.fails
@@ -32,7 +32,8 @@ def annotate(text: VerdictText, *, err: bool) -> None:
     # A release has no files in the user's repository that GitHub could annotate.
     if (choice := choice_of(text.setup.adapter)) is None or choice.source:
         for index, location in text.located.items():
-            for line in location_annotations(location, finding_details(*text.costed[index])):
+            details = finding_details(*text.costed[index], text.blamed(*text.costed[index]))
+            for line in location_annotations(location, details):
                 click.echo(line, err=err)
     if text.findings or text.verdict == "conforms":
         return

@@ -15,12 +15,12 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
-from model_check.findings.cost import CONSEQUENCES, Cost, rank
+from model_check.findings.cost import Cost, rank
 from model_check.findings.settings import settings_phrase
 from model_check.findings.stall import Stall
 from model_check.kernel.actions import Deliver
 from model_check.libraries.catalogue import choice_of
-from model_check.oracle.foreign.finding import Finding, monitored_steps
+from model_check.oracle.foreign.finding import Finding
 from model_check.oracle.schedules.writer import schedule_text
 from model_check.oracle.wire.messages import ForeignMessage, understood
 from model_check.present.text.allowed import allowed_by_rule, allowed_caveat
@@ -33,6 +33,7 @@ from model_check.present.text.locations import location_rows
 from model_check.present.text.notes import note_rows
 from model_check.present.text.verdict_text import (
     VerdictText,
+    explain,
     project_file_phrase,
     verdict_on_finding,
 )
@@ -128,11 +129,7 @@ def findings_by_cause(findings: Sequence[Finding], costs: Sequence[Cost | None])
 
 def explained_finding(text: VerdictText, finding: Finding, cost: Cost | None) -> ExplainedRun:
     """Return the run of ``finding`` together with the step to blame for it."""
-    run, harmful = finding.run, harmful_rules(text.costs)
-    if finding.breach is None or (finding.is_broken_rule and finding.label not in CONSEQUENCES):
-        return ExplainedRun(run, finding.breach, cost, harmful)
-    checker = text.setup.checker_of(run, text.hidden)
-    return ExplainedRun.of(run, [*monitored_steps(run)], checker, cost, harmful)
+    return explain(text.setup, text.hidden, finding, cost, harmful_rules(text.costs))
 
 
 def _commit_by_vote_hint(explained: ExplainedRun) -> Caveat:

@@ -21,14 +21,14 @@ verdicts pass:
 from __future__ import annotations
 
 import shlex
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import repeat
 
 import click
 
 from model_check.findings.availability import AvailabilityLimit
-from model_check.findings.cost import Cost
+from model_check.findings.cost import CONSEQUENCES, Cost
 from model_check.findings.known import known_text
 from model_check.findings.settings import SettingValue, settings_phrase
 from model_check.findings.severity import severity_of
@@ -42,7 +42,7 @@ from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.timers import timer_rules
 from model_check.oracle.describe import server_name
 from model_check.oracle.describe_violation import violation_clause, violation_title
-from model_check.oracle.foreign.finding import Finding
+from model_check.oracle.foreign.finding import Finding, monitored_steps
 from model_check.oracle.foreign.result import ForeignResult, ReplayResult
 from model_check.oracle.message_rules import rules_without_messages
 from model_check.oracle.schedules.writer import schedule_text
@@ -51,6 +51,7 @@ from model_check.present.json.against import AgainstPart
 from model_check.present.pytest_file import Redoing, as_foreign_pytest
 from model_check.present.text.answer import Caveat, word_without_findings
 from model_check.present.text.availability import availability_lines
+from model_check.present.text.causes import ExplainedRun
 from model_check.present.text.crashes import PYTHON_TRACEBACK, crash_line
 from model_check.present.text.departures import describe_departures, notes_on_departures
 from model_check.present.text.locations import location_rows
@@ -67,6 +68,7 @@ from model_check.present.text.summary import (
 )
 from model_check.present.text.tables import show_table
 from spec.describe import describe_undecidable
+from spec.monitor.run import RuleViolation
 
 MOST_ACTIONS = 100
 """Maximum number of rows in the table of a run. The first finding's run is always shown whole."""
@@ -144,11 +146,19 @@ class VerdictText:
         """Each finding, paired with its consequence if that is known."""
         return [*zip(self.findings, self.costs or repeat(None), strict=False)]
 
+    def blamed(self, finding: Finding, cost: Cost | None) -> RuleViolation | None:
+        """Return the breach that the violation of ``finding`` needs, if there is one."""
+        return explain(self.setup, self.hidden, finding, cost).breach
+
+    def describe(self, finding: Finding, cost: Cost | None) -> str:
+        """Return the lines that describe one of its findings, with the breach to blame."""
+        return describe_finding(finding, cost, self.blamed(finding, cost))
+
     @property
     def headline(self) -> str:
         """The verdict, with the first finding if there is one."""
         if self.findings:
-            return "\n".join(filter(None, (self.tolerance, describe_finding(*self.costed[0]))))
+            return "\n".join(filter(None, (self.tolerance, self.describe(*self.costed[0]))))
         return f"{word_without_findings(self.verdict)}: {self.reason}"
 
     @property
@@ -211,7 +221,7 @@ def show_findings(text: VerdictText, rendering: Rendering) -> None:
     for number, (finding, cost) in enumerate(text.costed):
         is_first = number == 0
         if not is_first:
-            click.echo(f"\n{describe_finding(finding, cost)}", err=rendering != "table")
+            click.echo(f"\n{text.describe(finding, cost)}", err=rendering != "table")
         for line in as_rows(location_rows(text.located.get(number))):
             click.echo(line, err=rendering != "table")
         if rendering == "table":
@@ -242,9 +252,26 @@ def describe_cost(cost: Cost | None) -> Iterator[str]:
     )
 
 
-def describe_finding(finding: Finding, cost: Cost | None = None) -> str:
+def explain(
+    setup: ForeignSetup,
+    hidden: frozenset[str],
+    finding: Finding,
+    cost: Cost | None = None,
+    harmful: Collection[str] = (),
+) -> ExplainedRun:
+    """Return the run of ``finding`` with the step to blame. The ``hidden`` fields are unseen."""
+    run = finding.run
+    if finding.breach is None or (finding.is_broken_rule and finding.label not in CONSEQUENCES):
+        return ExplainedRun(run, finding.breach, cost, harmful)
+    checker = setup.checker_of(run, hidden)
+    return ExplainedRun.of(run, [*monitored_steps(run)], checker, cost, harmful)
+
+
+def describe_finding(
+    finding: Finding, cost: Cost | None = None, blamed: RuleViolation | None = None
+) -> str:
     """Return the lines that describe a finding, beginning with its verdict."""
-    return f"{verdict_on_finding(finding)}: {finding_details(finding, cost)}"
+    return f"{verdict_on_finding(finding)}: {finding_details(finding, cost, blamed)}"
 
 
 def verdict_on_finding(finding: Finding) -> str:
@@ -252,8 +279,11 @@ def verdict_on_finding(finding: Finding) -> str:
     return "failed" if finding.is_failure else "violates"
 
 
-def finding_details(finding: Finding, cost: Cost | None) -> str:
-    """Return what a finding violates, its consequence, and the first rule that its run breaks."""
+def finding_details(
+    finding: Finding, cost: Cost | None, blamed: RuleViolation | None = None
+) -> str:
+    """Return what a finding violates, its consequence, the breach that it is ``blamed`` on, and the
+    first rule that its run breaks."""
     violation, actions, breach = finding.violation, len(finding.run.moments), finding.breach
     if finding.is_failure:
         # The explanation may be a whole stack trace, which the table of the run shows.
@@ -268,12 +298,18 @@ def finding_details(finding: Finding, cost: Cost | None) -> str:
     lines += describe_cost(cost)
     lines += as_rows([("run", settings_phrase(settings_of(finding.run.initial)))])
     if breach is not None and not finding.is_broken_rule:
-        lines += [
-            f"  {'broken first':<12} {breach.rule.id} by action {breach.action}: "
-            f"{server_name(breach.node)}: {as_line(str(breach.mismatch))}",
-            f"  {'':<12} {breach.rule.statement} ({breach.rule.citation})",
-        ]
+        if blamed is not None and blamed.rule != breach.rule:
+            lines += _describe_breach("cause", blamed)
+        lines += _describe_breach("broken first", breach)
     return "\n".join(lines)
+
+
+def _describe_breach(label: str, breach: RuleViolation) -> list[str]:
+    return [
+        f"  {label:<12} {breach.rule.id} by action {breach.action}: "
+        f"{server_name(breach.node)}: {as_line(str(breach.mismatch))}",
+        f"  {'':<12} {breach.rule.statement} ({breach.rule.citation})",
+    ]
 
 
 def describe_adapter(name: str, setup: ForeignSetup) -> Iterator[tuple[str, str]]:
