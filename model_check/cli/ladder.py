@@ -49,7 +49,7 @@ from model_check.ladder.text import (
 )
 from model_check.ladder.variants import with_further_causes
 from model_check.ladder.verdict import PlanResult
-from model_check.ladder.worse import shows_harm, with_worse_findings
+from model_check.ladder.worse import with_worse_bugs
 from model_check.oracle.play.plan import Plan
 from model_check.present.text.tables import show_table
 from raft_ref.entry.systems import require
@@ -154,12 +154,8 @@ def run_ladder(
         )
         if not options.stop_at_first:
             return costed(with_further_causes(result, deadline, pool), workers=pool)
-        first = costed(result)  # without the workers, which may still be busy with rungs
-        if not first.costs or any(map(shows_harm, first.costs)):
-            return first
-        say("looking for a worse bug")
-        further = with_worse_findings(result, deadline)
-        return first if further is result else costed(further)
+        # The workers may still be busy with rungs.
+        return with_worse_bugs(result, costed, deadline, partial(say, "looking for a worse bug"))
 
 
 class _Status:

@@ -6,6 +6,7 @@ A harmless bug mostly shows in the first steps of every run, and so ends a check
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import replace
 
 from model_check.findings.cost import CASCADING_VIOLATIONS, DATA_DAMAGE, Cost
@@ -18,13 +19,32 @@ RANDOM_STEPS = 2_000
 """The steps of the random search."""
 
 
-def shows_harm(cost: Cost) -> bool:
+def with_worse_bugs(
+    result: PlanResult[CounterexampleT],
+    costed: Callable[[PlanResult[CounterexampleT]], PlanResult[CounterexampleT]],
+    deadline: Deadline,
+    on_search: Callable[[], None],
+) -> PlanResult[CounterexampleT]:
+    """Return ``result`` with the consequences that ``costed`` adds. If these show no real harm, it
+    gets the findings of a brief further search, provided that they add harm or another cause."""
+    first = costed(result)
+    if not first.costs or any(map(_shows_harm, first.costs)):
+        return first
+    on_search()
+    if (further := _with_further_findings(result, deadline)) is result:
+        return first
+    further = costed(further)
+    is_worse = len(further.costs) > len(first.costs) or any(map(_shows_harm, further.costs))
+    return further if is_worse else first
+
+
+def _shows_harm(cost: Cost) -> bool:
     """Whether a cause damages data, lets servers disagree, crashes a server or stops progress."""
     is_grave = not {*cost.violated}.isdisjoint((*DATA_DAMAGE, *CASCADING_VIOLATIONS))
     return is_grave or cost.kind in ("failure", "progress")
 
 
-def with_worse_findings(
+def _with_further_findings(
     result: PlanResult[CounterexampleT], deadline: Deadline
 ) -> PlanResult[CounterexampleT]:
     """Return ``result`` with the new findings of the known bugs' runs, or else of a short random

@@ -16,6 +16,8 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
+from functools import partial
+from operator import is_not
 from typing import Any, NamedTuple, TypeAlias
 
 from model_check.drive.consequences.corrections import stand_ins
@@ -137,7 +139,7 @@ class RepairedRun:
     ) -> MonitoredStep:
         """Return ``proposed`` without the gaps in its outputs, and with a disk that fits it."""
         node, after = proposed.node, proposed.after
-        outputs = [output for output in proposed.outputs if output is not None]
+        outputs = [*filter(partial(is_not, None), proposed.outputs)]
         if (disk := disk_of(after)) is None:
             return replace(proposed, outputs=tuple(outputs))
         if is_synchronous:
