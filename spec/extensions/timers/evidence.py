@@ -201,11 +201,16 @@ def _acknowledges(step: TimerStep) -> bool:
 
 
 def _votes(step: TimerStep) -> bool:
-    """Return whether the step records a new vote for a candidate that has asked for it."""
+    """Return whether the step grants a new vote. A vote that the server only keeps from an earlier
+    term, or records while it refuses, is none."""
     before, after, message = step.before, step.after, step.received
     if (before.current_term, before.voted_for) == (after.current_term, after.voted_for):
         return False
-    if isinstance(message, RequestVote):
-        return after.voted_for == message.source
-    grants = (it for it in step.sent if isinstance(it, RequestVoteReply) and it.vote_granted)
-    return any(grant.destination == after.voted_for for grant in grants)
+    replies = [
+        reply
+        for reply in step.sent
+        if isinstance(reply, RequestVoteReply) and reply.destination == after.voted_for
+    ]
+    if replies or before.voted_for == after.voted_for:
+        return any(reply.vote_granted for reply in replies)
+    return isinstance(message, RequestVote) and after.voted_for == message.source
