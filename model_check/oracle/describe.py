@@ -74,7 +74,7 @@ from raft_ref.files.text import abridged, shortened
 from raft_ref.schema import fields_of
 from raft_ref.types import Members
 from spec.describe import base_text, members_text
-from spec.extensions.disk.evidence import Released, disk_of
+from spec.extensions.disk.evidence import Acknowledged, Released, disk_of
 from spec.extensions.pulling.messages import IMPLIED_FIELDS
 from spec.extensions.timers.evidence import TimerUnobserved
 from spec.observation.answers import ClientAnswer
@@ -393,6 +393,7 @@ def describe_output(output: Output | ForeignOutput | Released) -> str:
         case (
             BrokenPromise()
             | Continued()
+            | Acknowledged()
             | Appended()
             | ResetElectionTimer()
             | TimerUnobserved()

@@ -147,6 +147,21 @@ def _commit(cluster: dict[int, Machine], leader: Machine) -> None:
             except ValueError as error:
                 raise Unsupported(f"at a leader, propose('v1') raises {error!r}") from error
             _exchange(cluster, leader)
+    _correct_commit_offset(leader.process.state, leader.setup)
+
+
+def _correct_commit_offset(leader: Snapshot, setup: Setup) -> None:
+    """Notice a commit index that begins at 0, but then counts a sentinel as the other indexes do.
+    The ``leader`` has committed its whole log. A commit index that alone is too high is a bug."""
+    offsets = shown = setup.traits.offsets
+    if offsets.get("commit_index") or leader.commit_index != len(leader.log) + 1:
+        return
+    if len(setup.nodes) == 1 and not setup.server_type.fixed_servers:  # it sends no other index
+        calibrate(cluster := Setup(setup.server_type, [1, 2, 3], setup.options))
+        shown = cluster.traits.offsets
+    if shown.get("prev_log_index") == -1:
+        offsets["commit_index"] = -1
+        offsets["leader_commit"] = offsets.get("leader_commit", 0) - 1
 
 
 def _crash_after_a_command(leader: Machine) -> None:

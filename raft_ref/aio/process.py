@@ -101,11 +101,14 @@ class Process:
         refuse(f"after {type(self.server).__name__}.start(), {problem}")
 
     def _begin_steps(self, before: Snapshot) -> None:
-        """An election that begins at once, as a sole voter's may, is a step after the start."""
+        """An election that begins at once, as a sole voter's may, is a step after the start. So is
+        a vote for itself, by which a server abstains in the term of its crash."""
         first = state = self.state
         has_campaigned = state[:2] == (before.current_term + 1, self.server.id)
         if has_campaigned and state.role != "follower":
             first = Snapshot(*before[:2], "follower", state.log[: len(before.log)], 0)
+        elif state[:2] == (before.current_term, self.server.id) and before.voted_for is None:
+            first = state._replace(voted_for=None)
         self.first_state = self.state = first
         self.steps = StepRecorder(self.server.id, first, self.outbox.messages)
         self._has_started, self._uncaught.background = True, {*self.loop.tasks}

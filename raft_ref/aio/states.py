@@ -68,7 +68,11 @@ class StateReader:
         is_like_ours = raw[3] and type(raw[3][0]) is dict and raw[3] == self._last.log
         entries = self._last.log if is_known or is_like_ours else self.entries(raw[3])
         if commit is not None:
-            self._traits.learn_offset("commit_index", -commit)
+            # A commit index that begins as None shows its offset with the first commit. Any other
+            # begins before the log, or at an entry with which every server starts.
+            is_first_commit = bool(self._raw) and self._raw[4] is None
+            meant = len(entries) if is_first_commit else min(max(commit, 0), len(entries))
+            self._traits.learn_offset("commit_index", meant - commit)
         commit = 0 if commit is None else commit + self._traits.offsets.get("commit_index", 0)
         state = Snapshot(int(term), self._vote(vote), _role(role), entries, max(commit, 0))
         self._raw, self._last = raw, self._last if state == self._last else state

@@ -39,7 +39,7 @@ from raft_ref.types import (
     RoleName,
     role_name,
 )
-from spec.extensions.disk.evidence import Released, holds_base
+from spec.extensions.disk.evidence import Released, acknowledged_disk, holds_base
 from spec.extensions.pulling.messages import FetchDiverged
 from spec.extensions.reads.evidence import PendingRead
 from spec.observation.events import ObservedEvent
@@ -365,7 +365,9 @@ def observe(
     ``disk`` is the disk after it. A restart is a step from the state that the crash has left: rules
     do not forbid that a crash loses what was not durable.
     """
-    before = before.after_crash() if isinstance(event, Restart) else before
+    if isinstance(event, Restart):
+        crashed = replace(before, disk=before.disk or acknowledged_disk(outputs)).after_crash()
+        before = before if crashed.state is before.state else replace(crashed, disk=before.disk)
     made: tuple[Any, ...] = outputs
     released = None
     for place, output in enumerate(outputs):

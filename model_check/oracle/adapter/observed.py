@@ -44,7 +44,7 @@ from raft_ref import (
 )
 from raft_ref.event_kinds import EnvironmentEvent
 from spec.describe import servers_text
-from spec.extensions.disk.evidence import ReportedState, disk_of
+from spec.extensions.disk.evidence import Acknowledged, ReportedState, disk_of
 from spec.observation.answers import ClientAnswer
 from spec.observation.events import HarmlessMessage, ObservedEvent, UnknownMessage
 from spec.observation.records import monitor_record
@@ -153,6 +153,7 @@ ForeignOutput: TypeAlias = (
     | BrokenPromise
     | TimerOutput
     | Continued
+    | Acknowledged
 )
 ForeignOutcome: TypeAlias = Outcome[ObservedState, ForeignOutput, ForeignMessage]
 ForeignMoment: TypeAlias = Moment[ObservedState, ForeignEvent, ForeignOutput, ForeignMessage]

@@ -58,6 +58,7 @@ def _as_reply(step: ForeignStep) -> dict[str, object]:
         ],
         "election_timer": step.timer,
         "continues": step.continues and repr(step.continues.event),
+        "acknowledged": step.acknowledged and _as_stored(step.acknowledged.persistent),
         "fingerprint": step.state.fingerprint,
     }
 

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field, fields, replace
 from operator import attrgetter
 
 from raft_ref.disk import AsyncDisk
 from raft_ref.events import Restart
 from raft_ref.messages import Message
-from raft_ref.types import Follower, Index, Log, Members, NodeState
+from raft_ref.types import Follower, Index, Log, Members, NodeState, PersistentState
 from spec.observation.shared_log import differences
 from spec.property_forms import E, O, Step
 
@@ -66,6 +66,30 @@ class Released:
     """
 
     messages: frozenset[Message]
+
+
+@dataclass(frozen=True, slots=True)
+class Acknowledged:
+    """An observation among the outputs of a restart: the state that the crash had to leave.
+
+    It stands for the disk of a server that shows none, but stores a change only once a message or a
+    commit depends on it. Without it, such a server must keep its whole persistent state.
+    """
+
+    persistent: PersistentState
+
+
+def acknowledged_disk(outputs: Iterable[object]) -> AsyncDisk | None:
+    """The disk for which the `Acknowledged` among the ``outputs`` of a restart stands, if any."""
+    states = (output.persistent for output in outputs if isinstance(output, Acknowledged))
+    return next(map(AsyncDisk, states), None)
+
+
+def disk_at_crash(step: Step[NodeState, E, O]) -> AsyncDisk | None:
+    """The disk from which ``step`` restarts; None if it is no restart, or may lose nothing."""
+    if not isinstance(step.event, Restart):
+        return None
+    return disk_of(step.before) or acknowledged_disk(step.outputs)
 
 
 def with_disk(server: NodeState, disk: AsyncDisk) -> DiskState:
@@ -127,7 +151,7 @@ class Recovery(Step[NodeState, E, O]):
 
 def from_durable_state(step: Step[NodeState, E, O]) -> Step[NodeState, E, O]:
     """``step``; if it is a restart, from the state that the crash has left."""
-    disk = disk_of(step.before) if isinstance(step.event, Restart) else None
+    disk = disk_at_crash(step)
     if disk is None or (left := after_crash(step.before, disk)) is step.before:
         return step
     return Recovery(step.node, left, step.event, step.after, step.outputs, step.before)
