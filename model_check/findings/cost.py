@@ -19,6 +19,7 @@ from typing import Literal, TypeAlias, get_args
 from model_check.findings.known import KnownMatch
 from model_check.findings.promises import MINOR_PROMISE, PROGRESS_PROMISE, SAFETY_PROMISE
 from model_check.findings.stall import PROGRESS
+from model_check.findings.visibility import UNSEEN_REASONS
 from model_check.kernel.monitor import TOTALITY
 from spec.rules import RULES_BY_ID
 
@@ -85,6 +86,9 @@ OF_LEADERS = "ElectionSafety", "LeaderCompleteness"
 """The properties that a leader can violate without any other server or client seeing it. A server
 that keeps all rules can be such a leader: it wins alone, and crashes before it writes its term."""
 
+MAY_GO_UNSEEN = frozenset({*OF_LEADERS, "LinearizableReads", *UNSEEN_REASONS})
+"""The properties whose lesser harm (`model_check.findings.harm`) no server or client can see."""
+
 SURVIVED = "survived"
 """The first word by which an adapter marks a failure that the implementation catches, after which
 it keeps running."""
@@ -149,14 +153,24 @@ class Cost:
 
     @property
     def order(self) -> tuple[int, int]:
-        """A sort key that puts the worst cause first."""
+        """A sort key that puts the worst cause first. A crash or a lack of progress is worse than
+        violations that nobody can see."""
+        if self.kind == "safety" and self._unseen.issuperset(self.violated):
+            return COST_KINDS.index("progress"), len(_RANKS) + rank(self.violated[0])
         is_safe = all(map(risks_no_data, self.rules)) and not self.promise
         return COST_KINDS.index(self.kind), rank(self.violated[0]) if self.violated else is_safe
 
     @property
+    def _unseen(self) -> frozenset[str]:
+        """The names in `violated` for which no run shows harm that a server or client can see."""
+        return MAY_GO_UNSEEN.intersection(dict(self.lesser))
+
+    @property
     def fails(self) -> bool:
         """Whether the cause is at least as bad as `fail_on`."""
-        return self.fail_on == "any" or self.order[0] <= COST_KINDS.index(self.fail_on)
+        if self.fail_on == "any":
+            return True
+        return COST_KINDS.index(self.kind) <= COST_KINDS.index(self.fail_on)
 
     @property
     def kind(self) -> CostKind:

@@ -3,8 +3,8 @@
 A property is violated as soon as harm is possible. For example, `LinearizableReads` is violated by
 a read index that misses only a no-op, although no client got stale data. Such a run is still a
 finding, but is named for what it shows. For each such property, a function in `_JUDGES` goes
-through the run's steps again. A `Stall`, a lack of progress, is named by the goal that the cluster
-has missed.
+through the run's steps again; `visibility` has those for properties of one server's state. A
+`Stall`, a lack of progress, is named by the goal that the cluster has missed.
 """
 
 from __future__ import annotations
@@ -13,7 +13,9 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import NamedTuple, cast
 
+from model_check.findings.cost import SAFETY_VIOLATIONS
 from model_check.findings.stall import GoalKey, Stall
+from model_check.findings.visibility import UNSEEN_REASONS
 from model_check.kernel.monitor import Violation
 from raft_ref import (
     AppendEntries,
@@ -31,7 +33,7 @@ from raft_ref import (
     Term,
     TimeoutNow,
 )
-from spec.extensions.disk.evidence import disk_of, from_durable_state
+from spec.extensions.disk.evidence import disk_at_crash, disk_of, from_durable_state
 from spec.monitor.run import MonitoredStep
 from spec.observation.events import UnknownMessage
 from spec.properties import LeaderCompleteness
@@ -86,8 +88,13 @@ def lesser_harm(violation: Violation, steps: Iterable[MonitoredStep | None]) -> 
     if isinstance(violation, Stall):
         fitting = (words for words, goals in _OF_GOALS.items() if violation.key in goals)
         return next(map(LesserHarm, fitting), None)
-    judge = _JUDGES.get(violation.property)
-    return judge(taken) if judge and (taken := [*filter(None, steps)]) else None
+    name = violation.property
+    if not (name in _JUDGES or name in UNSEEN_REASONS) or not (taken := [*filter(None, steps)]):
+        return None
+    if name in _JUDGES:
+        return _JUDGES[name](taken)
+    reason = UNSEEN_REASONS[name](taken)
+    return None if reason is None else LesserHarm(SAFETY_VIOLATIONS[name], reason)
 
 
 def is_unconvincing(name: str | None, steps: Iterable[MonitoredStep | None]) -> bool:
@@ -150,7 +157,7 @@ def _of_completeness(steps: Sequence[MonitoredStep]) -> LesserHarm | None:
     undone without a trace; otherwise None."""
     led, lost = set[tuple[NodeId, Term]](), set[tuple[NodeId, Term]]()
     for step in steps:
-        if isinstance(step.event, Restart) and (disk := disk_of(step.before)):
+        if disk := disk_at_crash(step):
             written = disk.durable.current_term
             lost.update((node, term) for node, term in led if node == step.node and term > written)
         if isinstance(step.after.role, Leader):

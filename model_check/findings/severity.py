@@ -25,19 +25,25 @@ Severity: TypeAlias = Literal[
     "BROKEN PROMISE",
     "minor",
 ]
-"""The label that says how bad a cause is. `BROKEN RULE`: a step breaks a rule of Raft, so harm is
-possible, but no run shows it. `BROKEN PROMISE`: a step contradicts the documentation, and nothing
-has searched for the harm. `minor`: the broken rule serves only liveness."""
+"""The label that says how bad a cause is. `SAFETY BUG`: a run shows harm that another server or a
+client can see. `BROKEN RULE`: a step breaks a rule or property of Raft, so harm is possible, but no
+run shows it. `BROKEN PROMISE`: a step contradicts the documentation, and nothing has searched for
+the harm. `minor`: the broken rule serves only liveness."""
 
 
-def severity_of(names: Sequence[str], harmful: Collection[str] = ()) -> Severity:
+def severity_of(
+    names: Sequence[str], harmful: Collection[str] = (), *, unseen: Collection[str] = ()
+) -> Severity:
     """Return the severity of a defect that violates ``names``. A ``harmful`` rule, which some
-    run breaks on its way to harm, is never minor.
+    run breaks on its way to harm, is never minor. No server or client has seen the violation of an
+    ``unseen`` property.
 
     >>> [severity_of([name]) for name in ("ElectionSafety", "VOTE-ONCE", "PREVOTE-QUORUM")]
     ['SAFETY BUG', 'BROKEN RULE', 'minor']
+    >>> severity_of(["MonotonicTerm"], unseen=["MonotonicTerm"])
+    'BROKEN RULE'
     """
-    if any(name in SAFETY_VIOLATIONS for name in names):
+    if any(name in SAFETY_VIOLATIONS and name not in unseen for name in names):
         return "SAFETY BUG"
     if TOTALITY in names:
         return "CRASH"

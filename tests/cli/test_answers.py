@@ -140,6 +140,14 @@ def test_a_failure_of_conform_is_replayed_as_printed(answer):
     assert answer(1, "", *replay_in(text)).split("replay")[0] == text.split("replay")[0]
 
 
+@pytest.mark.expensive
+def test_a_forgotten_vote_that_nobody_sees_is_no_safety_bug(answer):
+    text = answer(1, "conform --schedules mutants --workers 1 --option bug=forgets-vote", *TOY)
+    assert text.startswith("violates: VoteOncePerTerm")
+    assert "[1] BROKEN RULE: " in text
+    assert "in this run no message shows a second vote" in flat(text)
+
+
 def test_a_pass_of_conform_names_the_allowed_deviations(answer):
     text = answer(
         0, "conform explore --servers 2 --values 1 --engine reference --profile etcd", *TOY

@@ -22,6 +22,7 @@ from model_check.findings.conditions import LEADER_WITHOUT_VOTE, OLD_CLUSTER, es
 from model_check.findings.cost import (
     CONSEQUENCES,
     DATA_DAMAGE,
+    MAY_GO_UNSEEN,
     OF_LEADERS,
     SAFETY_VIOLATIONS,
     THROWS,
@@ -181,7 +182,8 @@ class ExplainedRun:
         # property of leaders, but is minor if nobody saw this leader and no rule is broken.
         is_unseen = self._violation.property in OF_LEADERS and self._lesser_harm and not self._rules
         is_harmless = is_unseen and (self.cost is None or self.cost.kind != "safety")
-        severity = "minor" if is_harmless else severity_of(names, self.harmful)
+        unseen = MAY_GO_UNSEEN if self._lesser_harm else ()
+        severity = "minor" if is_harmless else severity_of(names, self.harmful, unseen=unseen)
         is_minor, search = severity == "minor", self._describe_search_for_harm()
         conditions = "" if is_minor else self._describe_conditions()
         if self.harm:

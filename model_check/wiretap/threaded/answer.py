@@ -18,6 +18,7 @@ from model_check.findings.promises import is_promise
 from model_check.findings.settings import settings_phrase
 from model_check.findings.severity import severity_of
 from model_check.findings.stall import PROGRESS
+from model_check.findings.visibility import UNSEEN_REASONS
 from model_check.kernel.monitor import TOTALITY
 from model_check.present.text.against import against_caveats, against_rows
 from model_check.present.text.answer import (
@@ -156,7 +157,8 @@ def _answer_cause(found: FoundCause, part: ThreadedCause, report: ThreadedReport
     if harm:
         words = "does not recover" if harm[0] == PROGRESS else CONSEQUENCES[harm[0]]
         effect = f"the same run then {words} (line {harm[1]})"
-        cause = replace(cause, severity=severity_of([part.violates, harm[0]]))
+        names = [part.violates, harm[0]]
+        cause = replace(cause, severity=severity_of(names, unseen=UNSEEN_REASONS))
     # Only the harness's own findings need the run again. Their replay command is `conform` if the
     # seed has repeated the run.
     is_repeated = part.judge != "harness" or part.replay[1] == "conform"

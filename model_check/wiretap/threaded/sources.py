@@ -23,6 +23,7 @@ from model_check.findings.promises import LibraryPromise
 from model_check.findings.severity import severity_of
 from model_check.findings.signature import Signature
 from model_check.findings.stall import PROGRESS
+from model_check.findings.visibility import UNSEEN_REASONS
 from model_check.kernel.monitor import TOTALITY
 from model_check.libraries.catalogue import LibraryError
 from model_check.linearizability.history import Completed
@@ -167,7 +168,11 @@ def harness_findings(ended: EndedRun) -> Iterator[RunFinding]:
             limit=noted.limit,
             stack=tuple(frame.function for frame in noted.stack),
             cause=AnswerCause(
-                severity=severity_of([rule]), title=noted.summary, rows=rows, steps=steps
+                # The harness looks inside a server, where no other server or client can.
+                severity=severity_of([rule], unseen=UNSEEN_REASONS),
+                title=noted.summary,
+                rows=rows,
+                steps=steps,
             ),
         )
 
