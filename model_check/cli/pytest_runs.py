@@ -32,7 +32,7 @@ from model_check.findings.baseline_file import read_baseline
 from model_check.libraries.catalogue import harness_conditions, libraries
 from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.coverage import Coverage, describe_shortfalls, shortfalls
-from model_check.oracle.foreign.fallbacks import accusation_in
+from model_check.oracle.foreign.fallbacks import clear
 from model_check.oracle.play.plan import DEFAULT_KINDS, PlannedRun, named_runs
 from model_check.oracle.play.player import Player
 from model_check.oracle.play.shortening import confirmed_finding
@@ -249,7 +249,7 @@ class _PlayedRuns:
                 features=sorted(setup.features),
                 profile=setup.profile.name,
             )
-        self._choice.clears(accusation_in(played.finding, setup, player.reader.hidden))
+        clear(self._choice, played.finding, setup, player.reader.hidden)
         if self._choice.profile != setup.profile:
             self.close()
             self._setup, self._player = replace(setup, profile=self._choice.profile), None

@@ -426,5 +426,8 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
             return False
         if self._subject.is_accepted_harm(finding, self._deadline):
             return False
+        # A check that has stopped at its first finding may not have enabled this deviation yet.
+        if self._subject.would_clear(finding):
+            return False
         involved = self._groups.add(finding)
         return all(not searched_names.isdisjoint(cause.names) for cause in involved)

@@ -62,7 +62,7 @@ from raft_ref import ContactLost, NodeState
 from raft_ref.entry import CLASS_ADAPTER
 from spec.milestones import RaftMilestone, reachable_milestones
 from spec.monitor.checker import RuleChecker
-from spec.monitor.profiles import Profile
+from spec.monitor.profiles import REPLACING, Profile
 from spec.properties import PROPERTY_NAMES
 
 
@@ -204,6 +204,9 @@ class ForeignSubject(Subject[Finding]):
             counterexample = Finding(
                 counterexample.run, first_rule_violation(counterexample.run, checker)
             )
+        # A property that only restates a rule may be allowed although another rule is broken.
+        if finding.names[0] in REPLACING and self.clears(finding):
+            return None
         if counterexample is finding.counterexample:
             return finding
         return replace(

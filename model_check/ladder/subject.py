@@ -301,10 +301,7 @@ class Subject(ABC, Generic[CounterexampleT]):
             # No deviation concerns this violation, so the search for a profile is skipped.
             return False
         start, findings = self._initial_profile or self.profile, (*self.tolerated, finding)
-        violations = [
-            Accusation(shown.names[0], partial(self.obeys, shown.counterexample))
-            for shown in findings
-        ]
+        violations = [*map(self._accusation, findings)]
         found = clearing(start, self.fallbacks, violations)
         if found is not None and found != self.profile:
             self._initial_profile, self.profile, self.tolerated = start, found, findings
@@ -315,6 +312,17 @@ class Subject(ABC, Generic[CounterexampleT]):
         if alone is not None and alone != start:
             self.uncombined += ((name, alone),)
         return found is not None
+
+    def would_clear(self, finding: RungFinding[CounterexampleT]) -> bool:
+        """Whether `clears` would allow ``finding``. The profile stays as it is."""
+        if not self.may_clear(finding.names[0]):
+            return False
+        violations = [*map(self._accusation, (*self.tolerated, finding))]
+        start = self._initial_profile or self.profile
+        return clearing(start, self.fallbacks, violations) is not None
+
+    def _accusation(self, finding: RungFinding[CounterexampleT]) -> Accusation:
+        return Accusation(finding.names[0], partial(self.obeys, finding.counterexample))
 
     def complete(
         self, rung: Rung, known: frozenset[str], deadline: Deadline, *, stop_at_first: bool

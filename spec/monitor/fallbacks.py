@@ -16,6 +16,7 @@ from spec.monitor.departures import Departure
 from spec.monitor.profiles import DEFAULT_DEPARTURES, DEPARTURES, PROFILES, Profile, extended
 from spec.rules import RULES_BY_ID
 from spec.rules.restart import restart_vote
+from spec.rules.vote import vote_once
 
 Fallbacks: TypeAlias = Sequence[Departure]
 
@@ -57,8 +58,9 @@ def rules_behind(name: str, profile: Profile) -> frozenset[str]:
     """
     if name in RULES_BY_ID:
         return profile.promised | {name}
-    is_of_votes = name == "VoteOncePerTerm" and name in profile.replaced_properties
-    return profile.weakened | profile.promised | {restart_vote.id if is_of_votes else name}
+    if name == "VoteOncePerTerm" and name in profile.replaced_properties:
+        return profile.promised | {vote_once.id, restart_vote.id}
+    return profile.weakened | profile.promised | {name}
 
 
 def fits(profile: Profile, features: frozenset[str], hidden: frozenset[str] = frozenset()) -> bool:

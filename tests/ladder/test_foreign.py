@@ -11,6 +11,8 @@ import pytest
 from model_check.drive.guided.search import GuidedSearch
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.explore import without_garbage_collection
+from model_check.ladder.costs import with_costs
+from model_check.ladder.execution import run_plan
 from model_check.ladder.foreign import foreign_subject
 from model_check.ladder.garbage import MOST_GROWTH
 from model_check.ladder.plan import RUNGS, WITH_SIMULATIONS, estimated_seconds
@@ -21,8 +23,9 @@ from model_check.oracle.guided.shortcuts import Shortcuts
 from model_check.oracle.setup import ForeignSetup
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
+from spec.monitor.profiles import PAPER
 from tests.ladder.test_ladder import rung_named
-from tests.support import in_process
+from tests.support import in_process, odd_raft
 from tests.support.paths import PEERS
 
 
@@ -143,3 +146,17 @@ def test_quick_brings_a_leader_a_reply_of_its_earlier_term(has_bug):
         result = subject.search(replace(rung, steps=200), frozenset(), Deadline())
     found = {name for finding in result.findings for name in finding.names}
     assert "COMMIT-QUORUM" in found if has_bug else not found
+
+
+@pytest.mark.expensive
+def test_a_check_that_stops_at_first_allows_what_a_whole_check_allows():
+    options = (("habits", "loser-clears-its-vote,vote-keeps-the-timer"),)
+    command = sys.executable, odd_raft.__file__
+    adapter = Adapter(command=command, servers=3, options=options, step_timeout=120)
+    setup = ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
+    rung = replace(rung_named("adapter", "random-1"), steps=100)
+    with foreign_subject(setup, Deadline()) as subject:
+        found = replace(run_plan(subject, [rung], Deadline(), stop_at_first=True), depth="quick")
+        assert subject.profile == PAPER  # only the search for consequences meets the deviation
+        costs = with_costs(found, Deadline(), stop_at_first=True).costs
+    assert [(cost.rules, cost.violated) for cost in costs] == [(("TIMER-RESET",), ())]

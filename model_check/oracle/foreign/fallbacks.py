@@ -11,7 +11,7 @@ from model_check.oracle.foreign.finding import Finding, cut_after, monitored_ste
 from model_check.oracle.foreign.result import ForeignResult
 from model_check.oracle.setup import ForeignSetup, foreign_checker
 from spec.monitor.fallbacks import Accusation, FallbackChoice, Fallbacks, fits, rules_behind
-from spec.monitor.profiles import Profile
+from spec.monitor.profiles import REPLACING, Profile
 from spec.monitor.run import rule_violations
 from spec.rules import RULES_BY_ID
 
@@ -37,10 +37,17 @@ def is_cleared(
     return not any(rule_violations(run.initial, monitored_steps(run), checker))
 
 
-def accusation_in(finding: Finding, setup: ForeignSetup, hidden: frozenset[str]) -> Accusation:
-    """That of the first rule that the run breaks, or else of the property."""
+def clear(
+    choice: FallbackChoice, finding: Finding, setup: ForeignSetup, hidden: frozenset[str]
+) -> None:
+    """Add the fallbacks that allow the first rule that the run breaks, or else its violation. A
+    property that only restates a rule may be allowed although the run has broken another rule."""
     first = first_breach(finding) or finding
-    return Accusation(first.violation.property, partial(is_cleared, first, setup, hidden))
+    is_restated = first is not finding and finding.violation.property in REPLACING
+    for each in (first, finding) if is_restated else (first,):
+        name = each.violation.property
+        if choice.clears(Accusation(name, partial(is_cleared, each, setup, hidden))):
+            return
 
 
 def with_fallbacks(
@@ -54,7 +61,7 @@ def with_fallbacks(
     while setup.space.rules:
         last = judged(result)
         for each in filter(None, (*last.findings, last.unconfirmed)):
-            choice.clears(accusation_in(each, last.setup, last.hidden))
+            clear(choice, each, last.setup, last.hidden)
         if choice.profile == last.setup.profile:
             break
         again = judge(replace(setup, profile=choice.profile))
