@@ -37,7 +37,7 @@ from raft_ref.files.errors import InputError
 from raft_ref.files.limits import MAX_TEXT, size
 from raft_ref.files.text import abridged, printable
 from raft_ref.schema import members_of
-from spec.extensions.pulling.messages import PULL_TYPES
+from spec.extensions.pulling.messages import PULL_TYPES, LastEntryReply
 from spec.properties import PROPERTY_NAMES
 from spec.rules import RULES_BY_ID
 
@@ -54,7 +54,7 @@ _NAMES = (*RULES_BY_ID, *PROPERTY_NAMES, TOTALITY, PROGRESS, *PROMISE_STATEMENTS
 _NEEDS = (
     *OF_RUNS,
     *(AFTER + rule for rule in RULES_BY_ID),
-    *(DUPLICATE + kind.__name__ for kind in (*members_of(Message), *PULL_TYPES)),
+    *(DUPLICATE + kind.__name__ for kind in (*members_of(Message), *PULL_TYPES, LastEntryReply)),
 )
 
 

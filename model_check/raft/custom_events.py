@@ -32,6 +32,8 @@ TICK = "raft.tick"
 """The event by which a tenth of the minimum election timeout passes at a server."""
 DISK_FAILS = "raft.disk_fails"
 """The event from which on every write of a server returns an error."""
+FORCE_ELECTION = "raft.force_election"
+"""The event by which the application asks for an election without a pre-vote."""
 LASTING_EVENTS = {TICK: "number", DISK_FAILS: None}
 """The events that only runs under lasting faults cause, each with its argument."""
 
@@ -86,6 +88,8 @@ class EventDeclaration(Struct, frozen=True, kw_only=True, forbid_unknown_fields=
             if (self.argument, self.like, self.listed_only) != (argument, None, True):
                 wanted = f"the argument {argument!r}" if argument else "no argument"
                 raise ValueError(f"{start} is reserved: give it {wanted}, listed_only and no like")
+        if self.name == FORCE_ELECTION and self.like != "election_timeout":
+            raise ValueError(f"{start} is reserved: make it like election_timeout")
         if self.max and self.argument != "number":
             raise ValueError(f"{start} has a max: leave it out, or make its argument 'number'")
         if self.argument == "number" and not (self.max or self.listed_only):

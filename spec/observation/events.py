@@ -27,6 +27,17 @@ class HarmlessMessage(UnknownMessage):
     """Its field ``term``, if it has one."""
 
 
+@dataclass(frozen=True, slots=True)
+class TermlessHeartbeat(HarmlessMessage):
+    """A heartbeat that says only that its sender leads, and not in which term."""
+
+
+@dataclass(frozen=True, slots=True)
+class ForcedElection:
+    """Stands among the outputs of a step in which the application has asked for an election
+    without a pre-vote."""
+
+
 def may_bring_evidence(event: object) -> TypeGuard[UnknownMessage]:
     """Whether ``event`` is an unknown message that may allow a step which a rule forbids."""
     return isinstance(event, UnknownMessage) and not isinstance(event, HarmlessMessage)

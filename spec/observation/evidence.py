@@ -159,6 +159,8 @@ class Evidence:
     """The causes for a reset of its election timer, if it reports that timer."""
     earlier_candidacies: tuple[elections.EarlierCandidacy, ...] = ()
     """The `candidacy` of each earlier term to which a crash may return it."""
+    termless_leaders: frozenset[NodeId] = frozenset()
+    """The servers whose heartbeat without a term has arrived in this term."""
 
     def only(self, names: frozenset[str]) -> Evidence:
         """The evidence with only these variables, the others as at first. Unknown messages are kept
@@ -237,6 +239,8 @@ class Evidence:
         """Whether it allows a server at least what ``other`` allows."""
         if (self.lease, self.replaced_log) != (other.lease, other.replaced_log):
             return False
+        if not self.termless_leaders >= other.termless_leaders:
+            return False
         for name in ("confirmed_earlier", "earlier_leaders", "informed_terms", "unread_terms"):
             if (needed := getattr(other, name)) and not {*(getattr(self, name) or ())} >= {*needed}:
                 return False
@@ -293,6 +297,8 @@ def _selector(names: frozenset[str]) -> Callable[[tuple[Any, ...]], tuple[Any, .
     evidence, followed by the initial values. Searches call it for every step that they try."""
     kept = names | {"unknown_messages", "replaced_log"} if names & MESSAGE_EVIDENCE else names
     kept |= {"effective_index"}
+    if "leaders" in names:
+        kept |= {"termless_leaders"}
     if "candidacy" in names:
         kept |= {"earlier_candidacies"}
     places = (

@@ -17,11 +17,11 @@ from raft_ref.types import (
     NodeState,
 )
 from spec.extensions.elections import evidence as elections
-from spec.extensions.pulling.messages import PULL_TYPES, FetchRefused
+from spec.extensions.pulling.messages import PULL_TYPES, FetchRefused, LastEntryReply
 from spec.extensions.reads.begun import begun_after
 from spec.extensions.reads.evidence import ReadStep
 from spec.observation.changed import changed
-from spec.observation.events import ObservedEvent, may_bring_evidence
+from spec.observation.events import ObservedEvent, TermlessHeartbeat, may_bring_evidence
 from spec.observation.evidence import (
     APPLY_VARIABLES,
     EXPIRING_VARIABLES,
@@ -39,7 +39,7 @@ _CHANGED_BY: Mapping[type, tuple[tuple[str, MessageVariable[Any, Message]], ...]
         for name, variable in MESSAGE_VARIABLES.items()
         if issubclass(kind, variable.kind)
     )
-    for kind in (*get_args(Message), *PULL_TYPES)
+    for kind in (*get_args(Message), *PULL_TYPES, LastEntryReply)
 }
 _EXPIRING = tuple((name, each.updated) for name, each in EXPIRING_VARIABLES.items())
 _EVENTS = frozenset(get_args(ObservedEvent))
@@ -65,6 +65,8 @@ def with_event(
         return _with_message(evidence, event.message, after)
     if type(event) not in _EVENTS and not isinstance(event, ObservedEvent):
         raise TypeError(f"{type(event).__name__} is no kind of event")
+    if isinstance(event, TermlessHeartbeat) and event.source is not None:
+        return changed(evidence, termless_leaders=evidence.termless_leaders | {event.source})
     if may_bring_evidence(event) and (is_same_term or not isinstance(after.role, Candidate)):
         return changed(evidence, unknown_messages=evidence.unknown_messages | {event})
     return evidence

@@ -25,7 +25,7 @@ from raft_ref.types import (
     NodeId,
 )
 from spec.extensions.elections import evidence as elections
-from spec.extensions.pulling.messages import Fetch, FetchDiverged
+from spec.extensions.pulling.messages import FetchDiverged, LastEntryReply
 from spec.observation.records import monitor_record
 from spec.observation.shared_log import differences, unshared_entries
 
@@ -94,7 +94,7 @@ class Acknowledged(MessageVariable[IndexMap, AppendEntriesReply]):
 
     def updated(self, value: IndexMap, message: AppendEntriesReply, log: Log) -> IndexMap:
         """With the index that the reply acknowledges, if it is higher."""
-        if isinstance(message, Fetch):
+        if isinstance(message, LastEntryReply):
             return value.raised(message.source, message.acknowledged_in(log))
         if not message.success or dict(value.pairs).get(message.source, -1) >= message.match_index:
             return value

@@ -17,6 +17,7 @@ from raft_ref.events import (
 )
 from raft_ref.types import NodeState
 from spec.describe import entry_in_log, indexed_entry
+from spec.observation.events import TermlessHeartbeat
 from spec.observation.shared_log import differences
 from spec.properties.figure_3 import Leadership, RaftStep, begins_leadership
 from spec.property_forms import HistoryProperty, Renaming, StepProperty
@@ -148,6 +149,8 @@ class Redirections:
     named: frozenset[Leadership] = frozenset()
     """The servers that were named to clients as leaders of a term, and have not led it. In a fact,
     all that are named."""
+    heard: frozenset[Leadership] = frozenset()
+    """In a fact, the sender of a heartbeat without a term, with the term of its receiver."""
 
 
 class ClientRedirection(HistoryProperty[NodeState, Event, Output, Redirections, Redirections]):
@@ -167,10 +170,17 @@ class ClientRedirection(HistoryProperty[NodeState, Event, Output, Redirections, 
             for output in step.outputs
             if isinstance(output, NotLeader) and output.leader is not None
         ]
-        return Redirections(frozenset(led), frozenset(named)) if led or named else None
+        event: object = step.event
+        sender = event.source if isinstance(event, TermlessHeartbeat) else None
+        heard = () if sender is None else {(term, sender)}
+        if not (led or named or heard):
+            return None
+        return Redirections(frozenset(led), frozenset(named), frozenset(heard))
 
     def remember(self, memory: Redirections, fact: Redirections) -> Redirections:
         led = memory.led | fact.led
+        # The receiver of a heartbeat without a term cannot tell which term its sender has led.
+        led |= {each for each in fact.heard if any(each[1] == leader for _, leader in led)}
         return Redirections(led, memory.named | (fact.named - led))
 
     def violation(self, memory: Redirections) -> str | None:

@@ -24,6 +24,7 @@ from raft_ref.events import (
 )
 from spec.observation.answers import ClientAnswer
 from spec.observation.aspects import changed_fields
+from spec.observation.events import TermlessHeartbeat
 from spec.properties.figure_3 import RaftStep
 from spec.property_forms import Property
 
@@ -41,6 +42,7 @@ _OF_EVENTS: dict[type, str] = {
     ReadRequest: "read",
     ClientRequest: "answers",
     ChangeRequest: "answers",
+    TermlessHeartbeat: "redirect",
 }
 
 

@@ -7,7 +7,7 @@ from raft_ref.messages import AppendEntries, AppendEntriesReply
 from raft_ref.types import Leader
 from spec.describe import entry_at, entry_text, term_text
 from spec.extensions.pulling.conditions import untrue_divergence, untrue_fetch
-from spec.extensions.pulling.messages import Fetch, FetchDiverged
+from spec.extensions.pulling.messages import FetchDiverged, LastEntryReply
 from spec.observation.observed_step import ObservedStep
 from spec.observation.shared_log import unshared_entries
 from spec.rule_forms import Mismatch, rule
@@ -140,7 +140,7 @@ def ack_confirmed(step: ObservedStep) -> Mismatch | None:
     the leader compares, names an entry of the sender's log."""
     confirmed = step.after.evidence.confirmed_index
     for reply in step.sent(AppendEntriesReply):
-        if isinstance(reply, Fetch):
+        if isinstance(reply, LastEntryReply):
             # It may have been due before the step changed the log.
             untrue = untrue_fetch(reply, step.after.state.log)
             if untrue and untrue_fetch(reply, step.before.state.log):

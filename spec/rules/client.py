@@ -20,10 +20,11 @@ from spec.rule_forms import Mismatch, rule
 )
 def redirect_leader(step: ObservedStep) -> Mismatch | None:
     """A server redirects a client only to a leader of the current term: to itself, or to a server
-    whose AppendEntries of that term it has received."""
+    whose AppendEntries of that term, or whose heartbeat without a term, it has received."""
     # A server may always answer without naming a leader. A FetchRefused redirects a peer, which
     # may pass the name on.
-    leaders = step.after.evidence.leaders
+    # A heartbeat without a term may be of any term, and APPEND-LEADER binds its sender.
+    leaders = step.after.evidence.leaders | step.after.evidence.termless_leaders
     answers: list[NotLeader | FetchRefused] = [*step.redirected, *step.sent(FetchRefused)]
     for answer in answers:
         if answer.leader is not None and answer.leader not in leaders:

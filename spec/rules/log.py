@@ -5,7 +5,8 @@ from __future__ import annotations
 from raft_ref import node, replication
 from raft_ref.messages import AppendEntries
 from spec.describe import entry_at, entry_text, term_text
-from spec.extensions.pulling.conditions import unfounded_truncation
+from spec.extensions.disk.evidence import ReportedState
+from spec.extensions.pulling.conditions import drops_mismatched_entry, unfounded_truncation
 from spec.extensions.pulling.messages import FetchDiverged
 from spec.observation.observed_step import ObservedStep, additions, first_conflict
 from spec.observation.shared_log import differences
@@ -160,13 +161,17 @@ def follower_splice_source(step: ObservedStep) -> Mismatch | None:
 )
 def follower_splice_conflict(step: ObservedStep) -> Mismatch | None:
     """A non-leader that changes its log deletes the first entry that conflicts with the
-    AppendEntries and all that follow it, and no others; on a FetchDiverged, it deletes only entries
-    that this shows the leader to lack."""
+    AppendEntries and all that follow it, and no others; on a FetchDiverged, or if the entry at
+    prevLogIndex has another term, it deletes only entries that this shows the leader to lack."""
     request, before, after = step.appended_by, step.before.state.log, step.after.state.log
     if request is None:
         return None
     if isinstance(request, FetchDiverged):
         return unfounded_truncation(request, before, after)
+    # Like the conditions for pulling, this one is outside the proof, which covers the core.
+    is_foreign = isinstance(step.after.state, ReportedState)
+    if is_foreign and drops_mismatched_entry(request, before, after):
+        return None
     removed = next(differences(before, after, until=before.last_index), None)
     conflict = first_conflict(before, request)
     if removed is not None and removed != conflict:

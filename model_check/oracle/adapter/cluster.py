@@ -7,6 +7,7 @@ import os
 import shutil
 import sys
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import lru_cache
 from itertools import count
@@ -14,7 +15,7 @@ from pathlib import Path
 
 from msgspec import UNSET, structs
 
-from model_check.oracle.adapter.declarations import INITIAL_SNAPSHOT, REPEAT, WIDE_LIMITS
+from model_check.oracle.adapter.declarations import DECODE, INITIAL_SNAPSHOT, REPEAT, WIDE_LIMITS
 from model_check.oracle.adapter.observed import Arrival, ForeignEvent, foreign_message
 from model_check.oracle.adapter.old_start import (
     AgeRefused,
@@ -29,6 +30,7 @@ from model_check.oracle.adapter.process import (
 )
 from model_check.oracle.adapter.replies import (
     AnyReply,
+    DecodeOk,
     ErrorReply,
     EventReply,
     ImpossibleReply,
@@ -42,6 +44,7 @@ from model_check.oracle.adapter.reported_state import observed_state
 from model_check.oracle.adapter.requests import (
     PROTOCOL_VERSION,
     CrashRequest,
+    DecodeRequest,
     DeliverAgain,
     DeliverRequest,
     InitRequest,
@@ -341,6 +344,18 @@ class Cluster(AdapterProcess):
         if fault := request.unmet_by(reply):
             raise self.failed(f"{fault}: correct that, or declare no simulation_speed", reply)
         return reply
+
+    def decoded(self, payload: str) -> object:
+        """Return the message in ``payload`` as JSON data. This only serves to explain a failure, so
+        return the payload itself if the adapter cannot decode it."""
+        if DECODE in self.init.reports:
+            with suppress(AdapterFailed, Unanswered):
+                (reply,) = self.exchange(
+                    [DecodeRequest(msg_id=next(self._msg_ids), payload=payload)]
+                )
+                if isinstance(reply, DecodeOk):
+                    return reply.message
+        return payload
 
     def _last_replies(
         self, requests: list[NodeRequest], positions: list[int]

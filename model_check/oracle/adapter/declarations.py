@@ -45,6 +45,8 @@ INITIAL_SNAPSHOT = "initial_snapshot"
 """In `InitOk.reports`: ``reset`` may have a ``snapshot``, from which an old cluster begins."""
 REPEAT = "repeat"
 """In `InitOk.reports`: that request, which has many events and one reply."""
+DECODE = "decode"
+"""In `InitOk.reports`: that request, which shows the message in a payload."""
 WIDE_LIMITS = "wide_limits"
 """In `InitOk.reports`: with this option ``true``, batches and windows hold thousands of entries."""
 HAS_WIDE_LIMITS = f"{WIDE_LIMITS}=true"
@@ -69,7 +71,7 @@ HAS_EQUAL_TIMEOUTS = "election_timeouts=equal"
 """In `InitOk.provided`: a majority of the servers shares one fixed election timeout."""
 CAPABILITIES = (
     *(SOLE_VOTER_WAITS, INITIAL_SNAPSHOT, REPEAT, WIDE_LIMITS, MEMBERS_ON_ARRIVAL, SPLIT_WRITES),
-    *(ELECTION_TIMER, STRICT_TIMER),
+    *(ELECTION_TIMER, STRICT_TIMER, DECODE),
     *(RESENDS_SNAPSHOTS, ANSWERS_EVERY_READ, NO_UNKNOWN_FETCHES, PARTIAL_FINGERPRINTS),
 )
 DECLARED_AS = {"reads": "read", "backlog": "apply_turn"}

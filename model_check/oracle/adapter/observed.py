@@ -21,6 +21,7 @@ from model_check.oracle.adapter.states import (
 from model_check.oracle.adapter.timers import TimerOutput
 from model_check.oracle.wire.decoding import AdapterProtocolError
 from model_check.oracle.wire.messages import (
+    TERMLESS_HEARTBEAT,
     ForeignMessage,
     MessagePart,
     message_in,
@@ -46,7 +47,12 @@ from raft_ref.event_kinds import EnvironmentEvent
 from spec.describe import servers_text
 from spec.extensions.disk.evidence import Acknowledged, ReportedState, disk_of
 from spec.observation.answers import ClientAnswer
-from spec.observation.events import HarmlessMessage, ObservedEvent, UnknownMessage
+from spec.observation.events import (
+    HarmlessMessage,
+    ObservedEvent,
+    TermlessHeartbeat,
+    UnknownMessage,
+)
 from spec.observation.records import monitor_record
 
 NO_READS = ReadProgress(pending=frozenset(), round=0)
@@ -189,6 +195,8 @@ def observed_event(event: ForeignEvent, state: NodeState | None = None) -> Obser
     message = understood(event.message) or relayed_read(event.message)
     if message is None:
         source, kind = event.message.source, event.message.kind
+        if kind == TERMLESS_HEARTBEAT:
+            return TermlessHeartbeat(source, kind)
         is_harmless = isinstance(state, ObservedState) and kind in state.harmless_kinds
         if is_harmless:
             return HarmlessMessage(source, kind, term_in(event.message))

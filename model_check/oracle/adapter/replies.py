@@ -6,7 +6,7 @@ Every line is checked against these types and those of `requests`, and the publi
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Annotated, ClassVar, Literal, TypeAlias, get_args
+from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Literal, TypeAlias, get_args
 
 import msgspec
 from msgspec import UNSET, Meta, Struct, UnsetType
@@ -274,6 +274,12 @@ class SimulateOk(AdapterReply, frozen=True, kw_only=True, tag="simulate_ok"):
     returned: list[ReturnedRun]
 
 
+class DecodeOk(AdapterReply, frozen=True, kw_only=True, tag="decode_ok"):
+    """The message in a payload, as any JSON data."""
+
+    message: Any
+
+
 class ErrorReply(AdapterReply, frozen=True, kw_only=True, tag="error"):
     """The request failed."""
 
@@ -306,7 +312,7 @@ if TYPE_CHECKING:
     AnyEventReply: TypeAlias = EventReply
 else:
     AnyEventReply = union_of(ResetOk, RepeatOk, DeliverOk, CustomOk, *EVENT_REPLIES.values())
-AnyReply: TypeAlias = InitOk | AnyEventReply | CrashOk | SimulateOk | ErrorReply
+AnyReply: TypeAlias = InitOk | AnyEventReply | CrashOk | SimulateOk | DecodeOk | ErrorReply
 
 
 def looks_like_reply(line: bytes) -> bool:

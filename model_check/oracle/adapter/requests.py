@@ -53,6 +53,12 @@ class InitRequest(AdapterRequest, frozen=True, kw_only=True, tag="init"):
     """The initial voters, unless all servers are."""
 
 
+class DecodeRequest(AdapterRequest, frozen=True, kw_only=True, tag="decode"):
+    """Show the message in a payload. Only for an adapter that lists ``decode``."""
+
+    payload: str
+
+
 class NodeRequest(AdapterRequest, frozen=True, kw_only=True):
     """A request to one server."""
 
@@ -197,11 +203,12 @@ class SimulatedMove(
 
 
 if TYPE_CHECKING:
-    AnyRequest: TypeAlias = InitRequest | SimulateRequest | NodeRequest
+    AnyRequest: TypeAlias = InitRequest | SimulateRequest | DecodeRequest | NodeRequest
 else:
     AnyRequest = union_of(
         InitRequest,
         SimulateRequest,
+        DecodeRequest,
         ResetRequest,
         RepeatRequest,
         DeliverRequest,

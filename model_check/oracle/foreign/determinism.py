@@ -147,7 +147,7 @@ def first_difference(inputs: RunInputs, processes: int = PROCESSES) -> NotDeterm
             for resets, now in enumerate(_passes(inputs, cluster)):
                 first = first or now
                 where = "after a reset" if resets else "in a new process"
-                if found := _compared(inputs, first, now, where):
+                if found := _compared(inputs, first, now, where, cluster):
                     return found
         if process and isinstance(last := first[-1], StepFailed) and last.has_hung:
             break  # each further process would cost a step timeout
@@ -170,11 +170,13 @@ def _passes(inputs: RunInputs, cluster: Cluster) -> Iterator[_Pass]:
         yield steps
 
 
-def _compared(inputs: RunInputs, first: _Pass, now: _Pass, where: str) -> NotDeterministic | None:
+def _compared(
+    inputs: RunInputs, first: _Pass, now: _Pass, where: str, cluster: Cluster
+) -> NotDeterministic | None:
     """Return the first step in which two passes differ, if any. ``where`` describes the second."""
     servers = inputs.adapter.servers
     for number, pair in enumerate(zip(first, now, strict=False), start=1 - servers):
-        if change := _change(*pair):
+        if change := _change(*pair, cluster):
             events = inputs.events[: max(number, 0)]
             step = (
                 f"step {number} ({describe_event(*events[-1])})"
@@ -189,11 +191,14 @@ def _compared(inputs: RunInputs, first: _Pass, now: _Pass, where: str) -> NotDet
     return None
 
 
-def _change(before: ForeignStep | StepFailed, now: ForeignStep | StepFailed) -> str:
+def _change(
+    before: ForeignStep | StepFailed, now: ForeignStep | StepFailed, cluster: Cluster
+) -> str:
     """Return how two results of a step differ; empty if they do not. Any two failures count as
     equal, since their texts can name memory addresses."""
     if isinstance(now, StepFailed):
         return "" if isinstance(before, StepFailed) else f"it fails now: {now.how}"
     if isinstance(before, StepFailed):
         return f"it failed the first time: {before.how}"
-    return "" if before == now else difference(*map(without_fingerprint, (before, now)))
+    before, now = without_fingerprint(before), without_fingerprint(now)
+    return "" if before == now else difference(before, now, cluster.decoded)

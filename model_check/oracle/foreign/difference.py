@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from itertools import zip_longest
 from typing import Any, get_args
 
@@ -21,28 +21,32 @@ AROUND = 60
 """Characters of a long string that are quoted, from shortly before its first difference."""
 
 
-def difference(before: ForeignStep, now: ForeignStep) -> str:
+def difference(before: ForeignStep, now: ForeignStep, decode: Callable[[str], object] = str) -> str:
     """The paths of the fields that differ, with both values.
 
-    For example, ``state.log[1].term: 2, before: 1``.
+    For example, ``state.log[1].term: 2, before: 1``. ``decode`` turns a payload into JSON data,
+    so that the path leads into the message.
     """
-    found = list(_differing("", _as_reply(before), _as_reply(now)))
+    # Payloads can also differ in what an adapter adds to the library's message.
+    found = [*_differing("", _as_reply(before, decode), _as_reply(now, decode))] or [
+        *_differing("", _as_reply(before, str), _as_reply(now, str))
+    ]
     shown = found[:MOST_PATHS]
     if len(found) > MOST_PATHS:
         shown.append(f"and {len(found) - MOST_PATHS} more fields")
     return "; ".join(shown)
 
 
-def _as_reply(step: ForeignStep) -> dict[str, object]:
+def _as_reply(step: ForeignStep, decode: Callable[[str], object]) -> dict[str, object]:
     """``step`` as the JSON data of a reply."""
     return {
-        "state": _as_state(step.state),
+        "state": _as_state(step.state, decode),
         "messages": [
             {
                 "to": message.destination,
                 "kind": message.kind,
                 "fields": json.loads(message.fields),
-                "payload": message.payload,
+                "payload": decode(message.payload),
             }
             for message in step.messages
         ],
@@ -63,11 +67,11 @@ def _as_reply(step: ForeignStep) -> dict[str, object]:
     }
 
 
-def _as_state(state: ObservedState) -> dict[str, object]:
+def _as_state(state: ObservedState, decode: Callable[[str], object]) -> dict[str, object]:
     disk = state.disk and {
         "durable": _as_stored(state.disk.durable),
         "writes": [{"durable": _as_stored(write.persistent)} for write in state.disk.writes],
-        "messages": [message.payload for message in state.waiting],
+        "messages": [decode(message.payload) for message in state.waiting],
     }
     volatile: dict[str, object] = {
         "role": role_name(state.role),

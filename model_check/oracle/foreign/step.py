@@ -25,9 +25,10 @@ from model_check.oracle.adapter.process import AdapterFailed
 from model_check.oracle.adapter.reported_outputs import lost_reads, require_begun_rounds
 from model_check.oracle.adapter.timers import TIMER_OUTPUTS, TimerEffect, timer_effect
 from model_check.oracle.wire.decoding import AdapterProtocolError
-from model_check.oracle.wire.messages import ForeignMessage, understood
-from model_check.raft.custom_events import TICK, as_custom
+from model_check.oracle.wire.messages import TERMLESS_HEARTBEAT, ForeignMessage, understood
+from model_check.raft.custom_events import FORCE_ELECTION, TICK, as_custom
 from raft_ref import (
+    AppendEntries,
     Apply,
     ApplyTurn,
     ChangeRequest,
@@ -45,12 +46,14 @@ from raft_ref import (
     RequestTimeout,
     Restart,
     Restore,
+    Send,
 )
 from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import EnvironmentEvent
 from spec.extensions.disk.evidence import Acknowledged, Released, disk_of
 from spec.monitor.run import MonitoredStep, Ticked
 from spec.observation.answers import ClientAnswer
+from spec.observation.events import ForcedElection
 from spec.observation.records import monitor_record
 from spec.property_forms import Step
 
@@ -228,6 +231,28 @@ def in_core_terms(step: Step[_S, ForeignEvent, ForeignOutput]) -> MonitoredStep:
 _NONE_RELEASED = Released(frozenset())
 
 
+def _termless_heartbeats(outputs: tuple[ForeignOutput, ...], sender: NodeState) -> list[Send]:
+    """Return the new heartbeats without a term, as if they had the term of their ``sender``. Their
+    receivers cannot read that term, but the rules on sending must still bind the sender."""
+    return [
+        Send(
+            AppendEntries(
+                source=output.message.source,
+                destination=output.message.destination,
+                term=sender.current_term,
+                prev_log_index=0,
+                prev_log_term=0,
+                entries=(),
+                leader_commit=0,
+            )
+        )
+        for output in outputs
+        if type(output) is ForeignSend
+        and output.message.kind == TERMLESS_HEARTBEAT
+        and output.stage != "released"
+    ]
+
+
 def monitored_step(
     node: NodeId,
     before: NodeState,
@@ -238,10 +263,13 @@ def monitored_step(
     """Return the step with these parts in the core's types, as the rules read it. A custom event,
     which the rules see as a standard event, is noted among the outputs."""
     seen: list[Output | Released] = [*filter(None, map(as_core_output, outputs))]
+    seen += _termless_heartbeats(outputs, after)
     if disk_of(after) is not None:
         left = frozenset(filter(None, map(understood, leaving(outputs)))) if outputs else None
         seen.append(Released(left) if left else _NONE_RELEASED)
     if custom := as_custom(event):
+        if custom.name == FORCE_ELECTION:
+            seen.append(cast("Output", ForcedElection()))
         seen.append(cast("Output", event))
         if custom.name == TICK:
             seen.insert(0, cast("Output", Ticked()))

@@ -8,6 +8,7 @@ the first check that fails names the cause.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import replace
 from itertools import chain
 from typing import Literal, TypeAlias
 
@@ -131,15 +132,22 @@ class StepRepeater:
         if then == now:
             return
         if without_fingerprint(then) != without_fingerprint(now):
-            changed = difference(without_fingerprint(then), without_fingerprint(now))
             size = f"in a cluster of {self._adapter.servers}"
-            failed = self._cluster.failed(f"{fault}. {where}, {size}: {changed}", reply)
+            steps = without_fingerprint(then), without_fingerprint(now)
+            failed = self._difference(f"{fault}. {where}, {size}", *steps, reply)
             if fault in (_NOT_DETERMINISTIC, _NOT_RESET):  # all inputs were the same
                 lines = failed.request, failed.reply, failed.stderr
                 raise NotDeterministic(failed.reason, *lines, inputs=self._inputs)
             raise self._inputs.not_repeated(failed, is_certain=False)
         if self._unstable is None:
             self._unstable = self._cluster.failed(f"{_UNSTABLE}; {difference(then, now)}", reply)
+
+    def _difference(
+        self, start: str, then: ForeignStep, now: ForeignStep, reply: AdapterReply
+    ) -> AdapterFailed:
+        """Return the failure that begins with ``start``, and names the fields that differ."""
+        failed = self._cluster.failed(start, reply)  # first, since decoding is a new exchange
+        return replace(failed, reason=f"{start}: {difference(then, now, self._cluster.decoded)}")
 
     def _exchange_histories(self, steps: Sequence[RecordedStep]) -> None:
         """Take each step again after the shortest history that leads to the same fingerprint."""
@@ -162,6 +170,8 @@ class StepRepeater:
                 self._events = [(step.node, event) for event in history]
                 self._cluster.catch_up([step.node], {step.node: history[:-1]})
                 (reply,) = self._cluster.perform(step.node, history[-1:], from_start=False)
-                if changed := difference(step.result, step_in(reply, step.node, self._cluster)):
-                    failed = self._cluster.failed(f"{_INCOMPLETE}. {step.when}: {changed}", reply)
+                if difference(step.result, now := step_in(reply, step.node, self._cluster)):
+                    failed = self._difference(
+                        f"{_INCOMPLETE}. {step.when}", step.result, now, reply
+                    )
                     raise self._inputs.not_repeated(failed, is_certain=False)

@@ -22,10 +22,10 @@ from model_check.oracle.wire.values import (
     ProtocolPart,
 )
 from raft_ref import Entry, Members, Message, NodeId
-from raft_ref.messages import BasicMessage, ReadIndex
+from raft_ref.messages import AppendEntriesReply, BasicMessage, ReadIndex
 from raft_ref.schema import members_of
 from raft_ref.tracing import kind_name
-from spec.extensions.pulling.messages import IMPLIED_FIELDS, PULL_TYPES
+from spec.extensions.pulling.messages import IMPLIED_FIELDS, PULL_TYPES, LastEntryReply
 
 _T = TypeVar("_T")
 
@@ -46,6 +46,9 @@ class MessagePart(
 
 RELAYED_READ = "raft.RelayedReadIndex"
 """The kind of a request for a read index that a server passes on. The core never does that."""
+
+TERMLESS_HEARTBEAT = "raft.TermlessHeartbeat"
+"""The kind of a heartbeat that carries no term. The core never sends that."""
 
 
 class _RelayedReadFields(ProtocolPart, frozen=True, kw_only=True):
@@ -77,16 +80,20 @@ PULL_KINDS: Mapping[str, type[Message]] = {
 }
 ADAPTER_TYPES: Mapping[str, type[Message]] = {**MESSAGE_TYPES, **PULL_KINDS}
 """The messages of an adapter that the rules can read, by kind. Traces have those of the core."""
-KNOWN_KINDS = frozenset({*ADAPTER_TYPES, RELAYED_READ})
+KNOWN_KINDS = frozenset({*ADAPTER_TYPES, RELAYED_READ, TERMLESS_HEARTBEAT})
 """The kinds whose fields the adapter protocol prescribes."""
 
 
 def _with_name(fields: type[Struct]) -> type[Struct]:
-    """``fields`` with the optional ``name`` that the library itself has for the message."""
+    """``fields`` with the optional ``name`` that the library itself has for the message. An
+    AppendEntriesReply also gets the ``last_log_term`` that makes it a `LastEntryReply`."""
     name = Annotated[str, msgspec.Meta(min_length=1, max_length=60)]
+    optional: list[tuple[str, Any, Any]] = [("name", name | msgspec.UnsetType, msgspec.UNSET)]
+    if fields is MESSAGE_FIELDS[AppendEntriesReply.__name__]:
+        optional.append(("last_log_term", Natural | msgspec.UnsetType, msgspec.UNSET))
     return msgspec.defstruct(
         fields.__name__,
-        [("name", name | msgspec.UnsetType, msgspec.UNSET)],
+        optional,
         bases=(fields,),
         namespace={"__doc__": fields.__doc__},
         module=__name__,
@@ -241,7 +248,23 @@ def _decoded(
     if entries := getattr(fields, "entries", None):
         known["entries"] = tuple(map(entry_in, entries))
     found: Message = value_of(message_type, fields, **known)
+    last_term = getattr(fields, "last_log_term", None)
+    if type(found) is AppendEntriesReply and isinstance(last_term, int):
+        return _naming_last_entry(found, last_term)
     return found
+
+
+def _naming_last_entry(reply: AppendEntriesReply, last_term: int) -> LastEntryReply:
+    if not reply.success:
+        raise AdapterProtocolError("a reply with last_log_term rejects nothing: set success")
+    return LastEntryReply(
+        source=reply.source,
+        destination=reply.destination,
+        term=reply.term,
+        round=reply.round,
+        last_log_index=reply.match_index,
+        last_log_term=last_term,
+    )
 
 
 _RELAYED_READ_DECODER: msgspec.json.Decoder[Any] = msgspec.json.Decoder(

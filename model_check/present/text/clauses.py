@@ -21,7 +21,7 @@ from model_check.oracle.describe import (
     server_name,
     with_own_name,
 )
-from model_check.oracle.wire.messages import ForeignMessage, understood
+from model_check.oracle.wire.messages import TERMLESS_HEARTBEAT, ForeignMessage, understood
 from model_check.raft.custom_events import TICK, as_custom
 from raft_ref import (
     NOOP,
@@ -61,6 +61,7 @@ from spec.extensions.pulling.messages import (
     FetchReply,
     FetchSnapshot,
     FetchSnapshotReply,
+    LastEntryReply,
     PullMessage,
 )
 from spec.observation.answers import answers_in
@@ -193,6 +194,8 @@ def _pushing_noun(message: AnyMessage) -> StepClause:
             return StepClause(f"{_entry_range(last + 1, last + len(entries))} (term {known.term})")
         case AppendEntries():
             noun = StepClause(_HEARTBEAT, topics="contact")
+        case LastEntryReply(last_log_index=index):
+            noun = StepClause(f"a reply that the log ends at entry {index}", topics="commit")
         case AppendEntriesReply(success=True, match_index=index):
             noun = StepClause(f"an ack up to entry {index}" if index else "an ack", topics="commit")
         case AppendEntriesReply():
@@ -200,9 +203,16 @@ def _pushing_noun(message: AnyMessage) -> StepClause:
         case ReadIndex() | ReadIndexReply():
             return _NOUNS[type(known)]
         case _:
-            kind = message.kind if isinstance(message, ForeignMessage) else type(message).__name__
-            return StepClause(f"a message {shortened(kind, 40)}", MINOR)
+            return _termless_noun(message)
     return noun._replace(text=f"{noun.text} (term {known.term})")
+
+
+def _termless_noun(message: AnyMessage) -> StepClause:
+    """Return the noun for a message whose term the rules do not know."""
+    kind = message.kind if isinstance(message, ForeignMessage) else type(message).__name__
+    if kind == TERMLESS_HEARTBEAT:
+        return StepClause("a heartbeat without a term", topics="contact")
+    return StepClause(f"a message {shortened(kind, 40)}", MINOR)
 
 
 def _event_clause(event: AnyEvent) -> StepClause:

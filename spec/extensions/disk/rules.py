@@ -21,7 +21,7 @@ from raft_ref.messages import (
 from raft_ref.types import Follower, NodeId, PersistentState, PreCandidate, Term
 from spec.describe import base_text, entry_at, entry_text
 from spec.extensions.disk.evidence import holds_base, last_common_index
-from spec.extensions.pulling.messages import Fetch
+from spec.extensions.pulling.messages import LastEntryReply
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import ObservedStep
 from spec.rule_forms import Mismatch, rule
@@ -97,7 +97,7 @@ def ack_durable(step: ObservedStep) -> Mismatch | None:
     for reply, made_in in step.maybe_leaving(AppendEntriesReply):
         if not reply.success or not reply.match_index:
             continue
-        if isinstance(reply, Fetch) and _goes_to_non_leader(reply, step.after):
+        if isinstance(reply, LastEntryReply) and _goes_to_non_leader(reply, step.after):
             continue
         mismatch = (
             _forgotten_term(step.after.durable, reply.term)
@@ -158,7 +158,7 @@ def candidate_new_term(step: ObservedStep) -> Mismatch | None:
     )
 
 
-def _goes_to_non_leader(fetch: Fetch, sender: MonitorState) -> bool:
+def _goes_to_non_leader(fetch: LastEntryReply, sender: MonitorState) -> bool:
     """Whether another server than its receiver is known to lead the term, so nobody counts it."""
     leaders = sender.evidence.leaders if fetch.term == sender.state.current_term else ()
     return bool(leaders) and fetch.destination not in leaders

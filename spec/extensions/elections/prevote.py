@@ -11,6 +11,7 @@ from raft_ref.messages import PreVote, PreVoteReply, RequestVote, TimeoutNow
 from raft_ref.types import Candidate, PreCandidate
 from spec.describe import position_text
 from spec.extensions.disk.evidence import ReportedState
+from spec.observation.events import ForcedElection
 from spec.observation.observed_step import ObservedStep
 from spec.rule_forms import Mismatch, rule
 from spec.rule_text import (
@@ -109,10 +110,12 @@ def prevote_truthful(step: ObservedStep) -> Mismatch | None:
     implemented_by=node.after_pre_votes,
 )
 def prevote_quorum(step: ObservedStep) -> Mismatch | None:
-    """A server becomes a candidate only on a TimeoutNow, or once a majority has granted it
-    pre-votes since its last election timeout."""
+    """A server becomes a candidate only on a TimeoutNow or a forced election, or once a majority
+    has granted it pre-votes since its last election timeout."""
     if not step.starts_election or step.received(TimeoutNow):
         return None
+    if ForcedElection in map(type, step.outputs):
+        return None  # like a TimeoutNow, it is an operator's decision
     if isinstance(step.before.state, ReportedState) and step.before.state.skips_pre_vote:
         return None
     if _stays_candidate_in_adopted_term(step):

@@ -7,21 +7,22 @@ servers that do everything they allow.
 
 from __future__ import annotations
 
+from raft_ref.messages import AppendEntries
 from raft_ref.types import Log
 from spec.describe import term_text
-from spec.extensions.pulling.messages import Fetch, FetchDiverged
+from spec.extensions.pulling.messages import FetchDiverged, LastEntryReply
 from spec.observation.shared_log import differences
 from spec.rule_forms import Mismatch
 
 
-def untrue_fetch(fetch: Fetch, log: Log) -> Mismatch | None:
-    """The mismatch if the sender's ``log`` lacks the entry that a fetch names."""
+def untrue_fetch(fetch: LastEntryReply, log: Log) -> Mismatch | None:
+    """The mismatch if the sender's ``log`` lacks the entry that a fetch or a reply names."""
     index, term = fetch.last_log_index, fetch.last_log_term
     held = log.term_at(index) if index else 0
     # A discarded entry is committed, so no acknowledgement of it can do harm.
     if term == held or (0 < index < log.snapshot_index and term <= log.snapshot_term):
         return None
-    where = f"the term of entry {index} in the Fetch"
+    where = f"the term of entry {index} in the {type(fetch).__name__}"
     return Mismatch(
         where, f"{term_text(held)}, as in the sender's log", str(term), key="fetch-position"
     )
@@ -60,3 +61,14 @@ def unfounded_truncation(reply: FetchDiverged, before: Log, after: Log) -> Misma
     return Mismatch(
         "the entries removed", allowed, f"those from index {removed} on", key="truncated-entries"
     )
+
+
+def drops_mismatched_entry(request: AppendEntries, before: Log, after: Log) -> bool:
+    """Whether a follower removes only the entry at prevLogIndex and those after it, because that
+    entry has another term than prevLogTerm. The request shows that the leader lacks them, exactly
+    as a FetchDiverged that ends at this index does."""
+    index = request.prev_log_index
+    held = before.entry_at(index)
+    if held is None or held.term == request.prev_log_term:
+        return False
+    return after == before.truncate_from(index)

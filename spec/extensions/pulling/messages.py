@@ -3,6 +3,8 @@
 Each extends the message of the paper that says the same, so the rules on that message bind it, too.
 Pulling only swaps request and response: the acknowledgement asks, and the entries answer. The few
 conditions that differ are in `spec.extensions.pulling.conditions`.
+
+`LastEntryReply` lies in between: the leader pushes, but compares the logs as if it were a fetch.
 """
 
 from __future__ import annotations
@@ -17,8 +19,9 @@ from raft_ref.types import Entry, Index, Log, NodeId, Term
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Fetch(AppendEntriesReply):
-    """A server names an entry of its log, usually the last, and asks for those after it."""
+class LastEntryReply(AppendEntriesReply):
+    """A reply that neither accepts nor rejects. It names an entry of its sender's log, usually the
+    last, and the leader compares that entry with its own log."""
 
     last_log_index: Index
     last_log_term: Term
@@ -26,7 +29,7 @@ class Fetch(AppendEntriesReply):
     """Whether no leader may count it, so that the sender need not have stored its entries."""
     success: bool = True
     match_index: Index = 0
-    """The named index if the fetch can help to commit it, and otherwise 0. Only an entry of the
+    """The named index if the reply can help to commit it, and otherwise 0. Only an entry of the
     leader's own term is committed by counting (§5.4.2), and that always matches its log."""
 
     def __post_init__(self) -> None:
@@ -38,6 +41,12 @@ class Fetch(AppendEntriesReply):
         if self.by_observer or self.last_log_index < log.snapshot_index:
             return self.match_index
         return self.last_log_index if log.term_at(self.last_log_index) == self.last_log_term else 0
+
+
+class Fetch(LastEntryReply):
+    """A server names an entry of its log, usually the last, and asks for those after it."""
+
+    __slots__ = ()
 
 
 class FetchReply(AppendEntries):
@@ -127,4 +136,6 @@ IMPLIED_FIELDS: Mapping[type, tuple[str, ...]] = {
 
 def paper_type(message: object) -> type:
     """The type of a message; for one of this module, the type that it extends."""
+    if isinstance(message, LastEntryReply):
+        return AppendEntriesReply
     return type(message).__bases__[0] if isinstance(message, PullMessage) else type(message)
