@@ -67,7 +67,7 @@ func main() {
 		Features: func(s kit.Settings) kit.Features {
 			return kit.Features{NoOp: true, FollowerReads: true, Sticky: checkQuorum.At(s),
 				CheckQuorum: checkQuorum.At(s), MembersOnApply: true, UniqueIDs: true,
-				StopsWhenRemoved: true, Bootstraps: true, StartsOnJoin: true}
+				StopsWhenRemoved: true, Bootstraps: true, StartsOnJoin: true, EmptyCommands: true}
 		},
 		DescribeMessage: describeMessage,
 		DescribeEntry:   describeEntry,

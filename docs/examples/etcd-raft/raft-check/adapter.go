@@ -66,7 +66,7 @@ func features(s kit.Settings) kit.Features {
 		NoOp: true, PreVote: preVote.At(s), Sticky: checkQuorum.At(s), CheckQuorum: checkQuorum.At(s),
 		FollowerReads: true, MayLoseReads: true, ReadRetries: retriesReads.At(s), ConcurrentCompaction: true,
 		MembersOnApply: true, UniqueIDs: true, AutoLeave: autoLeave.At(s), Bootstraps: bootstraps.At(s),
-		StopsWhenRemoved: !stepDown.At(s), // or a removed leader would lead forever
+		EmptyCommands: true, StopsWhenRemoved: !stepDown.At(s), // or a removed leader would lead forever
 	}
 }
 

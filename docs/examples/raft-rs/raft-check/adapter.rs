@@ -72,6 +72,7 @@ impl kit::Node for Node {
             .joint(Self::enter_joint, |node| node.propose_change(ConfChangeV2::default()))
             .members(|node| describe_members(&node.raw.raft.prs().conf().to_conf_state()))
             .propose_batch(Self::propose_batch)
+            .empty_commands()
             .transfer(|node, to| node.raw.transfer_leader(to), |node| node.raw.raft.lead_transferee)
             .campaign(|node| node.raw.campaign().unwrap())
             .call(request)

@@ -20,11 +20,34 @@ type task[E any] struct {
 // applyIsBlocked reports whether the next task must wait for a Sync. Other tasks may run ahead of
 // it, since their entries are committed even if this server crashes.
 func (h *Host[M, E]) applyIsBlocked() bool {
+	if h.blocking == 0 || !h.hasRevealedCommit || !h.isSoleVoter() {
+		return false
+	}
+	if len(h.tasks) == 0 { // the next item is in the library's queue, and may have followed the Sync
+		return true
+	}
 	next := &h.tasks[0]
-	return h.blocking > 0 && next.followsSync && h.hasRevealedCommit && h.isSoleVoter() && h.lastOf(next.entries).Index > h.durable.LastIndex()
+	return next.followsSync && h.lastOf(next.entries).Index > h.durable.LastIndex()
 }
 
-// applyNext lets the apply thread take one turn. A turn ends after a change of members, so that
+// backlog counts the items that wait for the apply thread, in the kit's queue and in the library's.
+func (h *Host[M, E]) backlog() (count int) {
+	if h.queued != nil && h.node != nil {
+		h.withoutRaces(func() { count = h.queued(h.node) })
+	}
+	return count + len(h.tasks)
+}
+
+// takeApplyTurn lets the apply thread take its next item, if there is any.
+func (h *Host[M, E]) takeApplyTurn() {
+	if len(h.tasks) > 0 {
+		h.applyNext()
+	} else if h.backlog() > 0 {
+		h.applyQueued(h.node)
+	}
+}
+
+// applyNext runs the first task for one turn. A turn ends after a change of members, so that
 // events can come between two changes.
 func (h *Host[M, E]) applyNext() {
 	for h.applyIsBlocked() {
@@ -51,7 +74,7 @@ func (h *Host[M, E]) applyNext() {
 
 // applyAtOnce runs a new task within the library's call, unless an earlier task is still running.
 func (h *Host[M, E]) applyAtOnce() {
-	if h.features.AppliesAtOnce && h.node != nil && len(h.tasks) == 1 {
+	if (h.features.AppliesAtOnce || h.queued != nil) && h.node != nil && len(h.tasks) == 1 {
 		h.WaitForApply()
 	}
 }

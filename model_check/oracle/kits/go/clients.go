@@ -20,7 +20,7 @@ type client struct {
 func (h *Host[M, E]) propose(command string) {
 	status, last := h.status(), h.log().last
 	if !h.node.Propose([]byte(command)) {
-		h.Answer(Answer{Command: command, Outcome: "refused"})
+		h.Answer(Answer{Command: command, Outcome: Refused})
 	} else if status.Role == Leader && !h.features.OwnAnswers {
 		// A client that expects the same entry has not got it, although it was not refused.
 		h.clients = slices.DeleteFunc(h.clients, func(c client) bool { return c.entry.Index > last })
@@ -35,7 +35,7 @@ func (h *Host[M, E]) propose(command string) {
 func (h *Host[M, E]) answerClient(applied Entry) {
 	for ; len(h.clients) > 0 && h.clients[0].entry.Index <= applied.Index; h.clients = h.clients[1:] {
 		if c := h.clients[0]; c.entry == (Position{Index: applied.Index, Term: applied.Term}) && c.command == string(applied.Command) {
-			h.out.Answers = append(h.out.Answers, Answer{Command: c.command, Outcome: "committed", Index: applied.Index})
+			h.out.Answers = append(h.out.Answers, Answer{Command: c.command, Outcome: Committed, Index: applied.Index})
 		}
 	}
 }
@@ -91,6 +91,8 @@ func (h *Host[M, E]) change(wanted Members) {
 		joint.LeaveJoint()
 	case len(changes) == 1 && hasSingle:
 		single.Change(changes[0])
+	case len(changes) == 1 && h.changeLearner != nil && changes[0].From != Voter && changes[0].To != Voter:
+		h.changeLearner(h.node, changes[0])
 	}
 }
 
@@ -102,13 +104,13 @@ func (h *Host[M, E]) changeNothing(id uint64) {
 	}
 }
 
-// changeInBatch proposes a change after an empty entry, and before a removal that must be refused.
-func (h *Host[M, E]) changeInBatch(wanted Members) {
+// changeInBatch proposes a change after these proposals, and before a removal that must be refused.
+func (h *Host[M, E]) changeInBatch(wanted Members, before ...Proposal) {
 	changes := h.lastMembers().ChangesTo(wanted)
 	if !h.leads() || len(changes) != 1 || len(wanted.Outgoing) > 0 {
 		return
 	}
-	batch := []Proposal{{}, {Change: &changes[0]}}
+	batch := append(before, Proposal{Change: &changes[0]})
 	if i := slices.IndexFunc(wanted.Voters, func(id uint64) bool { return id != h.ID && id != changes[0].ID }); i >= 0 && len(wanted.Voters) > 1 {
 		batch = append(batch, Proposal{Change: &Change{wanted.Voters[i], Voter, NonMember}})
 	}

@@ -97,6 +97,40 @@ func (c *codec) encodeItems(out []byte, list reflect.Value) []byte {
 	return out
 }
 
+// readable returns the fields that encode covers as JSON data. Unlike encoding/json, it includes
+// private fields, and ignores tags such as omitempty, which would hide a nil slice.
+func (c *codec) readable(value reflect.Value) any {
+	switch kind := value.Kind(); {
+	case !value.IsValid() || (kind == reflect.Slice || kind == reflect.Map) && value.IsNil():
+		return nil
+	case kind == reflect.Pointer || kind == reflect.Interface:
+		return c.readable(value.Elem())
+	case kind == reflect.Struct:
+		fields := protocol.Fields{}
+		for _, i := range c.fieldsOf(value.Type()) {
+			fields[value.Type().Field(i).Name] = c.readable(value.Field(i))
+		}
+		return fields
+	case kind == reflect.Map:
+		pairs := protocol.Fields{}
+		for iterator := value.MapRange(); iterator.Next(); {
+			pairs[fmt.Sprint(iterator.Key())] = c.readable(iterator.Value())
+		}
+		return pairs
+	case kind == reflect.Slice || kind == reflect.Array:
+		items := make([]any, value.Len())
+		for i := range items {
+			items[i] = c.readable(value.Index(i))
+		}
+		return items
+	case value.CanUint():
+		return value.Uint()
+	case value.CanInt():
+		return value.Int()
+	}
+	return fmt.Sprint(value)
+}
+
 // input is the unread rest of a payload.
 type input []byte
 

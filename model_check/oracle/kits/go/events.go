@@ -22,10 +22,14 @@ func (s *setup[M, E]) builtInEvents() (events []customEvent[M, E]) {
 	add(is[Campaigner](node),
 		declared{Name: "Campaign", Like: "election_timeout", Description: "the application asks for an election"},
 		func(h *Host[M, E], _ protocol.Event) {
-			if h.features.Sticky { // as an election timeout would
-				h.timeout(ContactTimer)
-			}
+			h.endContact()
 			h.node.(Campaigner).Campaign()
+		})
+	add(s.forceElection != nil,
+		declared{Name: "raft.force_election", Like: "election_timeout", Description: "the application asks for an election without a pre-vote"},
+		func(h *Host[M, E], _ protocol.Event) {
+			h.endContact()
+			h.forceElection(h.node)
 		})
 	add(is[UnreachableReporter](node),
 		declared{Name: "Unreachable", Argument: "server", Weight: 2, Description: "a message could not be sent"},
@@ -57,13 +61,18 @@ func (s *setup[M, E]) builtInEvents() (events []customEvent[M, E]) {
 	add(s.features.EmptyCommands,
 		declared{Name: "EmptyCommand", Description: "a proposal without data"},
 		func(h *Host[M, E], _ protocol.Event) { h.node.Propose(nil) })
+	// Without EmptyCommands, no search causes these two events. They remain for saved runs.
+	noEmpty := !s.features.EmptyCommands
 	add(is[BatchProposer](node),
-		declared{Name: "BatchOfCommands", Like: "propose", Description: "one call has the command and an empty entry"},
+		declared{Name: "BatchOfCommands", Like: "propose", ListedOnly: noEmpty, Description: "one call has the command and an empty entry"},
 		func(h *Host[M, E], e protocol.Event) {
 			h.node.(BatchProposer).ProposeBatch([]Proposal{{Command: []byte(e.Like.Command)}, {}})
 		})
 	add(is[BatchProposer](node) && is[Changer](node),
-		declared{Name: "BatchOfChanges", Like: "change", Description: "one call has an empty entry, the change, and a removal"},
+		declared{Name: "BatchOfChanges", Like: "change", ListedOnly: noEmpty, Description: "one call has an empty entry, the change, and a removal"},
+		func(h *Host[M, E], e protocol.Event) { h.changeInBatch(Members(e.Like.Members), Proposal{}) })
+	add(is[BatchProposer](node) && is[Changer](node) && noEmpty,
+		declared{Name: "TwoChanges", Like: "change", Description: "one call has the change and a removal"},
 		func(h *Host[M, E], e protocol.Event) { h.changeInBatch(Members(e.Like.Members)) })
 	add(is[Batcher[M, E]](node),
 		declared{Name: "LateFlush", Arms: true, Weight: 2, Description: "the library's work gathers until an empty write ends"},
@@ -80,6 +89,13 @@ func (s *setup[M, E]) builtInEvents() (events []customEvent[M, E]) {
 		h.reportSnapshots()
 	})
 	return events
+}
+
+// endContact ends a follower's contact with its leader, as an election timeout would.
+func (h *Host[M, E]) endContact() {
+	if h.features.Sticky {
+		h.timeout(ContactTimer)
+	}
 }
 
 // eventFor returns the event that runs a call of the adapter.

@@ -186,7 +186,8 @@ func (h *Host[M, E]) RestoreNow(snapshot Snapshot) {
 	h.out.Restored = &Position{Index: snapshot.Index, Term: snapshot.Term}
 }
 
-// WaitForApply returns when the apply thread has done all its work.
+// WaitForApply returns when the apply thread has done all the work that Apply and Restore have
+// given it. If the library always waits, set Features.AppliesAtOnce instead.
 func (h *Host[M, E]) WaitForApply() {
 	for len(h.tasks) > 0 {
 		h.applyNext()
@@ -213,7 +214,7 @@ func (h *Host[M, E]) ReadFailed(id uint64) { h.reads.Drop(id) }
 // Answer reports what the library has told the client of a command, such as a late refusal.
 // Without Features.OwnAnswers, the kit answers "committed" when the command's entry is applied.
 func (h *Host[M, E]) Answer(answer Answer) {
-	if answer.Outcome == "committed" {
+	if answer.Outcome == Committed {
 		h.reveal(0, answer.Index)
 	}
 	h.out.Answers = append(h.out.Answers, answer)

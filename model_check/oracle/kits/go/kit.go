@@ -15,14 +15,31 @@ import "raftref/kit/protocol"
 type Library[N Node[M], M, E any] struct {
 	Name string
 	// Start starts a server from the host's disk, at first and after each crash. The server must be
-	// deterministic, and have no goroutines.
+	// deterministic, and no goroutine may influence it.
 	Start func(*Host[M, E]) N
+	// Stop ends the goroutines that Start has begun. The kit calls it when it drops a node, as at a
+	// crash. Its calls of the host have no effect, and its panic is ignored. It is optional.
+	Stop func(N)
 	// Features returns what the library does under a server's settings. It is optional.
 	Features        func(Settings) Features
 	DescribeMessage func(M) Message[E]
 	// DescribeEntry also gets the members before the entry, for a change that names only a
 	// difference. Its Voters are nil when the kit needs only the index.
 	DescribeEntry func(entry E, before Members) Entry
+
+	// LastIndex returns the last index of the log in memory. Give it if the library drops entries
+	// that stay on its disk until later entries replace them. It is optional.
+	LastIndex func(N) uint64
+	// Backlog and ApplyNext let the library's own apply queue take the place of the kit's. Backlog
+	// counts its items, and ApplyNext lets the library take the first of them. [Host.Apply] and
+	// [Host.Restore] then act at once: call them from the state machine. Both are optional.
+	Backlog   func(N) int
+	ApplyNext func(N)
+	// ChangeLearner adds or removes a learner, in a library that changes its voters only as a
+	// [JointChanger]. It takes the place of [Changer], and is optional.
+	ChangeLearner func(N, Change)
+	// ForceElection asks for an election without a pre-vote, in any role. It is optional.
+	ForceElection func(N)
 
 	// SwapElapsed sets the time since the election timer was reset, in ticks or any small unit, and
 	// returns the old value. With it, raft-ref checks which events reset the timer. It is optional.
@@ -145,7 +162,8 @@ type Transferrer interface {
 	Transferee() uint64
 }
 
-// Campaigner is a node whose application can ask for an election, in any role.
+// Campaigner is a node whose application can ask for an election, in any role. If that call
+// skips the pre-vote on purpose, give it as Library.ForceElection instead.
 type Campaigner interface {
 	Campaign()
 }
@@ -160,7 +178,7 @@ type Features struct {
 	ReadRetries   bool // the application may repeat Read with the same id
 	MayLoseReads  bool // an established leader may drop a read without notice, but not every read
 	OwnAnswers    bool // the library answers its clients, through Host.Answer
-	EmptyCommands bool // Propose may get a command without data
+	EmptyCommands bool // Propose and ProposeBatch may get a command without data
 
 	MembersOnApply   bool // a change takes effect when it is applied, not when it is appended
 	AutoLeave        bool // the library leaves a joint configuration by itself
@@ -236,6 +254,13 @@ const (
 	ReadIndexReply                     // Read; Index
 	Forwarded                          // a command, a transfer, or anything else that no rule needs
 	Other                              // may concern votes, logs or reads, so some rules cannot be checked
+
+	// TermlessHeartbeat carries no term and no commit index. Its receiver may take the sender for
+	// the leader. A reply without a term is Forwarded.
+	TermlessHeartbeat
+	// LastEntryReply is an AppendEntriesReply that neither accepts nor rejects. It has Index and
+	// LogTerm of its sender's last entry, which the leader compares with its own log.
+	LastEntryReply
 )
 
 // Entry describes a log entry. A no-op has neither Command nor Members.
@@ -255,7 +280,8 @@ type Snapshot struct {
 	Data any
 }
 
-// Proposal is a command, which may be empty, or a change if Change is not nil.
+// Proposal is a command, or a change if Change is not nil. A command is empty only with
+// Features.EmptyCommands.
 type Proposal struct {
 	Command []byte
 	Change  *Change
@@ -276,8 +302,17 @@ type Call[N any] struct {
 // Promise is a guarantee in the library's documentation.
 type Promise = protocol.Promise
 
-// Answer is a reply to the client of a command.
+// Answer is a reply to the client of a command. It has the fields Command, Outcome, Index and Term.
+// Outcome is [Accepted], [Committed] or [Refused]. Give no answer if the outcome is unknown, as
+// after a timeout or a loss of leadership.
 type Answer = protocol.Answer
+
+// The values of Answer.Outcome.
+const (
+	Accepted  = "accepted"  // the command has the entry with Index and Term, and may be lost with it
+	Committed = "committed" // the command is applied at Index
+	Refused   = "refused"   // the command will never be applied
+)
 
 // Position is the index and the term of an entry.
 type Position = protocol.Position

@@ -26,7 +26,8 @@ type outgoing[E any] struct {
 // which shows whether it was sent after a read began.
 type rounds struct{ term, begun, received uint64 }
 
-const forwardedKind = "Forwarded"
+// The protocol's names for the kinds that say nothing about votes, logs, commits or reads.
+const forwardedKind, termlessKind = "Forwarded", "raft.TermlessHeartbeat"
 
 // sendAfter queues messages behind this number of writes.
 func (h *Host[M, E]) sendAfter(writes int, messages []M) {
@@ -114,7 +115,7 @@ func (h *Host[M, E]) translate(message *outgoing[E]) {
 	kind, fields := h.kindAndFields(m)
 	if m.Term == 0 && (m.Kind == ReadIndex || m.Kind == ReadIndexReply) {
 		fields["term"] = h.rounds.term
-	} else if m.Term != 0 || m.Kind < Forwarded {
+	} else if m.Kind != TermlessHeartbeat && (m.Term != 0 || m.Kind != Forwarded && m.Kind != Other) {
 		fields["term"] = m.Term
 	}
 	if m.Name != "" && m.Name != kind {
@@ -138,7 +139,7 @@ func (h *Host[M, E]) roundOf(m *Message[E]) uint64 {
 	case m.Term != h.rounds.term:
 	case m.Kind.isOfLeader():
 		return h.rounds.begun
-	case m.Kind == AppendEntriesReply || m.Kind == HeartbeatReply:
+	case m.Kind == AppendEntriesReply || m.Kind == HeartbeatReply || m.Kind == LastEntryReply:
 		return h.rounds.received
 	}
 	return 0
@@ -165,6 +166,10 @@ func (h *Host[M, E]) kindAndFields(m *Message[E]) (string, protocol.Fields) {
 			m.Index = 0
 		}
 		return "AppendEntriesReply", protocol.Fields{"success": !m.Rejected, "match_index": m.Index}
+	case LastEntryReply:
+		return "AppendEntriesReply", protocol.Fields{"success": true, "match_index": m.Index, "last_log_term": m.LogTerm}
+	case TermlessHeartbeat:
+		return termlessKind, protocol.Fields{}
 	case InstallSnapshot:
 		fields := protocol.Fields{"last_included_index": m.Index, "last_included_term": m.LogTerm}
 		if h.hasMembership {
@@ -206,16 +211,27 @@ func (h *Host[M, E]) reportEntries(previous uint64, entries []E) []protocol.Entr
 	return reported
 }
 
-// deliver passes the message in a payload to the node.
-func (h *Host[M, E]) deliver(from uint64, payload string) {
+// unpack returns the parts of a payload.
+func (s *setup[M, E]) unpack(payload string) (message M, round, learners uint64) {
 	data, err := base64.StdEncoding.DecodeString(payload)
 	if err != nil {
 		panic(foreignPayload)
 	}
-	var message M
 	in := input(data)
-	round, learners := in.number(), in.number()
-	h.codec.decode(&in, reflect.ValueOf(&message).Elem())
+	round, learners = in.number(), in.number()
+	s.codec.decode(&in, reflect.ValueOf(&message).Elem())
+	return message, round, learners
+}
+
+// decodePayload returns the message in a payload as JSON data.
+func (s *setup[M, E]) decodePayload(payload string) any {
+	message, _, _ := s.unpack(payload)
+	return s.codec.readable(reflect.ValueOf(message))
+}
+
+// deliver passes the message in a payload to the node.
+func (h *Host[M, E]) deliver(from uint64, payload string) {
+	message, round, learners := h.unpack(payload)
 	if h.learners |= learners; h.node == nil {
 		h.join()
 	}

@@ -22,6 +22,11 @@ type setup[M, E any] struct {
 	describeMessage func(M) Message[E]
 	describeEntry   func(E, Members) Entry
 	swapElapsed     func(Node[M], int) int
+	// These are optional functions of the Library, or nil. queued is Backlog; applyQueued, ApplyNext.
+	stop, applyQueued, forceElection func(Node[M])
+	lastIndex                        func(Node[M]) uint64
+	queued                           func(Node[M]) int
+	changeLearner                    func(Node[M], Change)
 	// prototype is the zero value of the node's type, which shows its methods.
 	prototype     any
 	codec         *codec
@@ -58,9 +63,7 @@ func (l Library[N, M, E]) handshake() func(protocol.Cluster) (protocol.Adapter, 
 		codec: newCodec(l.Types), fingerprinter: hostFingerprinter(l.Ignore, l.DescribeMessage),
 		hasMembership: is[Changer](prototype) || is[JointChanger](prototype),
 	}
-	if l.SwapElapsed != nil {
-		common.swapElapsed = func(node Node[M], elapsed int) int { return l.SwapElapsed(node.(N), elapsed) }
-	}
+	l.passFunctions(&common)
 	isVerified := false
 	return func(cluster protocol.Cluster) (adapter protocol.Adapter, err error) {
 		if !isVerified {
@@ -77,9 +80,37 @@ func (l Library[N, M, E]) handshake() func(protocol.Cluster) (protocol.Adapter, 
 	}
 }
 
+// passFunctions gives a setup the optional functions, which it must call without knowing N.
+func (l Library[N, M, E]) passFunctions(s *setup[M, E]) {
+	onNode := func(function func(N)) func(Node[M]) {
+		if function == nil {
+			return nil
+		}
+		return func(node Node[M]) { function(node.(N)) }
+	}
+	s.stop, s.applyQueued, s.forceElection = onNode(l.Stop), onNode(l.ApplyNext), onNode(l.ForceElection)
+	if l.SwapElapsed != nil {
+		s.swapElapsed = func(node Node[M], elapsed int) int { return l.SwapElapsed(node.(N), elapsed) }
+	}
+	if l.LastIndex != nil {
+		s.lastIndex = func(node Node[M]) uint64 { return l.LastIndex(node.(N)) }
+	}
+	if l.Backlog != nil {
+		s.queued = func(node Node[M]) int { return l.Backlog(node.(N)) }
+	}
+	if l.ChangeLearner != nil {
+		s.changeLearner = func(node Node[M], change Change) { l.ChangeLearner(node.(N), change) }
+	}
+}
+
 // adapter returns the declarations and the servers for a cluster.
 func (l Library[N, M, E]) adapter(common setup[M, E], cluster *protocol.Cluster) (protocol.Adapter, error) {
-	declared := append(slices.Clone(declaredSettings), slowDisk.declared, splitWrites.declared, slowApply.declared)
+	// If memory and disk can differ, raft-ref must always see both.
+	declared, mustShowDisk := slices.Clone(declaredSettings), l.LastIndex != nil
+	if !mustShowDisk {
+		declared = append(declared, slowDisk.declared)
+	}
+	declared = append(declared, splitWrites.declared, slowApply.declared)
 	isBatcher := is[Batcher[M, E]](common.prototype)
 	if isBatcher {
 		declared = append(declared, lateFlush.declared)
@@ -101,7 +132,7 @@ func (l Library[N, M, E]) adapter(common setup[M, E], cluster *protocol.Cluster)
 	if err := common.adopt(features); err != nil {
 		return protocol.Adapter{}, err
 	}
-	common.hasSlowDisk = slowDisk.At(settings[0])
+	common.hasSlowDisk = mustShowDisk || slowDisk.At(settings[0])
 	common.splitsWrites = splitWrites.At(settings[0]) && common.hasSlowDisk
 	common.hasSlowApply = slowApply.At(settings[0]) && !common.features.AppliesAtOnce
 	common.events = common.builtInEvents()
@@ -131,6 +162,8 @@ func (l Library[N, M, E]) adapter(common setup[M, E], cluster *protocol.Cluster)
 	adapter.NewServer = func(id uint64, origin Position) protocol.Server {
 		return newServer(&setups[id-1], settings[id-1], origin)
 	}
+	adapter.StopServer = func(old protocol.Server) { old.(server[M, E]).stopNode() }
+	adapter.Decode = setups[0].decodePayload
 	return adapter, nil
 }
 
@@ -142,6 +175,9 @@ func (s *setup[M, E]) adopt(servers []Features) error {
 		if each.PreVote = f.PreVote; each != f {
 			return fmt.Errorf("the servers differ in %s: declare its setting as Shared()", s.fingerprinter.difference(each, f))
 		}
+	}
+	if f.AppliesAtOnce && s.queued != nil {
+		return errors.New("a library with a Backlog does not apply at once: unset AppliesAtOnce")
 	}
 	// A feature counts once the node has the methods for it, so that an adapter can grow in steps.
 	f.FollowerReads = f.FollowerReads && is[Reader](s.prototype)
@@ -155,7 +191,7 @@ func (s *setup[M, E]) adopt(servers []Features) error {
 
 // declarations returns the features, events and fields that the servers provide.
 func (s *setup[M, E]) declarations() protocol.Adapter {
-	a := protocol.Adapter{HarmlessKinds: []string{forwardedKind}}
+	a := protocol.Adapter{HarmlessKinds: []string{forwardedKind, termlessKind}}
 	declare := func(isOn bool, features, reports string) {
 		if isOn {
 			a.Features = append(a.Features, strings.Fields(features)...)
@@ -201,6 +237,13 @@ func (l Library[N, M, E]) verify() error {
 	if l.Name == "" || l.Start == nil || l.DescribeMessage == nil || l.DescribeEntry == nil {
 		return errors.New("a kit.Library needs Name, Start, DescribeMessage and DescribeEntry")
 	}
+	if (l.Backlog == nil) != (l.ApplyNext == nil) {
+		return errors.New("a kit.Library has only one of Backlog and ApplyNext: give both")
+	}
+	if prototype := *new(N); l.ChangeLearner != nil && (is[Changer](prototype) || !is[JointChanger](prototype)) {
+		return errors.New("ChangeLearner is for a library that changes its voters only jointly: " +
+			"give the node EnterJoint and LeaveJoint, and no Change")
+	}
 	if node.Kind() != reflect.Pointer {
 		return fmt.Errorf("the node's type %v may hide optional methods: let Start return a pointer to a struct", node)
 	}
@@ -227,9 +270,11 @@ func (l Library[N, M, E]) verify() error {
 func verifyStarts[M, E any](adapter protocol.Adapter) error {
 	const tries = 8
 	first := adapter.NewServer(1, Position{}).(server[M, E])
+	defer first.stopNode()
 	for range tries {
 		other := adapter.NewServer(1, Position{}).(server[M, E])
-		if field := first.fingerprinter.difference(first.node, other.node); field != "" {
+		field := first.fingerprinter.difference(first.node, other.node)
+		if other.stopNode(); field != "" {
 			return fmt.Errorf("two new servers differ in a field: make it deterministic or, "+
 				"if no step depends on it, add %q to Library.Ignore", field)
 		}

@@ -95,7 +95,7 @@ func (h *Host[M, E]) dispatch(event protocol.Event) {
 		for h.applyIsBlocked() {
 			h.completeWrite()
 		}
-		h.applyNext()
+		h.takeApplyTurn()
 		return
 	}
 	for h.blocking > 0 {
@@ -140,6 +140,9 @@ func (h *Host[M, E]) persist() {
 		}
 	} else {
 		h.WaitForApply()
+		for range h.backlog() {
+			h.takeApplyTurn()
+		}
 	}
 }
 
@@ -168,6 +171,8 @@ const (
 	maxUnflushed = 64
 )
 
+var neverRests = fmt.Sprint("the server never comes to rest: it still has work after ", maxIdleCalls, " calls")
+
 // settle does all work that need not wait for the events "persist" and "apply_turn".
 func (h *Host[M, E]) settle() {
 	flusher, canFlush := h.node.(Flusher)
@@ -183,7 +188,9 @@ func (h *Host[M, E]) settle() {
 			}
 		case len(h.writes) > 0 && !h.hasSlowDisk:
 			h.completeWrite()
-		case len(h.tasks) > 0 && !h.hasSlowApply:
+		case !h.hasSlowApply && h.backlog() > 0:
+			h.takeApplyTurn()
+		case h.queued != nil && len(h.tasks) > 0: // from Start, where it could not be applied at once
 			h.applyNext()
 		case canFlush && !h.isPaused() && flusher.Flush():
 		case len(h.writes) > 0 && len(h.unflushed) > maxUnflushed:
@@ -199,7 +206,7 @@ func (h *Host[M, E]) settle() {
 			idle = 0
 		}
 	}
-	panic(fmt.Sprint("the server never comes to rest: it still has work after ", maxIdleCalls, " calls"))
+	panic(neverRests)
 }
 
 func (h *Host[M, E]) hasUnflushedWork() bool {
@@ -253,10 +260,10 @@ func (s server[M, E]) State() protocol.State {
 		Role: roleNames[status.Role], CommitIndex: status.Commit, ShutDown: h.isShutDown, SkipsPreVote: h.skipsPreVote}
 	state.Due, state.Offered = h.listedEvents()
 	if h.hasSlowDisk {
-		state.Disk = h.reportDisk(state.Stored)
+		state.Disk = h.reportDisk(status)
 	}
 	if h.hasSlowApply {
-		backlog := len(h.tasks)
+		backlog := h.backlog()
 		state.Backlog = &backlog
 	}
 	if is[Reader](h.prototype) {

@@ -34,6 +34,7 @@ func newServer[M, E any](setup *setup[M, E], settings Settings, origin Position)
 		case protocol.AdapterError:
 			panic(cause)
 		default:
+			s.stopNode()
 			s = server[M, E]{newHost(true), func() { newHost(!setup.features.Bootstraps).begin(origin) }}
 			s.durable.Term = origin.Term
 			s.crash()
@@ -62,7 +63,22 @@ func (h *Host[M, E]) begin(origin Position) {
 }
 
 func (h *Host[M, E]) crash() {
+	h.stopNode()
 	h.volatile = volatile[M, E]{saved: h.durable, machine: h.durable.Snapshot}
+}
+
+// stopNode lets the library end the goroutines of a node that is dropped. A crash is no clean
+// shutdown, so nothing that the node saves or answers meanwhile is kept.
+func (h *Host[M, E]) stopNode() {
+	if h.stop == nil || h.node == nil {
+		return
+	}
+	kept, out := h.lasting, h.out
+	defer func() {
+		_ = recover() // the node may have failed already
+		h.lasting, h.out, h.node, h.batcher = kept, out, nil, nil
+	}()
+	h.stop(h.node)
 }
 
 // start starts a node from the durable state.
@@ -76,8 +92,13 @@ func (h *Host[M, E]) start(isNew bool) {
 
 // finishWork completes all writes and applies all entries.
 func (h *Host[M, E]) finishWork() {
-	for h.settle(); len(h.writes)+len(h.tasks) > 0; h.settle() {
+	h.settle()
+	for turns := 0; len(h.writes)+h.backlog() > 0; turns++ {
+		if turns == maxIdleCalls {
+			panic(neverRests)
+		}
 		h.persist()
+		h.settle()
 	}
 	h.durable = h.saved
 }

@@ -161,14 +161,15 @@ func (h *Host[M, E]) completeEarly() {
 
 // reportDisk returns the durable state and the outstanding writes. The work that a Batcher has
 // not flushed counts as one more write.
-func (h *Host[M, E]) reportDisk(memory protocol.Stored) *protocol.Disk {
+func (h *Host[M, E]) reportDisk(status Status) *protocol.Disk {
 	stored := func(d *Disk[E]) protocol.Stored { return d.view.Report(d.Term, d.Vote, h.hasMembership) }
 	disk := &protocol.Disk{Durable: stored(&h.durable), Writes: make([]protocol.Write, 0, len(h.writes))}
 	for _, w := range h.writes {
 		disk.Writes = append(disk.Writes, protocol.Write{Durable: stored(&w.disk), Messages: reportAll(w.messages)})
 	}
 	if (len(h.writes) > 0 || h.awaitsApply()) && (len(h.unflushed) > 0 || h.hasUnflushedState()) {
-		disk.Writes = append(disk.Writes, protocol.Write{Durable: memory, Messages: reportAll(h.unflushed)})
+		flushed := h.flushedLog().Report(status.Term, status.Vote, h.hasMembership)
+		disk.Writes = append(disk.Writes, protocol.Write{Durable: flushed, Messages: reportAll(h.unflushed)})
 	}
 	return disk
 }
@@ -179,11 +180,20 @@ func (h *Host[M, E]) hasUnflushedState() bool {
 		return false
 	}
 	status := h.status()
-	return status.Term != h.saved.Term || status.Vote != h.saved.Vote || !h.log().endsLike(h.saved.view)
+	return status.Term != h.saved.Term || status.Vote != h.saved.Vote || !h.flushedLog().endsLike(h.saved.view)
 }
 
 // log returns the log as the library sees it.
 func (h *Host[M, E]) log() LogView[E] {
+	log := h.flushedLog()
+	if h.lastIndex != nil && h.node != nil {
+		h.withoutRaces(func() { log = log.Truncated(h.lastIndex(h.node)) })
+	}
+	return log
+}
+
+// flushedLog returns the log that the disk will have once the library has handed out its work.
+func (h *Host[M, E]) flushedLog() LogView[E] {
 	log := h.saved.view
 	if h.batcher == nil {
 		return log

@@ -27,7 +27,8 @@ impl<N: Node> Host<N> {
     pub(crate) fn apply_at_once(&self) {
         let library = &self.setup.library;
         let needs_node = library.applied.is_some() || library.restored.is_some();
-        while self.setup.features.applies_at_once && !needs_node && !self.world().tasks.is_empty() {
+        let is_at_once = self.setup.features.applies_at_once || library.backlog.is_some();
+        while is_at_once && !needs_node && !self.world().tasks.is_empty() {
             self.apply_next(None);
         }
     }
@@ -88,9 +89,10 @@ impl<N: Node> World<N> {
     /// their entries are committed even if this server crashes.
     pub fn apply_is_blocked(&self) -> bool {
         let id = self.setup.id;
+        // Without a task, the next item is in the library's queue, and may have followed the sync.
         self.blocking > 0
             && self.has_revealed_commit
-            && self.tasks.front().is_some_and(|task| task.after_sync > self.durable.last_index())
+            && self.tasks.front().map_or(true, |task| task.after_sync > self.durable.last_index())
             && (self.machine.members.is_sole_voter(id)
                 || self.saved.view.last_members().is_sole_voter(id))
     }
@@ -125,6 +127,22 @@ impl<N: Node> World<N> {
 }
 
 impl<N: Node> Server<N> {
+    /// Counts the items that wait for the apply thread, in the kit's queue and in the library's.
+    pub fn backlog(&self) -> usize {
+        let queued = self.library().backlog.and_then(|backlog| self.node.as_ref().map(backlog));
+        self.world().tasks.len() + queued.unwrap_or(0)
+    }
+
+    /// Lets the apply thread take its next item, if there is any.
+    pub fn take_apply_turn(&mut self) {
+        let host = self.host.clone();
+        if !host.world().tasks.is_empty() {
+            self.act(|node| host.apply_next(Some(node)));
+        } else if let Some(apply_next) = self.library().apply_next.filter(|_| self.backlog() > 0) {
+            self.act(apply_next);
+        }
+    }
+
     /// Lets the node take a snapshot of the state machine, and discard the entries up to `index`.
     pub fn compact(&mut self, index: u64) {
         let is_saved = self.log().base() == self.host.disk().base();

@@ -89,7 +89,11 @@ impl<N: Node> Server<N> {
         match (&old.changes_to(wanted)[..], self.library().joint) {
             _ if !self.leads() => {}
             ([], Some((_, leave))) if !is_joint => self.act(leave),
-            ([change], _) if !is_joint => self.call(self.library().change, *change),
+            ([change], _) if !is_joint => {
+                let keeps_voters = change.from != Suffrage::Voter && change.to != Suffrage::Voter;
+                let of_learner = self.library().change_learner.filter(|_| keeps_voters);
+                self.call(self.library().change.or(of_learner), *change)
+            }
             (changes @ [_, ..], Some((enter, _))) if is_joint && wanted.outgoing == old.voters => {
                 self.act(|node| enter(node, changes))
             }
@@ -106,10 +110,10 @@ impl<N: Node> Server<N> {
         }
     }
 
-    /// Proposes a change after an empty entry, and before a removal that must be refused.
-    pub fn change_in_batch(&mut self, wanted: &Members) {
+    /// Proposes a change after the proposals in `batch`, and before a removal that must be refused.
+    pub fn change_in_batch(&mut self, wanted: &Members, mut batch: Vec<Proposal>) {
         let [change] = self.log().last_members().changes_to(wanted)[..] else { return };
-        let mut batch = vec![Proposal::Command(Vec::new()), Proposal::Change(change)];
+        batch.push(Proposal::Change(change));
         let other = wanted.voters.iter().find(|&&id| id != self.host.id() && id != change.id);
         if let Some(&id) = other.filter(|_| wanted.voters.len() > 1) {
             let removal = Change { id, from: Suffrage::Voter, to: Suffrage::NonMember };

@@ -21,12 +21,33 @@ pub struct Message<E> {
     pub(crate) kind: Kind<E>,
     pub(crate) name: Option<String>,
     pub(crate) committed: Option<Position>,
+    pub(crate) variant: Option<Variant>,
+}
+
+/// A meaning that refines a `Kind`. A new `Kind` would break the matches of existing adapters.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Variant {
+    TermlessHeartbeat,
+    LastEntryReply(Position),
 }
 
 impl<E> Message<E> {
     /// Returns a description. The term is 0 if the message has none.
     pub fn new(to: Id, term: u64, kind: Kind<E>) -> Self {
-        Self { to, term, kind, name: None, committed: None }
+        Self { to, term, kind, name: None, committed: None, variant: None }
+    }
+
+    /// Describes a heartbeat that carries no term and no commit index. Its receiver may take the
+    /// sender for the leader. A reply without a term is [`Kind::Forwarded`].
+    pub fn termless_heartbeat(to: Id) -> Self {
+        Self { variant: Some(Variant::TermlessHeartbeat), ..Self::new(to, 0, Kind::Forwarded) }
+    }
+
+    /// Describes a reply to an `AppendEntries` that neither accepts nor rejects. It names its
+    /// sender's last entry, which the leader compares with its own log.
+    pub fn last_entry_reply(to: Id, term: u64, index: u64, log_term: u64) -> Self {
+        let variant = Some(Variant::LastEntryReply(Position { index, term: log_term }));
+        Self { variant, ..Self::new(to, term, Kind::AppendEntriesReply { rejected: false, index }) }
     }
 
     /// Adds the library's name for the message, which reports show.
@@ -54,9 +75,11 @@ pub enum Kind<E> {
     PreVoteReply { rejected: bool },
     /// Names the entry before `entries`.
     AppendEntries { index: u64, log_term: u64, entries: Vec<E>, commit: u64 },
-    /// Names the last matching entry, unless it rejects. It also answers a snapshot.
+    /// Names the last matching entry, unless it rejects. It also answers a snapshot. For a reply
+    /// without a flag, see [`Message::last_entry_reply`].
     AppendEntriesReply { rejected: bool, index: u64 },
-    /// Compares no logs. A heartbeat that does is an `AppendEntries`.
+    /// Compares no logs. A heartbeat that does is an `AppendEntries`. For a heartbeat without a
+    /// term, see [`Message::termless_heartbeat`].
     Heartbeat { commit: u64 },
     /// Also any other reply that says nothing about the log.
     HeartbeatReply,

@@ -7,6 +7,7 @@ use crate::world::World;
 use crate::{Node, Proposal, Role, Timer};
 
 const CAMPAIGN: &str = "Campaign";
+const FORCE_ELECTION: &str = "raft.force_election";
 const UNREACHABLE: &str = "Unreachable";
 const SNAPSHOT_SENT: &str = "SnapshotSent";
 const SNAPSHOT_FAILED: &str = "SnapshotFailed";
@@ -14,6 +15,8 @@ const RETRY_READ: &str = "RetryRead";
 const REDUNDANT_CHANGE: &str = "RedundantChange";
 const BATCH_OF_COMMANDS: &str = "BatchOfCommands";
 const BATCH_OF_CHANGES: &str = "BatchOfChanges";
+const TWO_CHANGES: &str = "TwoChanges";
+const EMPTY_COMMAND: &str = "EmptyCommand";
 const LATE_FLUSH: &str = "LateFlush";
 const RACING_COMPACTION: &str = "RacingCompaction";
 const TICK: &str = CustomEvent::TICK.name;
@@ -28,6 +31,10 @@ pub fn declarations<N: Node>(Setup { library, features, .. }: &Setup<N>) -> Vec<
     let mut events = Vec::new();
     if library.campaign.is_some() {
         events.push(like("election_timeout", CAMPAIGN, "the application asks for an election"));
+    }
+    if library.force_election.is_some() {
+        let about = "the application asks for an election without a pre-vote";
+        events.push(like("election_timeout", FORCE_ELECTION, about));
     }
     if library.unreachable.is_some() {
         let event = at_server(UNREACHABLE, "a message could not be sent");
@@ -44,13 +51,21 @@ pub fn declarations<N: Node>(Setup { library, features, .. }: &Setup<N>) -> Vec<
         let event = at_server(REDUNDANT_CHANGE, "makes a server what it already is");
         events.push(CustomEvent { roles: &[Role::Leader], ..event });
     }
+    if library.empty_commands {
+        events.push(new(EMPTY_COMMAND, "a proposal without data"));
+    }
+    // Without `empty_commands`, no search causes such a batch. Its event remains for saved runs.
+    let with_empty = |event| CustomEvent { listed_only: !library.empty_commands, ..event };
     if library.propose_batch.is_some() {
         let about = "one call has the command and an empty entry";
-        events.push(like("propose", BATCH_OF_COMMANDS, about));
+        events.push(with_empty(like("propose", BATCH_OF_COMMANDS, about)));
     }
     if library.propose_batch.is_some() && library.change.is_some() {
         let about = "one call has an empty entry, the change, and a removal";
-        events.push(like("change", BATCH_OF_CHANGES, about));
+        events.push(with_empty(like("change", BATCH_OF_CHANGES, about)));
+        if !library.empty_commands {
+            events.push(like("change", TWO_CHANGES, "one call has the change and a removal"));
+        }
     }
     if library.unflushed.is_some() {
         let event = new(LATE_FLUSH, "the library's work gathers until an empty write ends");
@@ -82,7 +97,8 @@ impl<N: Node> Server<N> {
             return self.call(Some(call.run), argument);
         }
         match (name, like) {
-            (CAMPAIGN, _) => self.campaign(),
+            (CAMPAIGN, _) => self.campaign(library.campaign),
+            (FORCE_ELECTION, _) => self.campaign(library.force_election),
             (UNREACHABLE, _) if argument == self.host.id() => {}
             (UNREACHABLE, _) => self.call(library.unreachable, argument),
             (SNAPSHOT_SENT, _) => self.report_snapshot(argument, true),
@@ -93,7 +109,13 @@ impl<N: Node> Server<N> {
                 let batch = [command.into(), Vec::new()].map(Proposal::Command);
                 self.call(library.propose_batch, batch.into());
             }
-            (BATCH_OF_CHANGES, Some(Event::Change { members })) => self.change_in_batch(&members),
+            (BATCH_OF_CHANGES, Some(Event::Change { members })) => {
+                self.change_in_batch(&members, vec![Proposal::Command(Vec::new())])
+            }
+            (TWO_CHANGES, Some(Event::Change { members })) => {
+                self.change_in_batch(&members, Vec::new())
+            }
+            (EMPTY_COMMAND, _) => _ = self.act(|node| node.propose(Vec::new())),
             (LATE_FLUSH, _) => self.world().pause(),
             (RACING_COMPACTION, _) => self.world().race = argument + 1,
             (TICK, _) => {
@@ -105,8 +127,8 @@ impl<N: Node> Server<N> {
         }
     }
 
-    fn campaign(&mut self) {
-        let Some(campaign) = self.library().campaign else { return };
+    fn campaign(&mut self, function: Option<fn(&mut N)>) {
+        let Some(campaign) = function else { return };
         if self.features().sticky {
             self.timeout(Timer::Contact); // as an election timeout would
         }

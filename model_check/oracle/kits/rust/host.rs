@@ -200,8 +200,9 @@ impl<N: Node> Host<N> {
         world.advance_machine(snapshot);
     }
 
-    /// Returns when the apply thread has done all its work. That work needs the node, so write
-    /// `self.host.clone().wait_for_apply(self)`.
+    /// Returns when the apply thread has done all the work that `apply` and `restore` have given it.
+    /// That work needs the node, so write `self.host.clone().wait_for_apply(self)`. If the library
+    /// always waits, set [`Features::applies_at_once`] instead.
     pub fn wait_for_apply(&self, node: &mut N) {
         while !self.world().tasks.is_empty() {
             self.apply_next(Some(node));

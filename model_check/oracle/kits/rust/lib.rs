@@ -12,6 +12,7 @@
 //! |---|---|
 //! | collects its work in a `Ready`, a queue or a channel | pass it on in [`Library::flush`] |
 //! | calls its storage, transport or state machine itself | give each a clone of the [`Host`] |
+//! | has its own apply queue | give [`Library::backlog`] and [`Library::apply_next`] |
 //! | has private timers | use [`Host::tick_until_it_acts`] |
 //! | takes `self` by value | keep it in a [`Slot`] |
 //! | sends to its peers in the order of a `HashMap` | do nothing: the kit sorts by receiver |
@@ -69,8 +70,8 @@ pub mod parts {
     pub use crate::reads::Reads;
 }
 
-/// One running server. It must be deterministic, and have no threads. A panic counts as a crash of
-/// the library, so `unwrap` each error that the library should never return.
+/// One running server. It must be deterministic, and no thread may influence it. A panic counts as
+/// a crash of the library, so `unwrap` each error that the library should never return.
 pub trait Node: Sized + 'static {
     /// The library's message. If that names no receiver, use a pair such as `(Id, Message)`.
     type Message;

@@ -17,6 +17,13 @@ use crate::{Change, Id, Members, Node, Promise, Snapshot};
 #[allow(clippy::type_complexity)] // the fields repeat the signatures below
 pub struct Library<N: Node> {
     pub(crate) name: &'static str,
+    pub(crate) stop: Option<fn(&mut N)>,
+    pub(crate) last_index: Option<fn(&N) -> u64>,
+    pub(crate) backlog: Option<fn(&N) -> usize>,
+    pub(crate) apply_next: Option<fn(&mut N)>,
+    pub(crate) change_learner: Option<fn(&mut N, Change)>,
+    pub(crate) force_election: Option<fn(&mut N)>,
+    pub(crate) empty_commands: bool,
     pub(crate) flush: Option<fn(&mut N) -> bool>,
     pub(crate) unflushed: Option<fn(&N) -> Unflushed<'_, N>>,
     pub(crate) applied: Option<fn(&mut N, &N::Entry)>,
@@ -45,6 +52,13 @@ impl<N: Node> Library<N> {
     pub fn new(name: &'static str) -> Self {
         Self {
             name,
+            stop: None,
+            last_index: None,
+            backlog: None,
+            apply_next: None,
+            change_learner: None,
+            force_election: None,
+            empty_commands: false,
             flush: None,
             unflushed: None,
             applied: None,
@@ -69,6 +83,13 @@ impl<N: Node> Library<N> {
         }
     }
 
+    /// Ends the threads that `start` has begun, if dropping the node does not. The kit calls it
+    /// when it drops a node, as at a crash. Its calls of the host have no effect, and its panic is
+    /// ignored.
+    pub fn stop(self, stop: fn(&mut N)) -> Self {
+        Self { stop: Some(stop), ..self }
+    }
+
     /// Hands one batch of the library's work to the host, as from a `Ready`, and returns whether
     /// there was any. After each event, the kit calls it until it returns false.
     pub fn flush(self, flush: fn(&mut N) -> bool) -> Self {
@@ -79,6 +100,23 @@ impl<N: Node> Library<N> {
     /// events gather in one batch. Only with this function may `flush` put off work.
     pub fn unflushed(self, unflushed: fn(&N) -> Unflushed<'_, N>) -> Self {
         Self { unflushed: Some(unflushed), ..self }
+    }
+
+    /// Shows the last index of the log in memory. Give it if the library drops entries that stay on
+    /// its disk until later entries replace them.
+    pub fn last_index(self, last_index: fn(&N) -> u64) -> Self {
+        Self { last_index: Some(last_index), ..self }
+    }
+
+    /// Counts the items in the library's own apply queue, which takes the place of the kit's.
+    /// [`Host::apply`] and [`Host::restore`] then act at once: call them from the state machine.
+    pub fn backlog(self, backlog: fn(&N) -> usize) -> Self {
+        Self { backlog: Some(backlog), ..self }
+    }
+
+    /// Lets the library take the first item of its `backlog`.
+    pub fn apply_next(self, apply_next: fn(&mut N)) -> Self {
+        Self { apply_next: Some(apply_next), ..self }
     }
 
     /// Acts when the apply thread reaches an entry, as for a change. During the call,
@@ -127,6 +165,12 @@ impl<N: Node> Library<N> {
         Self { joint: Some((enter, leave)), ..self }
     }
 
+    /// Adds or removes a learner, in a library that changes its voters only by `joint`. It takes the
+    /// place of `change`.
+    pub fn change_learner(self, change_learner: fn(&mut N, Change)) -> Self {
+        Self { change_learner: Some(change_learner), ..self }
+    }
+
     /// Shows the members by which the library counts its quorums. Wrong members are then found
     /// before they do harm.
     pub fn members(self, members: fn(&N) -> Members) -> Self {
@@ -136,6 +180,11 @@ impl<N: Node> Library<N> {
     /// Submits several proposals in one call, to a library that checks the changes among them.
     pub fn propose_batch(self, propose_batch: fn(&mut N, Vec<Proposal>)) -> Self {
         Self { propose_batch: Some(propose_batch), ..self }
+    }
+
+    /// Says that `propose` and `propose_batch` may get a command without data.
+    pub fn empty_commands(self) -> Self {
+        Self { empty_commands: true, ..self }
     }
 
     /// Declares the transfer of leadership (dissertation §3.10). `transferee` returns the target of
@@ -151,9 +200,15 @@ impl<N: Node> Library<N> {
         Self { advance_clock: Some(advance_clock), ..self }
     }
 
-    /// Asks for an election, as the application may in any role.
+    /// Asks for an election, as the application may in any role. If that call skips the pre-vote on
+    /// purpose, give it as `force_election` instead.
     pub fn campaign(self, campaign: fn(&mut N)) -> Self {
         Self { campaign: Some(campaign), ..self }
+    }
+
+    /// Asks for an election without a pre-vote, in any role.
+    pub fn force_election(self, force_election: fn(&mut N)) -> Self {
+        Self { force_election: Some(force_election), ..self }
     }
 
     /// Sets the time since the election timer was reset, in ticks or any small unit, and returns
@@ -250,7 +305,7 @@ pub struct Features {
     pub new_clusters_only: bool,
 }
 
-/// A part of a batch. A command may be empty.
+/// A part of a batch. A command is empty only with [`Library::empty_commands`].
 #[derive(Clone, Debug)]
 pub enum Proposal {
     Command(Vec<u8>),

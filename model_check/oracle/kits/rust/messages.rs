@@ -2,16 +2,19 @@
 //! which it hands back on delivery.
 
 use crate::clients::READ_ID_STEP;
+use crate::description::Variant;
 use crate::parts::{from_hex, push_hex, LogView};
 use crate::protocol::{self, adapter_error, Body};
 use crate::server::Server;
 use crate::world::{Callback, World};
-use crate::{Id, Kind, Message, Node};
+use crate::{Id, Kind, Message, Node, Position};
 use serde_json::json;
 use std::{collections::BTreeSet, mem};
 
 /// The protocol's name for `Kind::Forwarded`.
 pub const FORWARDED: &str = "Forwarded";
+/// The protocol's name for `Message::termless_heartbeat`.
+pub const TERMLESS_HEARTBEAT: &str = "raft.TermlessHeartbeat";
 
 /// A message that has not left the server.
 pub struct Outgoing<E> {
@@ -149,6 +152,14 @@ impl<N: Node> World<N> {
         };
         let reply = |success, match_index| Body::AppendEntriesReply { success, match_index, round };
         let other = |kind: &str, fields| Body::Other { kind: kind.into(), fields };
+        match message.variant {
+            Some(Variant::TermlessHeartbeat) => return other(TERMLESS_HEARTBEAT, json!({})),
+            Some(Variant::LastEntryReply(Position { index, term })) => {
+                let fields = json!({"success": true, "match_index": index, "last_log_term": term, "round": round});
+                return other("AppendEntriesReply", fields);
+            }
+            None => {}
+        }
         match message.kind {
             Kind::RequestVote { index: last_log_index, log_term: last_log_term, by_transfer } => {
                 Body::RequestVote { last_log_index, last_log_term, by_transfer, committed }
@@ -206,6 +217,12 @@ impl<N: Node> World<N> {
 fn parse(payload: &str) -> Option<(u64, u64, Vec<u8>)> {
     let mut parts = payload.splitn(3, ':');
     Some((parts.next()?.parse().ok()?, parts.next()?.parse().ok()?, from_hex(parts.next()?)?))
+}
+
+/// Returns the message in a payload as JSON data: its fields if it is JSON, and else its bytes.
+pub fn readable(payload: &str) -> serde_json::Value {
+    let bytes = parse(payload).map(|(_, _, bytes)| bytes).unwrap_or_default();
+    serde_json::from_slice(&bytes).unwrap_or_else(|_| bytes.into())
 }
 
 impl<N: Node> Server<N> {

@@ -62,7 +62,7 @@ impl<N: Node> protocol::Server for Server<N> {
                     while self.world().apply_is_blocked() {
                         self.world().complete_write();
                     }
-                    self.apply_next()
+                    self.take_apply_turn()
                 }
                 input => self.dispatch(input),
             }
@@ -81,8 +81,9 @@ impl<N: Node> protocol::Server for Server<N> {
         let members = library
             .members
             .map(|members| node.map_or_else(|| self.host.machine().members, members));
+        let (backlog, flushed) = (self.backlog(), self.flushed_log());
         let world = self.world();
-        let disk = world.setup.has_slow_disk.then(|| world.report_disk(status, &log));
+        let disk = world.setup.has_slow_disk.then(|| world.report_disk(status, &flushed));
         State {
             stored: log.report(status.term, status.vote, library.has_membership()),
             role: status.role,
@@ -95,7 +96,7 @@ impl<N: Node> protocol::Server for Server<N> {
                 expired: 0,
             },
             members: members.unwrap_or_default(),
-            backlog: world.tasks.len(),
+            backlog,
             shut_down: world.is_shut_down,
             skips_pre_vote: world.setup.skips_pre_vote,
             due: world.due_events(),
@@ -107,6 +108,18 @@ impl<N: Node> protocol::Server for Server<N> {
     fn fingerprint(&self) -> String {
         self.digest().to_string()
     }
+
+    fn decode_payload(payload: &str) -> serde_json::Value {
+        crate::messages::readable(payload)
+    }
+}
+
+/// Panics if this number of calls without progress counts as a livelock.
+fn require_rest(calls: usize) {
+    assert!(
+        calls < MAX_IDLE_CALLS,
+        "the server never comes to rest: it still has work after {calls} calls"
+    );
 }
 
 /// Returns the disk of a server whose log begins after `origin`.
@@ -242,9 +255,11 @@ impl<N: Node> Server<N> {
 
     /// Completes all writes and applies all entries.
     fn finish_work(&mut self) {
-        let has_work = |world: &World<N>| world.writes.len() + world.tasks.len() > 0;
         self.settle();
-        while has_work(&self.world()) {
+        let mut turns = 0;
+        while self.backlog() > 0 || !self.world().writes.is_empty() {
+            turns += 1;
+            require_rest(turns);
             self.persist();
             self.settle();
         }
@@ -283,6 +298,7 @@ impl<N: Node> Server<N> {
         if !self.world().complete_write() {
             let host = self.host.clone();
             self.act(|node| host.wait_for_apply(node));
+            (0..self.backlog()).for_each(|_| self.take_apply_turn());
             return;
         }
         let is_blocked = self.world().blocking > 0;
@@ -292,21 +308,13 @@ impl<N: Node> Server<N> {
         }
     }
 
-    fn apply_next(&mut self) {
-        let host = self.host.clone();
-        self.act(|node| host.apply_next(Some(node)));
-    }
-
     /// Does all work that need not wait for the events `persist` and `apply_turn`.
     fn settle(&mut self) {
         let (mut idle, mut applied) = (0, 0);
         while self.work_once() {
             let index = self.world().machine.index;
             (idle, applied) = if index > applied { (0, index) } else { (idle + 1, applied) };
-            assert!(
-                idle < MAX_IDLE_CALLS,
-                "the server never comes to rest: it still has work after {idle} calls"
-            );
+            require_rest(idle);
         }
     }
 
@@ -318,13 +326,15 @@ impl<N: Node> Server<N> {
         if callback.is_none() && !has_slow_disk && world.complete_write() {
             return true;
         }
-        let applies = !world.tasks.is_empty() && !world.setup.has_slow_apply;
+        // Beside the library's own queue, a task waits only until the node is free.
+        let is_overdue = !world.tasks.is_empty() && self.library().backlog.is_some();
         let flush = self.library().flush.filter(|_| !world.is_paused());
         drop(world);
+        let applies = is_overdue || !self.host.setup.has_slow_apply && self.backlog() > 0;
         match callback {
             Some(Callback::Message(bytes)) => self.act(|node| node.step(id, N::decode(&bytes))),
             Some(Callback::Closure(done)) => self.act(done),
-            None if applies => self.apply_next(),
+            None if applies => self.take_apply_turn(),
             None => return flush.is_some_and(|flush| self.flush(flush)) || self.end_wait(),
         }
         true
@@ -352,7 +362,7 @@ impl<N: Node> Server<N> {
         }
         let applies = is_unseen && (!self.unflushed().2.is_empty() || self.has_unflushed_state());
         if applies {
-            self.apply_next();
+            self.take_apply_turn();
         }
         applies
     }
@@ -373,8 +383,14 @@ impl<N: Node> Server<N> {
 }
 
 impl<N: Node> Drop for Server<N> {
-    /// Frees the waiting closures, since one that holds a host would keep its world alive.
+    /// Stops the node, and frees the waiting closures, since one that holds a host would keep its
+    /// world alive.
     fn drop(&mut self) {
+        // A second panic would abort the process.
+        let stop = self.library().stop.filter(|_| !std::thread::panicking());
+        if let (Some(stop), Some(node)) = (stop, &mut self.node) {
+            protocol::panics(|| stop(node)); // the node may have failed already
+        }
         self.node = None;
         let mut world = self.world();
         world.blocking = 0;

@@ -1,6 +1,6 @@
 //! The handshake: what an adapter declares to raft-ref follows from its functions and features.
 
-use crate::messages::FORWARDED;
+use crate::messages::{FORWARDED, TERMLESS_HEARTBEAT};
 use crate::protocol::{About, Init};
 use crate::settings::WIDE_LIMITS;
 use crate::{events, Features, Id, Library, Node, Settings};
@@ -75,7 +75,9 @@ impl<N: Node> Setup<N> {
         let seldom = &[false, false, true];
         let mut shared =
             |name, about, draw: &[bool]| settings.fault(name, about, draw).shared().get();
-        let has_slow_disk = shared("slow_disk", "a crash can come before a write", &[true; 4]);
+        // If memory and disk can differ, raft-ref must always see both.
+        let has_slow_disk = library.last_index.is_some()
+            || shared("slow_disk", "a crash can come before a write", &[true; 4]);
         let splits =
             shared("split_writes", "a crash can come between two writes of one event", seldom);
         let lags = shared("slow_apply", "the apply thread lags", &[true; 2]);
@@ -103,6 +105,21 @@ impl<N: Node> Setup<N> {
         if self.library.unflushed.is_some() && self.library.flush.is_none() {
             return Err("the Library has `unflushed`, but no `flush`: add that function".into());
         }
+        let library = &self.library;
+        if library.backlog.is_some() != library.apply_next.is_some() {
+            return Err("the Library has only one of `backlog` and `apply_next`: give both".into());
+        }
+        if library.backlog.is_some() && self.features.applies_at_once {
+            return Err(
+                "a library with a `backlog` does not apply at once: unset applies_at_once".into()
+            );
+        }
+        if library.change_learner.is_some() && (library.change.is_some() || library.joint.is_none())
+        {
+            return Err("`change_learner` is for a library that changes its voters only jointly: \
+                        give the Library `joint`, and no `change`"
+                .into());
+        }
         Ok(())
     }
 
@@ -112,7 +129,7 @@ impl<N: Node> Setup<N> {
         let (has_membership, has_reads) = (library.has_membership(), library.read.is_some());
         let mut about = About {
             name: library.name,
-            harmless_kinds: vec![FORWARDED],
+            harmless_kinds: vec![FORWARDED, TERMLESS_HEARTBEAT],
             left_out: library.left_out.clone(),
             events: events::declarations(self),
             promises: [&library.promises[..], &[crate::writes::DURABLE_LEADER]].concat(),
@@ -124,7 +141,7 @@ impl<N: Node> Setup<N> {
                 about.reports.extend(reports.split_whitespace());
             }
         };
-        declare(true, "", "applied redirect answers no_unknown_fetches");
+        declare(true, "", "applied redirect answers no_unknown_fetches decode");
         declare(library.fingerprint.is_none(), "", "partial_fingerprints");
         declare(!features.new_clusters_only, "", "initial_snapshot");
         declare(self.has_slow_disk, "", "disk sole_voter_waits");

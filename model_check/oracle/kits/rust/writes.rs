@@ -201,12 +201,21 @@ impl<N: Node> Server<N> {
     }
 
     pub fn has_unflushed_state(&self) -> bool {
-        let (status, log) = (self.status(), self.log());
+        let (status, log) = (self.status(), self.flushed_log());
         self.world().has_unflushed_state(status, &log)
     }
 
     /// Returns the log as the library sees it.
     pub fn log(&self) -> LogView {
+        let mut log = self.flushed_log();
+        if let (Some(last_index), Some(node)) = (self.library().last_index, &self.node) {
+            log.truncate(last_index(node));
+        }
+        log
+    }
+
+    /// Returns the log that the disk will have once the library has handed out its work.
+    pub fn flushed_log(&self) -> LogView {
         let ((snapshot, entries, _), world) = (self.unflushed(), self.world());
         let saved = &world.saved;
         let is_saved = last_of::<N>(entries)

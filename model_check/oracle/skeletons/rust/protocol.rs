@@ -38,6 +38,11 @@ pub trait Server {
     fn state(&self) -> State;
     /// Everything besides `state` that influences later steps; no addresses, times or statistics.
     fn fingerprint(&self) -> String;
+    /// Returns the message in a payload as JSON data, if `About::reports` lists `decode`. raft-ref
+    /// can then name the field in which two payloads differ.
+    fn decode_payload(payload: &str) -> Value {
+        payload.into()
+    }
 }
 
 #[derive(Debug, Deserialize)]
@@ -723,6 +728,11 @@ struct Request {
     events: Vec<Event>,
 }
 
+#[derive(Deserialize)]
+struct DecodeRequest {
+    payload: String,
+}
+
 struct Cluster<S: Server> {
     about: About,
     settings: S::Settings,
@@ -818,6 +828,9 @@ fn reply<S: Server>(
         _ if request.r#type == "init" => {
             Cluster::new(&request, text, line).map(|new| *cluster = Some(new))
         }
+        _ if request.r#type == "decode" => serde_json::from_str(text)
+            .map(|it: DecodeRequest| line.field("message", &S::decode_payload(&it.payload)))
+            .map_err(malformed),
         Some(cluster) if request.r#type == "simulate" => {
             simulation::answer(cluster, counts, text, line)
         }
