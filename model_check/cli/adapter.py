@@ -20,6 +20,8 @@ from model_check.cli.options.project import chosen
 from model_check.cli.options.settings import settings_field
 from model_check.cli.output import require_writable, write_json
 from model_check.oracle.self_test.checks import self_test, with_five_servers
+from model_check.oracle.self_test.contradictions import with_contradictions
+from model_check.oracle.self_test.effects import with_effects
 from model_check.oracle.self_test.simulation import with_simulation
 from model_check.oracle.self_test.visibility import visibility_after
 from model_check.present.json.self_test import self_test_report
@@ -63,12 +65,13 @@ def self_test_command(options: _TestOptions, /, *, json_path: Path | None) -> in
     too. The result also says what the adapter does not provide, and how many known bugs that hides.
 
     Exit codes: 0 it passed, 2 usage error, 3 the adapter failed, 4 inconclusive: no leader was
-    elected, nothing was committed, or a server failed.
+    elected, nothing was committed, a server failed, a declared event has no effect, or the
+    reports contradict each other.
     """
     require_writable(json_path)
     adapter = options.adapter.with_servers(options.bounds.servers)
     adapter = replace(adapter, voters=options.bounds.voters)
-    result = with_simulation(self_test(adapter))
+    result = with_simulation(with_effects(with_contradictions(self_test(adapter))))
     refuse_bad_options(adapter, result.failure)
     result = result if chosen("servers") else with_five_servers(result)
     visible = visibility_after(result)

@@ -28,13 +28,14 @@ from model_check.oracle.foreign.difference import difference
 from model_check.oracle.foreign.failures import failure_label
 from model_check.oracle.foreign.reader import StepReader, step_in
 from model_check.oracle.foreign.step import ForeignStep, without_fingerprint
-from model_check.oracle.self_test.recording import RecordedStep, RunRecorder
+from model_check.oracle.self_test.recording import RecordedStep, RunRecorder, directed_plans
 from model_check.oracle.self_test.repeating import AdapterCheck, StepRepeater
 from model_check.oracle.wire.messages import understood
 from model_check.raft.custom_events import as_custom
 from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
+    ChangeRequest,
     ElectionTimeout,
     HeartbeatTimeout,
     Leader,
@@ -42,6 +43,7 @@ from raft_ref import (
     Restart,
 )
 from raft_ref.disk import WriteCompleted
+from spec.describe import members_text
 
 SelfTestVerdict: TypeAlias = Literal["passed", "adapter-failed", "inconclusive"]
 
@@ -227,9 +229,7 @@ def _record(
 ) -> tuple[list[list[RecordedStep]], StepFailed | None]:
     """The runs, up to the failure of a server; and that failure."""
     runs: list[list[RecordedStep]] = []
-    plans: list[Callable[[RunRecorder], Iterator[RecordedStep]]] = [RunRecorder.orderly]
-    plans += [RunRecorder.lagging] if "snapshots" in cluster.init.features else []
-    plans += [RunRecorder.changing] if "change" in cluster.init.provided else []
+    plans = directed_plans(cluster.init)
     walks = [partial(RunRecorder.random, seed=seed + 1) for seed in range(RANDOM_RUNS)]
     plans += walks[:1] if is_brief else walks
     try:
@@ -298,11 +298,27 @@ def _invisible_changes(result: SelfTest) -> Iterator[str]:
         last_members(step.before.log) == last_members(step.result.state.log)
         for step in result.steps
     ):
-        yield "the adapter provides change, but no log got an entry with other members"
+        yield (
+            "the adapter provides change, but no log got an entry with other members: "
+            + _declined_change_remedy(result)
+        )
         return
     for place, entries in (("an AppendEntries", carried), ("applied", applied)):
         if entries and not any(entry.members for entry in entries):
             yield f"the members changed, but no entry in {place} had members"
+
+
+def _declined_change_remedy(result: SelfTest) -> str:
+    """Return the first change that was requested, and what to do about its refusal."""
+    events = (step.history[-1] for step in result.steps)
+    request = next(event for event in events if isinstance(event, ChangeRequest))
+    declined = f"S1 declined the change to {members_text(request.members)}"
+    if request.members.outgoing:
+        return f"{declined}; pass it on, or do not declare joint_consensus"
+    return (
+        f"{declined}; pass it on, or, if the library changes voters only jointly, declare "
+        "joint_consensus without single_server_changes (in a kit, replace Change by ChangeLearner)"
+    )
 
 
 def _idle_events(result: SelfTest) -> Iterator[str]:
@@ -341,7 +357,7 @@ def _endless_fingerprints(
             yield EndlessFingerprint(
                 f"{step.when}, the fingerprint is new each of {REPETITIONS} times, so an "
                 "exploration may never end",
-                difference(*states[-2:]),
+                difference(states[-2], states[-1]),
             )
         return
 

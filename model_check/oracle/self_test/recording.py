@@ -5,9 +5,9 @@ Messages arrive in order and once, and only restarts lose them, so the runs suit
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from random import Random
-from typing import NamedTuple
+from typing import NamedTuple, TypeAlias
 
 from model_check.drive.configurations import change_towards, last_members
 from model_check.oracle.adapter.cluster import Cluster
@@ -16,6 +16,7 @@ from model_check.oracle.adapter.observed import (
     ForeignEvent,
     ObservedState,
 )
+from model_check.oracle.adapter.replies import InitOk
 from model_check.oracle.describe import describe_event
 from model_check.oracle.foreign.reader import step_in
 from model_check.oracle.foreign.step import ForeignStep, can_occur, outcome_of
@@ -38,8 +39,11 @@ from spec.extensions.membership.unique_ids import UNIQUE_IDS
 MOST_DELIVERIES = 40
 """After one event, since some servers answer each other for ever."""
 RANDOM_STEPS = 40
+MOST_TIMEOUTS = 3
+"""How often a timer fires in a row, since a server may count the rounds without an answer."""
 
 _OF_LEADERS = ("read", "lease_expired", "compact", "quorum_check", "transfer", "transfer_timeout")
+_TIMERS = ("request_timeout", "transfer_timeout", "heartbeat_timeout", "quorum_check")
 _OF_OTHERS = ("contact_lost", "read", "compact")
 
 
@@ -125,6 +129,37 @@ class RunRecorder:
         for server in self._states:
             yield from self._cause(server, "restart")
 
+    def lossy(self) -> Iterator[RecordedStep]:
+        """Requests whose messages are lost, each followed by the timers that may end the wait."""
+        for request in ("election_timeout", *self._provided("propose", "read", "transfer")):
+            yield from self._cause(1, request)
+            for timer in self._provided(*_TIMERS) * MOST_TIMEOUTS:
+                yield from self._settle_without_messages()
+                for server, state in self._states.items():
+                    if timer == "request_timeout" or isinstance(state.role, Leader):
+                        yield from self._cause(server, timer)
+            for server in self._states:
+                yield from self._cause(server, "contact_lost")
+            yield from self._in_turn("election_timeout", "propose", "heartbeat_timeout")
+            yield from self._retry(1)
+
+    def of_features(self) -> Iterator[RecordedStep]:
+        """A follower's read and a joint change, each with heartbeats until it must have ended."""
+        heartbeats = self._provided("heartbeat_timeout", "request_timeout") * MOST_TIMEOUTS
+        yield from self._in_turn("election_timeout", "propose", *heartbeats)
+        yield from self._retry(1)
+        yield from self._cause(2, "read")
+        yield from self._in_turn(*heartbeats, "propose")
+        if "joint_consensus" in self._cluster.init.features:
+            goal = Members(frozenset(self._states) - {len(self._states)})
+            yield self._take(1, change_towards(goal, self._states[1].log, ["joint_consensus"]))
+            yield from self._in_turn(*heartbeats)
+
+    def _settle_without_messages(self) -> Iterator[RecordedStep]:
+        for _ in range(MOST_DELIVERIES):
+            self._in_flight = []
+            yield from (self._take(*work) for work in self._pending()[:1])
+
     def _in_turn(self, *names: str) -> Iterator[RecordedStep]:
         """Events at the first server, each followed by all messages."""
         for name in names:
@@ -158,10 +193,10 @@ class RunRecorder:
             pending = [work for work in self._pending() if work[0] != without]
             yield from (self._take(*work) for work in pending[:1])
 
-    def random(self, seed: int) -> Iterator[RecordedStep]:
+    def random(self, seed: int, steps: int = RANDOM_STEPS) -> Iterator[RecordedStep]:
         """A random walk, which reaches the same states in other ways."""
         choices = Random(seed)  # noqa: S311 - no secret
-        for _ in range(RANDOM_STEPS):
+        for _ in range(steps):
             pending = self._pending()
             if pending and choices.random() < 0.7:
                 yield self._take(*choices.choice(pending))
@@ -244,3 +279,14 @@ class RunRecorder:
         self._histories[node] += (event,)
         before, self._states[node] = self._states[node], result.state
         return RecordedStep(node, before, self._histories[node], result)
+
+
+RunPlan: TypeAlias = Callable[[RunRecorder], Iterator[RecordedStep]]
+
+
+def directed_plans(init: InitOk) -> list[RunPlan]:
+    """Return the runs without random choices that suit an adapter with these declarations."""
+    plans: list[RunPlan] = [RunRecorder.orderly]
+    plans += [RunRecorder.lagging] if "snapshots" in init.features else []
+    plans += [RunRecorder.changing] if "change" in init.provided else []
+    return plans

@@ -31,7 +31,9 @@ EDITS = {
         "\nimport ": '\nimport _ "example.com/mine/v3/internal/core"\nimport ',
     },
     "rust": {
-        "mod example;": "mod example; mod variants; pub use mine::core;",
+        "mod example;": "mod example; mod designs; mod variants; pub use mine::core;",
+        "kit::run::<Node>()": 'if variants::has("designs") { kit::run::<designs::Node>() } '
+        "else { kit::run::<Node>() }",
         'Library::new("example in Rust")': "variants::library()",
         ".flush(Self::flush)": "",
         "raft: Raft,": "raft: Raft, elapsed: u64,",
@@ -70,10 +72,26 @@ def variants(language, tmp_path_factory):
         assert text.count(old) == 1, old
         text = text.replace(old, new)
     adapter.write_text(text, "utf-8")
-    shutil.copy(Path(__file__).with_name(f"variants{adapter.suffix}"), adapter.parent)
+    for name in ("variants", "designs"):
+        shutil.copy(Path(__file__).with_name(name + adapter.suffix), adapter.parent)
+    if language == "rust":  # the designs read and change the log
+        example = adapter.with_stem("example")
+        example.write_text(example.read_text("utf-8").replace("    log: ", "    pub log: ", 1))
     project = find_project(root)
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("CARGO_PROFILE_RELEASE_OPT_LEVEL", "0")  # the runs are short
         patch.setenv("GOFLAGS", "-trimpath")  # lets Go's cache serve any directory
         build_project(project, print)
     return project.command
+
+
+@pytest.fixture
+def play(variants, tmp_path, capsys):
+    """A function that plays a run on a variant, and returns the exit code and the output."""
+
+    def played(calls, steps, *flags):
+        (path := tmp_path / "run.txt").write_text(steps.replace("; ", "\n"))
+        code = run(["schedule", str(path), *flags, "--", *variants, *calls.split()])
+        return code, " ".join("".join(capsys.readouterr()).split())
+
+    return played

@@ -2,8 +2,6 @@
 
 import pytest
 
-from model_check.cli.main import run
-
 CORRECT = "state entries sync send apply"
 LEGAL = (
     CORRECT,
@@ -59,18 +57,6 @@ OWN_MISUSE = {
     },
     "rust": {"no-flush": "but no `flush`"},
 }
-
-
-@pytest.fixture
-def play(variants, tmp_path, capsys):
-    """A function that plays a run on a variant, and returns the exit code and the output."""
-
-    def played(calls, steps, *flags):
-        (path := tmp_path / "run.txt").write_text(steps.replace("; ", "\n"))
-        code = run(["schedule", str(path), *flags, "--", *variants, *calls.split()])
-        return code, " ".join("".join(capsys.readouterr()).split())
-
-    return played
 
 
 @pytest.mark.parametrize(("calls", "name", "finding"), FAULTS)

@@ -16,6 +16,8 @@ func has(word string) bool { return slices.Contains(os.Args, word) }
 
 func main() {
 	switch {
+	case has("designs"):
+		runDesign()
 	case has("removals"):
 		runWith(func(v variant) *removable { return &removable{v} })
 	case has("empty"):

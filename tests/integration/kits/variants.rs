@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 /// The command that leaves only server 2.
 const REMOVAL: &[u8] = b"removal";
 
-fn has(word: &str) -> bool {
+pub fn has(word: &str) -> bool {
     std::env::args().any(|each| each == word)
 }
 

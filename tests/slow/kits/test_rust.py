@@ -2,7 +2,8 @@
 
 import pytest
 
-from tests.integration.kits.conftest import variants  # noqa: F401
+from tests.integration.kits.conftest import play, variants  # noqa: F401
+from tests.integration.kits.test_designs import *  # noqa: F403
 from tests.integration.kits.test_projects import *  # noqa: F403
 from tests.integration.kits.test_world import *  # noqa: F403
 
