@@ -3,21 +3,31 @@
 from __future__ import annotations
 
 import asyncio
+import errno
 import linecache
 import os
+import re
 import sys
 import traceback
+from collections.abc import Callable, Iterable, Iterator
 from functools import cache
-from types import FrameType
-from typing import NoReturn
+from itertools import islice, takewhile
+from types import CodeType, FrameType
+from typing import Any, NoReturn, TypeVar
 
 from raft_ref.adapter import Unsupported
 from raft_ref.aio.files import using
+from raft_ref.entry import REFUSED_AT_EXIT
 from raft_ref.files import packages
 
+_Result = TypeVar("_Result")
 _STANDARD_LIBRARY = os.path.dirname(os.__file__) + os.sep
 _KIT = os.path.dirname(os.path.dirname(__file__)) + os.sep
+_DENIED = re.compile(r"Permission denied|os error 13\b|^(CantOpen|ReadOnly)Error")
+"""Matches the text that libraries in C and Rust, and APSW, give to ``EACCES``."""
 _refusals: list[str] = []
+_origins: list[str] = []
+_is_exiting = False
 
 
 class CallFailed(TimeoutError, ConnectionResetError):
@@ -31,18 +41,94 @@ class Refused(SystemExit):
 def refuse(text: str) -> NoReturn:
     """Stop the Raft, and make the step fail with ``text`` even if the Raft catches everything."""
     _refusals.append(text)
+    if _is_exiting:
+        _report_at_exit()
     raise Refused(text)
+
+
+def begin_exit() -> None:
+    """Report refusals on standard error from now on, since no request is left to fail."""
+    global _is_exiting
+    _is_exiting = True
+    _report_at_exit()
+
+
+def _report_at_exit() -> None:
+    while _refusals:
+        os.write(2, f"\n{REFUSED_AT_EXIT}{_refusals.pop(0)}\n".encode(errors="replace"))
+
+
+def note_denial(error: BaseException | None) -> None:
+    """Record a refusal if ``error`` stems from a call that the kernel has denied."""
+    while error is not None and not isinstance(error, Refused):
+        lines = [*traceback.walk_tb(error.__traceback__)][::-1]
+        is_denied = isinstance(error, OSError) and error.errno == errno.EACCES
+        if lines and (is_denied or _DENIED.search(repr(error))) and not _is_deliberate(*lines[0]):
+            lines += traceback.walk_stack(lines[-1][0])  # the callers, if it is still running
+            advice = "Code in C can neither write files nor connect: replace it in start()"
+            _refusals.append(f"{_users_line(lines)} is stopped with {error!r}. {advice}")
+            return
+        error = error.__cause__ or error.__context__
+
+
+def _is_deliberate(frame: FrameType, line: int) -> bool:
+    """Whether a line is a ``raise`` in the user's project."""
+    file = frame.f_code.co_filename
+    is_users = not is_ours(file) and not is_installed(file)
+    return is_users and bool(re.search(r"\braise\b", source_line(frame, line)))
+
+
+def trace_denials(frame: FrameType, event: str, argument: Any) -> Any:
+    """A trace function that calls `note_denial` for an exception from C, even if it is caught."""
+    if event == "call":
+        frame.f_trace_lines = False
+        return None if is_ours(frame.f_code.co_filename) else trace_denials
+    if event == "exception" and argument[2] and not argument[2].tb_next:
+        note_denial(argument[1].with_traceback(argument[2]))
+    return trace_denials
 
 
 def refuse_here(what: str, advice: str, frame: FrameType | None = None) -> NoReturn:
     """As `refuse`, for ``what`` the user's innermost line does."""
-    frames = [each for each, _ in traceback.walk_stack(frame or sys._getframe())]
+    refuse(f"{_users_line(traceback.walk_stack(frame or sys._getframe()))} {what}. {advice}")
+
+
+def _users_line(lines: Iterable[tuple[FrameType, int]]) -> str:
+    """The first of these lines that is in the user's project, or else in an installed package."""
     # The frames outside the event loop only lead to `serve`.
-    ends = (n for n, each in enumerate(frames) if each.f_code is asyncio.Handle._run.__code__)
-    frames = [each for each in frames[: next(ends, None)] if not is_ours(each.f_code.co_filename)]
-    frames.sort(key=lambda each: is_installed(each.f_code.co_filename))
-    where = f"{place(frames[0])}: `{source_line(frames[0])}`" if frames else "the Raft"
-    refuse(f"{where} {what}. {advice}")
+    inner = takewhile(lambda each: each[0].f_code is not asyncio.Handle._run.__code__, lines)
+    lines = [each for each in inner if not is_ours(each[0].f_code.co_filename)]
+    if not lines:
+        return _origins[-1] if _origins else "the Raft"
+    frame, line = min(lines, key=lambda each: is_installed(each[0].f_code.co_filename))
+    return f"{place(frame, line)}: `{source_line(frame, line)}`"
+
+
+def call_for(origin: str, function: Callable[[], _Result]) -> _Result:
+    """Call a function that the `place` ``origin`` has scheduled. A refusal names that place if the
+    function is not the user's."""
+    _origins.append(f"a call scheduled by {origin}")
+    try:
+        return function()
+    finally:
+        _origins.pop()
+
+
+def _callers() -> Iterator[CodeType]:
+    """The callers, from the innermost, without those of raft-ref and the standard library."""
+    codes = (frame.f_code for frame, _ in traceback.walk_stack(sys._getframe()))
+    return (code for code in codes if not is_ours(code.co_filename))
+
+
+def is_called_by_user() -> bool:
+    """Whether the innermost caller is in the user's project, and not in an installed package."""
+    return any(not is_installed(code.co_filename) for code in islice(_callers(), 1))
+
+
+def is_import_of_library() -> bool:
+    """Whether an installed package acts on its own, as it is imported."""
+    inner = takewhile(lambda code: is_installed(code.co_filename), _callers())
+    return any(code.co_name == "<module>" for code in inner)
 
 
 def calling_place() -> str:
@@ -83,9 +169,10 @@ def place(frame: FrameType, line: int | None = None) -> str:
     return f"{file}:{line or frame.f_lineno} in {frame.f_code.co_name}"
 
 
-def source_line(frame: FrameType) -> str:
-    """The line that a frame executes."""
-    return linecache.getline(frame.f_code.co_filename, frame.f_lineno).strip()
+def source_line(frame: FrameType, line: int | None = None) -> str:
+    """The line that a frame executes, or another ``line`` of its file."""
+    with using(None):
+        return linecache.getline(frame.f_code.co_filename, line or frame.f_lineno).strip()
 
 
 def is_network_error(error: BaseException | None) -> bool:

@@ -5,10 +5,10 @@ A path that it has not written is read from the real file system, as a configura
 
 from __future__ import annotations
 
-import atexit
 import errno
 import os
 import shutil
+import sys
 import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
@@ -18,24 +18,41 @@ from pathlib import Path
 from typing import Any, ClassVar
 from weakref import WeakSet
 
+from raft_ref.files.landlock import SHARED_MEMORY
+
+WRITING = os.O_WRONLY | os.O_RDWR | os.O_CREAT | os.O_TRUNC
+"""The flags with which opening a file may change it."""
 _numbers = count()
-_MEMORY = "/dev/shm"  # noqa: S108 - only the parent of a private directory
+_LONGEST_PATH = 1024
 
 
 @cache
-def _temporary_directory() -> str:
+def temporary_directory() -> str:
+    """Return the directory with the private files of this process."""
     import fcntl  # Windows lacks it, and must still be able to collect a test that imports the kit
 
-    parent = _MEMORY if os.access(_MEMORY, os.W_OK) else tempfile.gettempdir()
+    parent = SHARED_MEMORY if os.access(SHARED_MEMORY, os.W_OK) else tempfile.gettempdir()
     for old in Path(parent).glob("raft-ref-files-*"):  # a killed adapter leaves its directory
         with suppress(OSError), open(old / "lock", "rb") as lock:
             fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
             shutil.rmtree(old)
-    path = tempfile.mkdtemp(prefix="raft-ref-files-", dir=parent)
+    path = os.path.realpath(tempfile.mkdtemp(prefix="raft-ref-files-", dir=parent))
     fcntl.flock(os.open(f"{path}/new", os.O_CREAT, 0o600), fcntl.LOCK_EX)
     os.rename(f"{path}/new", f"{path}/lock")
-    atexit.register(shutil.rmtree, path, ignore_errors=True)
     return path
+
+
+def absolute(path: Any, directory: int | None = None) -> str:
+    """Return the absolute path of a descriptor, or of a path from the descriptor ``directory``."""
+    if not isinstance(path, int):
+        start = "" if directory is None or directory < 0 else absolute(directory)
+        return os.path.abspath(os.path.join(start, os.fsdecode(path)))
+    if sys.platform == "darwin":
+        import fcntl
+
+        return os.fsdecode(fcntl.fcntl(path, fcntl.F_GETPATH, bytes(_LONGEST_PATH)).rstrip(b"\0"))
+    with using(None):
+        return os.readlink(f"/proc/self/fd/{path}")
 
 
 class Files:
@@ -47,9 +64,11 @@ class Files:
     """The files that were written while the Raft was imported. Each server starts with a copy."""
     hidden: ClassVar[set[str]] = set()
     """Real files that some server writes: the user's data, which no server may start from."""
+    shared: ClassVar[list[str]] = []
+    """Real files that stay writable: those of raft-ref's probes."""
 
     def __init__(self) -> None:
-        self.root = f"{_temporary_directory()}/{next(_numbers)}"
+        self.root = f"{temporary_directory()}/{next(_numbers)}"
         self.is_down = False
         self.has_stored = False
         self.handles = WeakSet[Any]()
@@ -68,7 +87,8 @@ class Files:
     def locate(self, path: str, *, writes: bool) -> str:
         """The path to use in place of ``path``."""
         real = os.path.abspath(path).removeprefix(self.root)
-        if real.startswith(("/dev/", "/proc/")) and not real.startswith(_MEMORY):
+        is_special = real.startswith(("/dev/", "/proc/")) and not real.startswith(SHARED_MEMORY)
+        if is_special or real in self.shared:
             return path
         if self.is_down:
             raise OSError(errno.EIO, "the server has crashed", path)

@@ -12,7 +12,7 @@ from itertools import count
 from types import FrameType, ModuleType, SimpleNamespace
 from typing import TYPE_CHECKING, Any, NamedTuple, NoReturn
 
-from raft_ref.aio.errors import calling_place, is_ours, refuse_here
+from raft_ref.aio.errors import call_for, calling_place, is_ours, refuse_here
 from raft_ref.aio.sleeps import Sleeps
 
 if TYPE_CHECKING:  # typeshed makes all of its 50 methods abstract
@@ -163,11 +163,11 @@ class VirtualLoop(_AbstractLoop):  # type: ignore[misc]
         if isinstance(job := self.jobs.pop(position), _Sleep):
             self.advance(job.timer.when())
             return
-        _, function, future, _ = job
+        _, function, future, caller = job
 
         def work() -> None:
             try:
-                report = partial(future.set_result, function())
+                report = partial(future.set_result, call_for(caller, function))
             except Exception as error:
                 report = partial(future.set_exception, error)
             if not future.done():

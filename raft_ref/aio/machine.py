@@ -12,6 +12,7 @@ from typing import Any, TypeVar
 
 from raft_ref.adapter import Unsupported
 from raft_ref.aio import timers
+from raft_ref.aio.errors import trace_denials
 from raft_ref.aio.files import Files
 from raft_ref.aio.messages import VOTE, Message
 from raft_ref.aio.process import Process
@@ -100,10 +101,10 @@ class Machine:
 
 @contextmanager
 def spare_machine(setup: Setup, node: int, seed: int = 0) -> Iterator[Machine]:
-    """Provide a server for an experiment. It runs without a trace function, so that locations and
+    """Provide a server for an experiment. It runs without the probes, so that locations and
     coverage do not attribute its code to a step of the check."""
     trace = sys.gettrace()
-    sys.settrace(None)
+    sys.settrace(trace_denials if setup.traits.is_learning else None)
     try:
         with closing(Machine(setup, node, seed)) as machine:
             yield machine

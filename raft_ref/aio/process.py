@@ -13,7 +13,7 @@ from itertools import count
 from typing import Any
 
 from raft_ref.adapter import Unsupported
-from raft_ref.aio.errors import is_mistake, raise_refusal, refuse
+from raft_ref.aio.errors import is_mistake, note_denial, raise_refusal, refuse
 from raft_ref.aio.files import Files
 from raft_ref.aio.loop import VirtualLoop, current
 from raft_ref.aio.messages import REQUESTS, Message
@@ -69,6 +69,9 @@ class Process:
             yield
         except SystemExit as error:
             raise RuntimeError(f"the server exits with {error.code!r}") from error
+        except Exception as error:
+            note_denial(error)
+            raise
         finally:
             current.loop = Files.current = None
             asyncio._set_running_loop(None)
@@ -121,6 +124,7 @@ class Process:
             try:
                 await _awaited(self.server.propose, command)
             except Exception as error:
+                note_denial(error)
                 is_precondition = isinstance(error, AssertionError) and not leads
                 if (is_mistake(error) and not is_precondition) or self.traits.is_learning:
                     raise

@@ -2,37 +2,58 @@
 
 from __future__ import annotations
 
-import atexit
 import gc
 import logging
 import os
 import sys
 import tempfile
+import traceback
 import warnings
 from functools import cache
 
 from raft_ref import adapter
 from raft_ref.aio.adapter import AsyncioAdapter
 from raft_ref.aio.calibration import calibrate
+from raft_ref.aio.errors import begin_exit, raise_refusal
 from raft_ref.aio.files import Files
 from raft_ref.aio.machine import Setup
 from raft_ref.aio.network import grpc, http
-from raft_ref.aio.sandbox import clock, file_functions, guards, patching, randomness, threads
+from raft_ref.aio.sandbox import (
+    clock,
+    file_functions,
+    guards,
+    patching,
+    processes,
+    randomness,
+    threads,
+    wall,
+)
 from raft_ref.aio.sandbox.variables import record_initial_values
 from raft_ref.aio.server import AsyncioServer
+from raft_ref.entry import LOADED_FILES
+
+_TEST_RUNNERS = "_pytest", "unittest"
 
 
 @cache
 def install() -> None:
-    """Patch this process for good. `serve` does so, too. Call it before importing a Raft whose
-    import already writes files or connects."""
+    """Patch and confine this process for good. `serve` does so, too. Call it before importing a
+    Raft whose import already writes files or connects.
+
+    A test runner's process is not confined: its files are redirected until the caller ends.
+    """
     tempfile.gettempdir()  # its first call writes a file
     initial = Files()
-    for part in clock, randomness, guards, file_functions, threads, http, grpc:
-        part.install()
-    patching.rebind()
+    wall.remove_files_at_exit()
+    frames = (frame for frame, _ in traceback.walk_stack(sys._getframe()))
+    if any(str(it.f_globals.get("__name__")).partition(".")[0] in _TEST_RUNNERS for it in frames):
+        file_functions.install(importer=sys._getframe(1))
+    else:
+        Files.shared = [*filter(None, [os.environ.get(LOADED_FILES)])]
+        for part in wall, processes, clock, randomness, guards, file_functions, threads, http, grpc:
+            part.install()
+        patching.rebind()
     Files.current = Files.initial = initial
-    atexit.register(setattr, Files, "current", None)
 
 
 def serve(server_type: type[AsyncioServer]) -> None:
@@ -56,7 +77,9 @@ def serve(server_type: type[AsyncioServer]) -> None:
         with guards.Watchdog():
             adapter.serve(server_type.__name__, _Starter(server_type))
     finally:
-        gc.freeze()  # or the servers' `finally` blocks would run at the exit, on the real files
+        gc.freeze()  # or the servers' `finally` blocks would run at the exit
+        Files.current = Files.initial  # for the exit handlers
+        begin_exit()
 
 
 class _Starter:
@@ -67,6 +90,7 @@ class _Starter:
         self._setups: dict[str, Setup] = {}
 
     def __call__(self, node: int, nodes: list[int], options: dict[str, str]) -> AsyncioAdapter:
+        raise_refusal()  # that of an import or a destructor
         if (key := repr((nodes, options))) not in self._setups:
             _direct_output(None)
             calibrate(setup := Setup(self._type, nodes, options))
@@ -77,7 +101,7 @@ class _Starter:
 
 
 def _direct_output(path: str | None) -> None:
-    sys.stdout = open(path or os.devnull, "a", 1 if path else -1, "utf-8")  # noqa: SIM115
+    sys.stdout = wall.outside(open, path or os.devnull, "a", 1 if path else -1, "utf-8")
     logging.disable(logging.NOTSET if path else logging.CRITICAL)
     if path:
         logging.basicConfig(stream=sys.stdout, level=logging.DEBUG, force=True)

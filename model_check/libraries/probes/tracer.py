@@ -66,6 +66,7 @@ def _start() -> None:
         import_module(__name__)  # the user's, which this one hides
     sys.modules[__name__] = own
     if not (_FOLDER / "lines.json").exists():
+        os.environ["RAFT_REF_LOADED"] = str(_FOLDER / "loaded")  # raft_ref.aio keeps it writable
         sys.addaudithook(_list_module)
     elif path := os.environ.get("RAFT_REF_PROBES"):
         with Path(path).open("r+b") as file:

@@ -6,6 +6,7 @@ import os
 import select
 import signal
 import subprocess
+import sys
 import time
 import weakref
 from codecs import BOM_UTF8
@@ -22,6 +23,7 @@ from model_check.oracle.adapter.go_panics import PANIC_EXIT_CODE, uncaught_panic
 from model_check.oracle.adapter.replies import AdapterReply, AnyReply, looks_like_reply
 from model_check.oracle.adapter.requests import AnyRequest, decode_reply, encode_request
 from model_check.oracle.wire.decoding import AdapterProtocolError
+from raft_ref.entry import REFUSED_AT_EXIT
 from raft_ref.entry.systems import require
 from raft_ref.files.errors import TOO_DEEP
 from raft_ref.files.limits import MAX_LINE, MAX_OPAQUE_NESTING, is_too_deep
@@ -180,7 +182,11 @@ class AdapterProcess:
         _kill(self._process)
 
     def close(self) -> None:
-        """End the process and free its resources. It is killed if it is busy, or does not exit."""
+        """End the process and free its resources. It is killed if it is busy, or does not exit.
+
+        Raises:
+            AdapterFailed: if the asyncio kit has to stop an exit handler or a destructor.
+        """
         is_idle = len(self._exchanged) == len(self._requests) and self._process.returncode is None
         try:
             if is_idle and _missed_exits[self._command] < MOST_MISSED_EXITS:
@@ -196,9 +202,11 @@ class AdapterProcess:
         deadline, outputs = time.monotonic() + EXIT_TIMEOUT, select.poll()
         for pipe in (open_pipes := {self._stdout, self._stderr}):
             outputs.register(pipe, select.POLLIN)
+        printed = b""
         while open_pipes and (left := deadline - time.monotonic()) > 0:
             for pipe, _ in outputs.poll(1000 * left):
-                if not os.read(pipe, _CHUNK):
+                printed = printed[-_CHUNK:] + (chunk := os.read(pipe, _CHUNK))
+                if not chunk:
                     outputs.unregister(pipe)
                     open_pipes.remove(pipe)
         _missed_exits[self._command] = _missed_exits[self._command] + 1 if open_pipes else 0
@@ -206,6 +214,9 @@ class AdapterProcess:
         with suppress(ProcessLookupError, PermissionError):  # macOS, if only zombies are left
             os.killpg(self._process.pid, signal.SIGKILL)
         self._process.wait()
+        refusal = printed.decode(errors="replace").partition(REFUSED_AT_EXIT)[2]
+        if refusal and sys.exception() is None:  # it must not hide an earlier failure
+            raise AdapterFailed(f"at its exit, {refusal.splitlines()[0]}")
 
     def _write(self, text: bytes) -> None:
         """Write as much as the pipe accepts now; the rest follows while waiting for replies."""

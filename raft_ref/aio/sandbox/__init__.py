@@ -1,1 +1,1 @@
-"""Keeps a Raft away from the real clock, randomness, files, sockets and threads."""
+"""Keeps a Raft away from the real clock, randomness, files, sockets, threads and processes."""

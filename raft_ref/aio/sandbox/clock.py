@@ -20,11 +20,17 @@ def install() -> None:
     for name, start in ("time", _EPOCH), ("monotonic", 0), ("perf_counter", 0):
         replace_in_servers(time, name, lambda at=start: at + running().now)
         replace_in_servers(time, f"{name}_ns", lambda at=start: int((at + running().now) * 1e9))
+    replace_in_servers(time, "clock_gettime", _read_clock)
+    replace_in_servers(time, "clock_gettime_ns", lambda clock: int(_read_clock(clock) * 1e9))
     replace_in_servers(time, "sleep", _sleep)
     # The type is immutable. A subclass in its place would break pickle, and miss earlier imports.
     (methods,) = gc.get_referents(vars(datetime))
     methods.update(now=classmethod(_now), utcnow=classmethod(_utcnow))
     ctypes.pythonapi.PyType_Modified(ctypes.py_object(datetime))
+
+
+def _read_clock(clock: int) -> float:
+    return _EPOCH * (clock == time.CLOCK_REALTIME) + running().now
 
 
 def _now(cls: type[datetime], /, tz: tzinfo | None = None) -> datetime:

@@ -7,26 +7,32 @@ import io
 import os
 import shutil
 import sys
+import traceback
 from collections.abc import Callable
 from functools import partial
 from importlib import import_module
+from types import FrameType
 from typing import Any
 
-from raft_ref.aio.errors import calling_place, is_installed, is_ours, refuse_here
-from raft_ref.aio.files import Files, using
+from raft_ref.aio.errors import calling_place, is_installed, is_ours
+from raft_ref.aio.files import WRITING, Files, absolute, using
 from raft_ref.aio.loop import current
-from raft_ref.aio.sandbox.patching import when_imported, wrap
+from raft_ref.aio.sandbox import databases
+from raft_ref.aio.sandbox.patching import on_audit, when_imported, wrap
 
-_WRITING = os.O_WRONLY | os.O_RDWR | os.O_CREAT | os.O_TRUNC
 _NOT_STORAGE = "logging", "loguru"
 _OWN_DURABILITY = "dbm"
+_importer: FrameType | None = None
 
 
-def install() -> None:
-    """Replace the functions."""
-    for name in "stat", "lstat", "access", "readlink", "listxattr":
+def install(importer: FrameType | None = None) -> None:
+    """Replace the functions. With an ``importer``, they redirect only until that frame ends."""
+    global _importer
+    _importer = importer
+    for name in "stat", "lstat", "access", "readlink", "listxattr", "getxattr":
         _redirect(os, name, partial(_on_path, False))
-    for name in "mkdir", "rmdir", "truncate", "chmod", "chown", "utime":
+    metadata = "chmod", "chown", "lchown", "utime", "setxattr", "removexattr", "chflags"
+    for name in "mkdir", "mkfifo", "mknod", "rmdir", "truncate", *metadata:
         _redirect(os, name, partial(_on_path, True))
     for names, function in (
         (("remove", "unlink"), _remove),
@@ -42,14 +48,14 @@ def install() -> None:
     _redirect(shutil, "rmtree", partial(_on_path, True))
     _redirect(builtins, "open", _open)
     io.open = builtins.open
-    when_imported("sqlite3.dbapi2", lambda module: _redirect(module, "connect", _connect))
+    when_imported("sqlite3.dbapi2", lambda module: _redirect(module, "connect", databases.connect))
     when_imported("dbm", _patch_dbm)
-    sys.addaudithook(_audit)
+    on_audit(["mmap.__new__"], _on_mapping)
 
 
 def _redirect(module: object, name: str, function: Callable[..., Any]) -> None:
     def redirected(real: Any, /, *args: Any, **kwargs: Any) -> Any:
-        if (files := Files.current) is None:
+        if (files := Files.current) is None or (_importer and not _is_running(_importer)):
             return real(*args, **kwargs)
         Files.current = None
         try:
@@ -60,10 +66,15 @@ def _redirect(module: object, name: str, function: Callable[..., Any]) -> None:
     wrap(module, name, redirected)
 
 
+def _is_running(frame: FrameType) -> bool:
+    return any(each is frame for each, _ in traceback.walk_stack(sys._getframe()))
+
+
 def _locate(files: Files, path: Any, writes: bool, directory: int | None = None) -> Any:
-    if isinstance(path, int) or (directory is not None and not os.path.isabs(path)):
+    if isinstance(path, int):
         return path
-    return files.locate(os.fsdecode(path), writes=writes)
+    path = os.fsdecode(path) if directory is None else absolute(path, directory)
+    return files.locate(path, writes=writes)
 
 
 def _on_path(writes: bool, files: Files, real: Any, path: Any, *args: Any, **named: Any) -> Any:
@@ -104,8 +115,6 @@ def _sync_all(files: Files, _: Any) -> None:
 
 def _open(files: Files, real: Any, file: Any, mode: str = "r", *args: Any, **named: Any) -> Any:
     callers = _calling_packages()
-    if "sitecustomize" in callers:  # the probes for coverage
-        return real(file, mode, *args, **named)
     writes = not set(mode).isdisjoint("wax+")
     if isinstance(file, int):
         if file not in files.descriptors or not named.get("closefd", True):
@@ -113,7 +122,10 @@ def _open(files: Files, real: Any, file: Any, mode: str = "r", *args: Any, **nam
         files.descriptors.remove(file)
         handle = real(file, mode, *args, **named)
     elif opener := named.pop("opener", None):  # it calls os.open, which redirects
-        handle = real(file, mode, *args, opener=using(files)(opener), **named)
+        private = using(files)(lambda _, flags: opener(os.fspath(file), flags))
+        handle = real(files.root, mode, *args, opener=private, **named)  # the name is audited
+        buffer = getattr(handle, "buffer", handle)
+        getattr(buffer, "raw", buffer).name = file
         files.descriptors.discard(handle.fileno())
     else:
         handle = real(path := _locate(files, file, writes), mode, *args, **named)
@@ -141,10 +153,10 @@ def _stores(files: Files, path: str, *, needs_sync: bool) -> None:
 def _open_descriptor(
     files: Files, real: Any, path: Any, flags: int, mode: int = 0o777, *, dir_fd: int | None = None
 ) -> int:
-    path = _locate(files, path, bool(flags & _WRITING) or os.path.isdir(path), dir_fd)
+    path = _locate(files, path, bool(flags & WRITING) or os.path.isdir(path), dir_fd)
     descriptor: int = real(path, flags, mode, dir_fd=dir_fd)
     files.descriptors.add(descriptor)
-    if flags & _WRITING and os.path.isfile(path):
+    if flags & WRITING and os.path.isfile(path):
         _stores(files, os.fsdecode(path), needs_sync=not flags & (os.O_SYNC | os.O_DSYNC))
     return descriptor
 
@@ -155,30 +167,12 @@ def _close_descriptor(files: Files, real: Any, fd: int) -> None:
         real(fd)
 
 
-def _connect(files: Files, real: Any, database: Any, *args: Any, **named: Any) -> Any:
-    name = os.fsdecode(database)
-    if name and ":memory:" not in name and "mode=memory" not in name:
-        scheme = "file:" if name.startswith("file:") else ""
-        path, mark, query = name.removeprefix(scheme).removeprefix("//").partition("?")
-        name = scheme + files.locate(path, writes=True) + mark + query
-        files.has_stored = True
-    files.databases.append(connection := real(name, *args, **named))
-    return connection
-
-
 def _patch_dbm(dbm: Any) -> None:
     """Use the one implementation whose files Python opens."""
     dbm.open = import_module("dbm.dumb").open
 
 
-def _audit(event: str, arguments: tuple[Any, ...]) -> None:
-    """Refuse a write that has bypassed the redirection, as `io.FileIO` does."""
-    if (files := Files.current) is None or current.loop is None:
-        return
-    if event == "mmap.__new__":  # the flush of a mapped file cannot be seen
-        files.durable.clear()
-    elif event == "sqlite3.connect" or (
-        event == "open" and arguments[2] & _WRITING and not isinstance(arguments[0], int)
-    ):
-        advice = "The file is unchanged. Use open(), os.open() or sqlite3.connect()"
-        refuse_here(f"writes {arguments[0]} in a way that the kit cannot redirect", advice)
+def _on_mapping(*_: object) -> None:
+    """Take all files to be durable, since the flush of a mapped file cannot be seen."""
+    if Files.current and current.loop:
+        Files.current.durable.clear()

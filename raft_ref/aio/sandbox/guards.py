@@ -1,44 +1,59 @@
-"""Refuses real sockets, threads, processes and code that blocks the event loop.
+"""Refuses real sockets, threads, stores in C, and code that blocks the event loop.
 
-The guards catch mistakes. They do not confine hostile code, or unknown extensions in C.
+The guards catch mistakes. They do not confine hostile code. `wall` stops what they do not know.
 """
 
 from __future__ import annotations
 
 import atexit
+import re
 import signal
 import socket
-import sys
 import threading
 import time
 import traceback
+from dataclasses import dataclass
 from functools import partial
 from types import FrameType
 from typing import Any
 
-from raft_ref.aio.errors import refuse_here
+from raft_ref.aio.errors import call_for, calling_place, is_called_by_user, refuse_here
 from raft_ref.aio.loop import SOCKET_ADVICE, current
-from raft_ref.aio.sandbox.patching import replace_in_servers, when_imported
+from raft_ref.aio.sandbox.patching import on_audit, replace_in_servers, when_imported, wrap
 
 _SOCKET = "uses a real socket", SOCKET_ADVICE
 _THREAD = "starts a thread", "Use a task or asyncio.to_thread(), or replace that part in start()"
-_PROCESS = "starts a process", "Replace that part of the Raft in start()"
-_SENDING = frozenset({"socket.connect", "socket.sendto", "socket.sendmsg"})
-_AUDITED = {
-    **dict.fromkeys([*_SENDING, "socket.bind", "socket.getaddrinfo"], _SOCKET),
-    **dict.fromkeys(["socket.gethostbyname", "socket.gethostbyaddr"], _SOCKET),
+_SENDING = "socket.connect", "socket.sendto", "socket.sendmsg"
+_IN_SERVERS = {
+    **dict.fromkeys(["socket.getaddrinfo", "socket.gethostbyname"], _SOCKET),
+    "socket.gethostbyaddr": _SOCKET,
     **dict.fromkeys(["_thread.start_new_thread", "_thread.start_joinable_thread"], _THREAD),
-    **dict.fromkeys(["subprocess.Popen", "os.system", "os.fork", "os.posix_spawn"], _PROCESS),
-    "os.exec": _PROCESS,
     "builtins.input": ("reads standard input", "Start the Raft without its console"),
 }
-_NATIVE_STORES = {"lmdb": "open", "plyvel": "DB", "rocksdb": "DB", "rocksdict": "Rdict"}
+"""The audit events that an import may cause, but a server may not."""
+_STORE = "opens files that the kit cannot redirect", "Give the Raft a store in self.disk"
+_NATIVE_STORES = {
+    **dict.fromkeys(["lmdb", "_gdbm", "_dbm"], "open"),
+    "plyvel": "DB",
+    "rocksdb": "DB",
+    "rocksdict": "Rdict",
+}
+"""Libraries in C that Rafts use. Landlock stops others too, but not every system has it."""
+_C_FUNCTION = re.compile(
+    r"(f?open|creat|unlink|remove|rename|mkdir|rmdir|(sym)?link|truncate|chmod|chown|utimes?)"
+    r"(at)?(64)?|system|popen|fork|connect|sendto|kill"
+)
+"""Matches the functions of the C library that the user's code must not call by ctypes. They report
+a denial only by their result."""
 _MOST_PROCESSOR_SECONDS, _MOST_IDLE_CHECKS, _CHECK_SECONDS = 1.0, 16, 0.25
 
 
 def install() -> None:
-    """Install the guards against sockets, threads and processes."""
-    sys.addaudithook(_audit)
+    """Install the guards against sockets, threads and stores in C."""
+    on_audit(_IN_SERVERS, lambda event, _: current.loop and refuse_here(*_IN_SERVERS[event]))
+    on_audit(_SENDING, lambda *_: refuse_here(*_SOCKET))
+    on_audit(["socket.bind"], _check_bind)
+    on_audit(["ctypes.dlsym"], _check_symbol)
     # These resolve a host's name before they raise their audit event, or raise none.
     for name in "connect", "connect_ex", "bind", "sendto", "send", "sendall":
         _guard_method(socket.socket, name, _SOCKET)
@@ -48,18 +63,48 @@ def install() -> None:
     for library, opener in _NATIVE_STORES.items():
         when_imported(library, partial(_guard_store, opener))
     replace_in_servers(socket, "gethostbyname", lambda host: host)
-    replace_in_servers(atexit, "register", lambda function, *_, **__: function)
+    wrap(atexit, "register", _register)
     replace_in_servers(signal, "signal", lambda *_: signal.SIG_DFL)
 
 
-def _audit(event: str, _: object) -> None:
-    if event in _AUDITED and (current.loop or event in _SENDING):
-        refuse_here(*_AUDITED[event])
+def _register(real: Any, function: Any, /, *args: Any, **kwargs: Any) -> Any:
+    """Register an exit handler, unless it is a server's: a server only ever crashes."""
+    if not current.loop:
+        real(_ExitHandler(partial(function, *args, **kwargs), calling_place()))
+    return function
+
+
+@dataclass(eq=False)
+class _ExitHandler:
+    """An exit handler that knows where it was registered."""
+
+    call: partial[object]
+    origin: str
+
+    def __call__(self) -> None:
+        call_for(self.origin, self.call)
+
+    def __eq__(self, function: object) -> bool:
+        """Let `atexit.unregister` find it."""
+        return self.call.func == function
+
+    def __hash__(self) -> int:
+        return hash(self.call.func)
+
+
+def _check_bind(_: str, arguments: tuple[Any, ...]) -> None:
+    """Let an import bind any free port, as urllib3 does to find out whether IPv6 works."""
+    if current.loop or arguments[1][1:2] != (0,):
+        refuse_here(*_SOCKET)
+
+
+def _check_symbol(_: str, arguments: tuple[Any, ...]) -> None:
+    if _C_FUNCTION.fullmatch(str(arguments[1])) and is_called_by_user():
+        refuse_here(f"calls {arguments[1]}() in C", "Use Python's function for that")
 
 
 def _guard_store(opener: str, library: object) -> None:
-    refusal = "opens files that the kit cannot redirect", "Give the Raft a store in self.disk"
-    replace_in_servers(library, opener, lambda *_, **__: refuse_here(*refusal))
+    wrap(library, opener, lambda *_, **__: refuse_here(*_STORE))
 
 
 def _guard_method(owner: type, name: str, refusal: tuple[str, str]) -> None:

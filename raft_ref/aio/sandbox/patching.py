@@ -5,7 +5,7 @@ from __future__ import annotations
 import gc
 import importlib.util
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from importlib.machinery import ModuleSpec
 from types import CellType, FunctionType, MethodType, ModuleType
 from typing import Any
@@ -13,6 +13,7 @@ from typing import Any
 from raft_ref.aio.loop import current
 
 _replaced: list[MethodType] = []
+_audited: dict[str, Callable[[str, tuple[Any, ...]], object]] = {}
 _KEEP_ORIGINALS = "posix", "_io", "_thread", "_sqlite3", "threading", "tokenize", "queue"
 
 
@@ -31,6 +32,18 @@ def replace_in_servers(module: object, name: str, virtual: Callable[..., Any]) -
         return (virtual if current.loop else real)(*args, **kwargs)
 
     wrap(module, name, choose)
+
+
+def on_audit(events: Iterable[str], handler: Callable[[str, tuple[Any, ...]], object]) -> None:
+    """Call ``handler`` with each of these audit events, and its arguments."""
+    if not _audited:  # Python calls every hook for every event, so the handlers share a hook
+        sys.addaudithook(_audit)
+    _audited.update(dict.fromkeys(events, handler))
+
+
+def _audit(event: str, arguments: tuple[Any, ...]) -> None:
+    if event in _audited:
+        _audited[event](event, arguments)
 
 
 def rebind() -> None:

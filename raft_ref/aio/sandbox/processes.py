@@ -1,0 +1,61 @@
+"""Refuses to start or signal other processes.
+
+Landlock binds a child too. But the kit could not tell what the child was denied, and a child could
+still change a file's mode. So only an import may start a process, and only to ask a question.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+import sys
+import traceback
+from importlib import import_module
+from typing import Any
+
+from raft_ref.aio.errors import is_import_of_library, refuse_here
+from raft_ref.aio.loop import current
+from raft_ref.aio.sandbox.patching import on_audit, wrap
+from raft_ref.files import landlock
+
+_COMMANDS = {"subprocess.Popen": 1, "os.posix_spawn": 1, "os.system": 0}
+"""For each audit event, the position of the command."""
+_QUERY = re.compile(
+    r"(/bin/sh -c )?(\S*/)?(git (-C \S+ )?(describe|rev-parse|rev-list|log|show)|uname|hostname$)"
+    r"(?!.*--output)[\w .,:=%*/+~^-]*"
+)
+"""Matches the usual commands by which a module learns its version or its machine."""
+_ASKING_MODULES = "ctypes.util", "platform", "uuid"
+_ADVICE = "Replace that part of the Raft in start(), or move it out of the import"
+
+
+def install() -> None:
+    """Install the guards."""
+    on_audit(_COMMANDS, lambda event, arguments: _check_start(arguments[_COMMANDS[event]]))
+    on_audit(["os.fork", "os.forkpty", "os.exec"], lambda *_: _refuse())
+    on_audit(["os.kill", "os.killpg"], _check_signal)
+    wrap(import_module("_posixsubprocess"), "fork_exec", _fork_exec)
+
+
+def _fork_exec(real: Any, command: Any, /, *others: Any) -> Any:
+    """Start a process as multiprocessing does, which raises no audit event."""
+    _check_start(command)
+    return real(command, *others)
+
+
+def _check_start(command: Any) -> None:
+    words = command if isinstance(command, list | tuple) else [command]
+    modules = {each.f_globals.get("__name__") for each, _ in traceback.walk_stack(sys._getframe())}
+    is_query = _QUERY.fullmatch(" ".join(map(os.fsdecode, words))) or modules & {*_ASKING_MODULES}
+    if current.loop or not (is_query or (is_import_of_library() and landlock.version())):
+        _refuse()
+
+
+def _refuse() -> None:
+    refuse_here("starts a process", _ADVICE)
+
+
+def _check_signal(event: str, arguments: tuple[Any, ...]) -> None:
+    process, number = arguments
+    if number and (event, process) != ("os.kill", os.getpid()):
+        refuse_here("sends a signal to another process", _ADVICE)

@@ -1,0 +1,159 @@
+"""Keeps this process from changing any file outside the servers' private directory.
+
+`file_functions` redirects what it can. Two layers stop the rest. Audit hooks see what Python itself
+does, on every system and in every thread, and name the user's line. Landlock also binds code in C
+and child processes, but only fails their calls.
+
+The kit's own few writes are done by a thread that starts before the restriction; see `outside`.
+"""
+
+from __future__ import annotations
+
+import _thread
+import atexit
+import os
+import shutil
+import signal
+import stat
+import sys
+import tempfile
+from collections.abc import Callable
+from concurrent.futures import Future
+from contextlib import suppress
+from functools import partial
+from importlib.machinery import SourceFileLoader
+from queue import SimpleQueue
+from typing import Any, TypeVar
+
+from raft_ref.aio.errors import begin_exit, refuse_here
+from raft_ref.aio.files import WRITING, Files, absolute, temporary_directory, using
+from raft_ref.aio.loop import current
+from raft_ref.aio.sandbox import databases
+from raft_ref.aio.sandbox.patching import on_audit
+from raft_ref.files import landlock
+
+_Result = TypeVar("_Result")
+_PATHS: dict[str, tuple[tuple[int, int | None], ...]] = {
+    **dict.fromkeys(["open", "os.truncate", "os.chflags"], ((0, None),)),
+    **dict.fromkeys(["os.setxattr", "os.removexattr"], ((0, None),)),
+    **dict.fromkeys(["os.remove", "os.rmdir"], ((0, 1),)),
+    **dict.fromkeys(["os.mkdir", "os.chmod"], ((0, 2),)),
+    **dict.fromkeys(["os.chown", "os.utime"], ((0, 3),)),
+    **dict.fromkeys(["os.rename", "os.link"], ((0, 2), (1, 3))),
+    "os.symlink": ((0, None), (1, 2)),  # so no link leads out of the private directory
+}
+"""For each audit event that changes files: the positions of each path and of its ``dir_fd``."""
+_CREATING = "open", "os.mkdir", "os.rename", "os.link", "os.symlink"
+_ADVICE = "The file is unchanged. Use open(), os.open() or sqlite3.connect(), in start() or later"
+
+_jobs = SimpleQueue[tuple[Callable[[], Any], Future[Any]]]()
+_outside_thread: int | None = None
+
+
+def install() -> None:
+    """Raise the wall, for good."""
+    global _outside_thread
+    private = temporary_directory()
+    os.environ["TMPDIR"] = tempfile.mkdtemp(dir=private)  # for code in C
+    _detach_open_files(private)
+    # The thread inherits the mask, so that the watchdog's signal interrupts the Raft's thread.
+    mask = signal.pthread_sigmask(signal.SIG_BLOCK, signal.valid_signals())
+    _outside_thread = _thread.start_new_thread(_work, ())
+    signal.pthread_sigmask(signal.SIG_SETMASK, mask)
+    _keep_tools_working()
+    shared = [landlock.SHARED_MEMORY] * (not os.getcwd().startswith(landlock.SHARED_MEMORY))
+    landlock.restrict([private, *shared, *Files.shared], isolates=True)
+    on_audit(_PATHS, partial(_check, private + os.sep))
+    on_audit(["sqlite3.connect"], lambda *event: is_outside() or databases.check_connection(*event))
+
+
+def outside(function: Callable[..., _Result], /, *args: Any, **kwargs: Any) -> _Result:
+    """Call ``function`` on the real files, outside the wall."""
+    with using(None):
+        if _outside_thread is None or is_outside() or sys.is_finalizing():
+            return function(*args, **kwargs)
+        result = Future[_Result]()
+        _jobs.put((partial(function, *args, **kwargs), result))
+        return result.result()
+
+
+def is_outside() -> bool:
+    """Return whether the caller runs in a call of `outside`."""
+    return _thread.get_ident() == _outside_thread
+
+
+def remove_files_at_exit() -> None:
+    """Delete the private directory at the exit. The exit handlers that remain find no disk."""
+
+    def remove() -> None:
+        begin_exit()  # if the import has failed
+        outside(shutil.rmtree, temporary_directory(), ignore_errors=True)
+        if Files.current:
+            Files.current.is_down = True
+
+    atexit.register(remove)
+
+
+def _work() -> None:
+    while True:
+        job, result = _jobs.get()
+        try:
+            result.set_result(job())
+        except BaseException as error:
+            result.set_exception(error)
+
+
+def _keep_tools_working() -> None:
+    """Let Python cache bytecode, and coverage.py save its data."""
+    write = SourceFileLoader.set_data
+    SourceFileLoader.set_data = lambda *args, **named: outside(write, *args, **named)  # type: ignore[method-assign]
+    measurement = getattr(sys.modules.get("coverage"), "Coverage", None)
+    if measurement and (running := measurement.current()):
+        running.save = partial(outside, running.save)
+
+
+def _detach_open_files(private: str) -> None:
+    """Turn each descriptor that can already write a real file into that of a private copy."""
+    import fcntl  # Windows lacks it
+
+    kept = databases.protect_open_connections()
+    for descriptor in map(int, os.listdir("/dev/fd") if os.path.isdir("/dev/fd") else ()):
+        with suppress(OSError):  # such as that of the listing itself
+            status, flags = os.fstat(descriptor), fcntl.fcntl(descriptor, fcntl.F_GETFL)
+            is_file = stat.S_ISREG(status.st_mode) and status.st_nlink
+            if not is_file or not flags & (os.O_WRONLY | os.O_RDWR):
+                continue
+            is_output = any(os.path.samestat(status, os.fstat(each)) for each in (1, 2))
+            path = absolute(descriptor)
+            if is_output or path.startswith((private, *kept)):
+                continue
+            shutil.copyfile(path, name := f"{private}/open-{descriptor}")
+            copy = os.open(name, flags & (os.O_WRONLY | os.O_RDWR | os.O_APPEND))
+            os.lseek(copy, os.lseek(descriptor, 0, os.SEEK_CUR), os.SEEK_SET)
+            os.dup2(copy, descriptor, os.get_inheritable(descriptor))
+            os.close(copy)
+
+
+def _check(private: str, event: str, arguments: tuple[Any, ...]) -> None:
+    if event == "open" and not arguments[2] & WRITING:
+        return
+    if (event in ("open", "os.truncate") and isinstance(arguments[0], int)) or is_outside():
+        return
+    for position, directory in _PATHS[event]:
+        path = absolute(arguments[position], None if directory is None else arguments[directory])
+        if not path.startswith(private) and _is_protected(event, path):
+            refuse_here(f"changes {path} in a way that the kit cannot redirect", _ADVICE)
+
+
+def _is_protected(event: str, path: str) -> bool:
+    """Return whether to refuse ``event`` on a path outside the private directory."""
+    with using(None):
+        writable = map(os.path.realpath, (*landlock.DEVICES, *Files.shared))
+        if event == "open" and os.path.realpath(path) in writable:
+            return False
+        if current.loop:  # the server may have a private file there, so an error would mislead it
+            return True
+        # A destructor may clean up after a server, whose files do not really exist.
+        if os.path.lexists(path):
+            return event != "os.mkdir"
+        return event in _CREATING and os.path.isdir(os.path.dirname(path))
