@@ -150,7 +150,7 @@ def _project_base(text: str, project: Project, settings: Adapter) -> BuiltBase:
         with building(f"the base, {base.name}"):
             copy = built_base(base, partial(answers_init, settings), tell)
     except click.ClickException as error:
-        raise click.ClickException(f"cannot build the base: {error.message}. {_REMEDY}") from None
+        raise type(error)(f"cannot build the base: {error.message}. {_REMEDY}") from None
     if base.is_unchanged:
         tell(_UNCHANGED.format(base.name))
     known = tuple(signature for bug in known_bugs_of(project) for signature in bug.signatures)
@@ -178,7 +178,7 @@ def _library_base(text: str, checked: LibraryChoice, settings: Adapter | None) -
         choice, command = _first_that_works(choices, f"the base, {name}", settings)
     except click.ClickException as error:
         reason = error.message.replace(str(scratch), name).replace("--source", "--against")
-        raise click.ClickException(f"cannot build the base: {reason}. {_REMEDY}") from None
+        raise type(error)(f"cannot build the base: {reason}. {_REMEDY}") from None
     if command == own:
         tell(_UNCHANGED.format(name))
     if choice.version in checked.library.versions:

@@ -40,6 +40,7 @@ class Cargo(Toolchain):
     tools = ("cargo",)
     remedy = "install the current Rust from https://rustup.rs, or run rustup update"
     protocol_file = "protocol.rs"
+    manifest = _MANIFEST
     patterns = OutputPatterns(
         download=r"^ *Downloaded (\S+ v\S+)",
         too_old=r"requires rustc|rustc \S+ is not supported|lock file version|feature `edition"

@@ -140,6 +140,7 @@ class Go(Toolchain):
     tools = ("go",)
     remedy = "install the current Go from https://go.dev/dl"
     protocol_file = "protocol.go"
+    manifest = "go.mod"
     patterns = OutputPatterns(
         download=r"^go: downloading (.+)",
         too_old=r"requires go ?>=|requires Go \d|invalid go version|toolchain not available"

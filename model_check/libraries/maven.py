@@ -47,6 +47,7 @@ class Maven(Toolchain):
     remedy = "install Maven and a JDK 17 or later (Debian: maven default-jdk-headless)"
     protocol_file = "Protocol.java"
     program = "adapter.jar"
+    manifest = "pom.xml"
     patterns = OutputPatterns(
         download=r"Downloaded from .*/(\S+)\.jar",
         too_old=r"release version \d+ not supported|invalid flag: --release|has wrong version"

@@ -25,6 +25,7 @@ from model_check.libraries.checkout import (
     read_files,
     without_saved_runs,
 )
+from model_check.libraries.confinement import Confinement, require_no_denial
 from model_check.libraries.processes import run_tool
 from raft_ref.files.text import abridged, listed
 
@@ -96,6 +97,8 @@ class Toolchain(ABC):
     """The advice on how to install the tools."""
     protocol_file: ClassVar[str]
     """The name of the source file that talks to the checker, shared by this language's adapters."""
+    manifest: ClassVar[str]
+    """The name of the file that describes a package."""
     patterns: ClassVar[OutputPatterns]
     program: ClassVar[str] = "adapter"
     """The file of a build that is started."""
@@ -193,11 +196,16 @@ class Toolchain(ABC):
             LibraryError: if it fails.
         """
         command = self.find_tool(tool), *arguments
-        exit_code, output = run_tool(
-            command, self.work / "adapter", self.environment(), [self.lock]
-        )
+        environment, writable = self.environment(), None
+        if self.choice.source is not None:  # its build may run the user's code, such as build.rs
+            confinement = Confinement(self.work, [self.manifest], Path(self.choice.source))
+            environment, writable = confinement.build_environment(environment), confinement.writable
+        directory = self.work / "adapter"
+        exit_code, output = run_tool(command, directory, environment, [self.lock], writable)
         if exit_code < 0:
             raise self._interrupted(tool, f"signal {-exit_code}")
+        if exit_code and writable:
+            require_no_denial(f"the build of {self.choice}", output)
         if exit_code:
             raise self.failure(tool, output)
         if downloaded := re.findall(self.patterns.download, output, re.MULTILINE):

@@ -11,6 +11,7 @@ So this file imports nothing but the standard library.
 from __future__ import annotations
 
 import ctypes
+import errno
 import os
 import stat
 import struct
@@ -78,14 +79,16 @@ def restrict(writable: Iterable[str | os.PathLike[str]], *, isolates: bool = Fal
 
 
 def _allow(ruleset: int, path: str | os.PathLike[str], rights: int) -> None:
-    # A pipe has no such path. It needs no rule, and can have none.
-    if not os.path.exists(path := os.path.realpath(path)):
+    if not os.path.exists(path):
         return
     descriptor = os.open(path, os.O_PATH)
     try:
         if not stat.S_ISDIR(os.fstat(descriptor).st_mode):
             rights &= _WRITE | _TRUNCATE
         _call(_ADD_RULE, ruleset, _PATH_RULE, struct.pack("=Qi", rights, descriptor), 0)
+    except OSError as error:
+        if error.errno != errno.EBADFD:  # a pipe needs no rule, and can have none
+            raise
     finally:
         os.close(descriptor)
 

@@ -174,6 +174,7 @@ atexit.register(put)
 atexit.register(shutil.rmtree, "user", ignore_errors=True)
 atexit.register(os.system, "touch user/new"), atexit.unregister(os.system)
 weakref.finalize(Closing, put)
+sys.kept = type('A', (), {'__del__': lambda _, make=io.FileIO: make('user/file', 'w')})()
 ctypes.util.find_library("c"), platform.processor(), subprocess.getoutput("git rev-parse HEAD")
 socket.socket().bind(("127.0.0.1", 0)), socket.getaddrinfo("localhost", 0)
 """)
@@ -192,11 +193,7 @@ socket.socket().bind(("127.0.0.1", 0)), socket.getaddrinfo("localhost", 0)
         ),
         ("", "atexit.register(subprocess.run, ['rm', F])", "starts a process"),
         ("", "atexit.register(lambda: socket.create_connection(OWN))", "uses a real socket"),
-        (
-            "",
-            "os.kept = type('A', (), {'__del__': lambda _: io.FileIO(F, 'w')})()",
-            "cannot redirect",
-        ),
+        ("", "atexit.register(io.FileIO, F, 'w')", "cannot redirect"),
         (
             "pool = ThreadPoolExecutor(1); pool.submit(int).result()",
             "pool.submit(lambda: posix.unlink(F)).exception()",

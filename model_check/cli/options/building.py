@@ -9,8 +9,10 @@ from contextlib import contextmanager
 
 import click
 
+from model_check.cli.exit_codes import BuildStopped
 from model_check.cli.output import live_status, periodic_lines
 from model_check.libraries.catalogue import LibraryError
+from model_check.libraries.confinement import WriteDenied
 from raft_ref.entry.systems import require
 
 
@@ -31,6 +33,8 @@ def building(what: str) -> Iterator[None]:
     try:
         with (live_status if sys.stderr.isatty() else periodic_lines)(f"building {what}"):
             yield
+    except WriteDenied as error:
+        raise BuildStopped(str(error)) from None
     except LibraryError as error:
         raise click.ClickException(str(error)) from None
     context = click.get_current_context(silent=True)

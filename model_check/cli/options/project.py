@@ -19,6 +19,7 @@ from model_check.libraries.catalogue import LibraryError, as_folder, choose
 from model_check.libraries.known_bugs import known_bugs_of
 from model_check.libraries.projects.build import build_project
 from model_check.libraries.projects.file import Project, find_project
+from raft_ref.files.text import abridged
 from spec.monitor.profiles import PROFILES
 
 _PARAMETERS = {
@@ -157,7 +158,7 @@ def project_command(project: Project) -> tuple[str, ...]:
     """
     if not (use := project_use()).is_built:
         if project.table.build:
-            tell(f"building the adapter: {project.table.build.strip()}")
+            tell(f"building the adapter: {abridged(project.table.build.strip())}")
         with building("the adapter"):
             build_project(project, tell)
         use.is_built = True

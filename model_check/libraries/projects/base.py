@@ -17,6 +17,7 @@ from typing import NamedTuple
 from msgspec import structs
 
 from model_check.libraries.catalogue import LibraryError
+from model_check.libraries.confinement import WriteDenied
 from model_check.libraries.projects.adapter_files import (
     adapter_files,
     lent_files,
@@ -163,7 +164,7 @@ def built_base(
     except LibraryError as error:
         hint = lent and "; if the adapter needs more of today's files, list all as adapter_files"
         hint = hint or "; if it needs a file that Git ignores, let the build make that file"
-        raise LibraryError(f"{error}{hint}") from None
+        raise error if isinstance(error, WriteDenied) else LibraryError(f"{error}{hint}") from None
     shared = listed([*ignored.names, *_siblings(base)], 6)
     adapter = base.lent or adapter_files(project, base.tree)
     if (lent or shared) and starts_with(project, scripts | adapter, ignored.files):

@@ -1,7 +1,8 @@
 """Runs a project's build: in the user's work tree, or in a copy with other files.
 
 A copy stays in the cache. If its files are the same next time, the build finds its outputs there.
-Otherwise it begins clean, but for the dependencies that Cargo has compiled.
+Otherwise it begins clean, but for the dependencies that Cargo has compiled. The build of a copy
+is confined to it.
 """
 
 from __future__ import annotations
@@ -12,6 +13,7 @@ import re
 import shutil
 from collections.abc import Callable, Mapping
 from contextlib import suppress
+from dataclasses import replace
 from pathlib import Path
 from types import MappingProxyType
 
@@ -19,10 +21,12 @@ from msgspec import structs
 
 from model_check.libraries.cache import cache_directory, reserved_directory
 from model_check.libraries.catalogue import LibraryError
+from model_check.libraries.confinement import Confinement, require_no_denial
 from model_check.libraries.git import outside_hooks
 from model_check.libraries.processes import run_tool
-from model_check.libraries.projects.file import Project
+from model_check.libraries.projects.file import Project, as_argument
 from model_check.libraries.projects.go_modules import lend_vendored_modules
+from model_check.libraries.projects.installs import redirected_installs, refuse_installs
 from model_check.libraries.projects.relocation import Relocation
 from model_check.libraries.projects.trees import Tree, write_tree
 from model_check.oracle.kits import install_kits
@@ -30,14 +34,15 @@ from raft_ref.files.text import abridged, printable
 
 _SHOWN_LINES = 40
 """The number of lines of a failed build's output that are shown."""
-_INSTALLS = re.compile(
-    r"\bmvnw?\b[^;&|\n]*\sinstall\b|publishToMavenLocal|setup\.py (?:develop|install)"
-    r"|uv pip [^;&|\n]*--system|sudo make install"
+_MAY_BUILD = re.compile(
+    r"(?<![\w.-])(?:c?make|go|cargo|mvnw?|gradlew?|npm|cp|install|sh|bash)\s|\.sh\b"
 )
-"""Matches a build step whose result a copy would share with the original."""
+"""Matches an adapter's command that may build or install before it starts the adapter."""
 
 
-def build_project(project: Project, say: Callable[[str], None]) -> None:
+def build_project(
+    project: Project, say: Callable[[str], None], confinement: Confinement | None = None
+) -> None:
     """Install the kits, and run the build. ``say`` gets the output of a build that fails.
 
     Raises:
@@ -51,9 +56,7 @@ def build_project(project: Project, say: Callable[[str], None]) -> None:
     except OSError as error:
         raise LibraryError(f"cannot write {error.filename}: {error.strerror}") from None
     if build:
-        exit_code, output = run_tool(["/bin/sh", "-ec", build], project.directory, environment)
-        if exit_code:
-            raise _failure(project, exit_code, output, say)
+        _run_build(project, environment, say, confinement)
     if program is None:
         return
     path = os.path.join(project.directory, program) if "/" in program else program
@@ -70,6 +73,24 @@ def build_project(project: Project, say: Callable[[str], None]) -> None:
     raise project.error("adapter", f"{program} is not executable", "name its interpreter first")
 
 
+def _run_build(
+    project: Project,
+    environment: Mapping[str, str],
+    say: Callable[[str], None],
+    confinement: Confinement | None,
+) -> None:
+    build = project.table.build or ""
+    if confinement:
+        environment = confinement.build_environment(environment)
+    command, writable = ["/bin/sh", "-ec", as_argument(build)], confinement and confinement.writable
+    exit_code, output = run_tool(command, project.directory, environment, writable=writable)
+    if exit_code:
+        failure = _failure(project, exit_code, output, say)
+        if confinement:
+            require_no_denial(f"the build `{abridged(build.strip())}`", output)
+        raise failure
+
+
 def _failure(
     project: Project, exit_code: int, output: str, say: Callable[[str], None]
 ) -> LibraryError:
@@ -80,7 +101,7 @@ def _failure(
     for line in lines[-_SHOWN_LINES:]:
         say(f"  {line}")
     ending = f"exit code {exit_code}" if exit_code > 0 else f"signal {-exit_code}"
-    cause = f"the build `{project.table.build}` failed with {ending}"
+    cause = f"the build `{abridged((project.table.build or '').strip())}` failed with {ending}"
     cause += f" ({first or lines[-1]})" if lines else ""
     return project.error("build", cause, f"make that command succeed in {project.directory}")
 
@@ -98,11 +119,7 @@ def built_copy(
     Raises:
         LibraryError: if it cannot be built.
     """
-    if found := _INSTALLS.search(project.table.build or ""):
-        raise LibraryError(
-            f"`{found[0]}` in a copy would replace what your own build has installed: let the "
-            "build write only below the project"
-        )
+    refuse_installs(project.table.build or "")
     owner = hashlib.sha256(os.fsencode(project.path)).hexdigest()[:12]
     contents = _digest(tree, (project.table.build, sorted(environment.items())))
     try:
@@ -113,16 +130,19 @@ def built_copy(
         if not is_current:
             _write_copy(tree, move)
         (move.python_folder / "sitecustomize.py").write_text(move.sitecustomize(), "utf-8")
-        copy = _moved(project, move, environment)
+        copy = _moved(project, move, redirected_installs(move, tree, move.environment(environment)))
+        confinement = Confinement(place, {Path(name).name for name in tree}, project.root)
         copy.directory.mkdir(parents=True, exist_ok=True)
-        build_project(copy, say)
+        build_project(copy, say, confinement)
         stamp.write_text(contents, "utf-8")
     except OSError as error:
         raise LibraryError(
             f"cannot build in {cache_directory()}: {error}; set XDG_CACHE_HOME to a writable "
             "directory with free space"
         ) from None
-    return copy
+    # Any other adapter does only what the user's own does, and a denial would look like a crash.
+    may_build = _MAY_BUILD.search(project.table.adapter or "")
+    return replace(copy, launcher=confinement.launcher()) if may_build else copy
 
 
 def _digest(tree: Tree, recipe: object) -> str:
@@ -140,14 +160,14 @@ def _moved(project: Project, move: Relocation, environment: Mapping[str, str]) -
     return Project(
         move.copy / project.path.relative_to(project.root),
         structs.replace(project.table, build=build, adapter=adapter),
-        tuple(move.environment(environment).items()),
+        tuple(environment.items()),
         move.copy,
     )
 
 
 def _write_copy(tree: Tree, move: Relocation) -> None:
     """Write ``tree`` afresh, with the original's dependencies that Git does not have."""
-    for folder in (move.python_folder, move.copy):
+    for folder in (move.python_folder, move.install_folder, move.copy):
         folder.mkdir(exist_ok=True)
         _clean(folder)
     write_tree(move.tree(tree), move.copy)

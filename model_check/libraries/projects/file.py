@@ -85,6 +85,8 @@ class Project:
     environment: tuple[tuple[str, str], ...] = ()
     """The variables that its commands get, beyond the user's."""
     copy_root: Path | None = None
+    launcher: tuple[str, ...] = ()
+    """The words before the adapter's command that confine it."""
 
     def __hash__(self) -> int:
         return hash(self.path)
@@ -105,15 +107,16 @@ class Project:
     @property
     def command(self) -> tuple[str, ...]:
         """The command that starts the adapter, from any directory."""
-        text = self.table.adapter or ""
+        text = as_argument(self.table.adapter or "")
         words = text.split() if self.program else ["sh", "-c", text]
         variables = ["env", *map("=".join, self.environment)] if self.environment else []
-        return *variables, "/bin/sh", "-c", 'cd "$0" && exec "$@"', str(self.directory), *words
+        shell = "/bin/sh", "-c", 'cd "$0" && exec "$@"', str(self.directory)
+        return *self.launcher, *variables, *shell, *words
 
     @property
     def program(self) -> str | None:
         """The first word of the adapter's command, unless the command needs a shell."""
-        text = (self.table.adapter or "").strip()
+        text = as_argument(self.table.adapter or "").strip()
         return text.split()[0] if _PLAIN_COMMAND.fullmatch(text) else None
 
     @property
@@ -157,6 +160,11 @@ class ProjectAdapter(Adapter):
         """The paths that the words of the file's command would have as files."""
         words = shlex.split(self.project.table.adapter or "", comments=True)
         return [*super().named_files, *(self.project.directory / word for word in words)]
+
+
+def as_argument(text: str) -> str:
+    """Return the argument that gives a program ``text`` in UTF-8, whatever the locale."""
+    return os.fsdecode(text.encode(errors="surrogateescape"))
 
 
 def project_of(adapter: Adapter) -> Project | None:

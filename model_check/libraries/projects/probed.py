@@ -108,7 +108,7 @@ def probed_project(adapter: Adapter, scratch: Path, say: Callable[[str], None]) 
             try:
                 copy = built_copy(project, ignored.files | edited, place, say, _WITH_LINE_NUMBERS)
             except LibraryError as error:
-                raise LibraryError(f"a copy with probes does not build: {error}") from None
+                raise type(error)(f"a copy with probes does not build: {error}") from None
             built = ProbedProject(language, copy.command, table, project.root)
             _require_hits(adapter, built, scratch / "first hits")
             return built

@@ -40,6 +40,11 @@ class Relocation:
         """The folder beside the copy for `sitecustomize`, and for what pip installs."""
         return self.copy.parent / "python"
 
+    @property
+    def install_folder(self) -> Path:
+        """The folder beside the copy for what other tools install."""
+        return self.copy.parent / "installed"
+
     @cached_property
     def _paths(self) -> re.Pattern[str]:
         spellings, home = [str(self.original)], Path(os.path.expanduser("~"))

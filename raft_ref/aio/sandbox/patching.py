@@ -42,7 +42,7 @@ def on_audit(events: Iterable[str], handler: Callable[[str, tuple[Any, ...]], ob
 
 
 def _audit(event: str, arguments: tuple[Any, ...]) -> None:
-    if event in _audited:
+    if event in _audited:  # once Python has emptied this module, a last destructor fails here
         _audited[event](event, arguments)
 
 
