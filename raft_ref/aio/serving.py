@@ -15,7 +15,7 @@ from raft_ref import adapter
 from raft_ref.aio.adapter import AsyncioAdapter
 from raft_ref.aio.calibration import calibrate
 from raft_ref.aio.errors import begin_exit, raise_refusal
-from raft_ref.aio.files import Files
+from raft_ref.aio.files import Files, using
 from raft_ref.aio.machine import Setup
 from raft_ref.aio.network import grpc, http
 from raft_ref.aio.sandbox import (
@@ -32,28 +32,41 @@ from raft_ref.aio.sandbox.variables import record_initial_values
 from raft_ref.aio.server import AsyncioServer
 from raft_ref.entry import LOADED_FILES
 
-_TEST_RUNNERS = "_pytest", "unittest"
+_TEST_RUNNERS = "_pytest.", "unittest.loader", "unittest.case"
 
 
-@cache
 def install() -> None:
     """Patch and confine this process for good. `serve` does so, too. Call it before importing a
     Raft whose import already writes files or connects.
 
     A test runner's process is not confined: its files are redirected until the caller ends.
     """
+    frames = (frame for frame, _ in traceback.walk_stack(sys._getframe()))
+    if any(str(each.f_globals.get("__name__")).startswith(_TEST_RUNNERS) for each in frames):
+        _redirect_files()
+        file_functions.limit_to(sys._getframe(1))
+    else:
+        _confine()
+
+
+@cache
+def _redirect_files() -> None:
     tempfile.gettempdir()  # its first call writes a file
     initial = Files()
     wall.remove_files_at_exit()
-    frames = (frame for frame, _ in traceback.walk_stack(sys._getframe()))
-    if any(str(it.f_globals.get("__name__")).partition(".")[0] in _TEST_RUNNERS for it in frames):
-        file_functions.install(importer=sys._getframe(1))
-    else:
-        Files.shared = [*filter(None, [os.environ.get(LOADED_FILES)])]
-        for part in wall, processes, clock, randomness, guards, file_functions, threads, http, grpc:
+    file_functions.install()
+    Files.current = Files.initial = initial
+
+
+@cache
+def _confine() -> None:
+    _redirect_files()
+    file_functions.limit_to(None)
+    Files.shared = [*filter(None, [os.environ.get(LOADED_FILES)])]
+    with using(None):
+        for part in wall, processes, clock, randomness, guards, threads, http, grpc:
             part.install()
         patching.rebind()
-    Files.current = Files.initial = initial
 
 
 def serve(server_type: type[AsyncioServer]) -> None:
@@ -63,7 +76,7 @@ def serve(server_type: type[AsyncioServer]) -> None:
     """
     if AsyncioServer not in getattr(server_type, "__mro__", ()):
         raise TypeError(f"serve() takes a subclass of AsyncioServer, not {server_type!r}")
-    install()
+    _confine()
     Files.current = None
     randomness.adopt_global_generators()
     record_initial_values()

@@ -64,7 +64,7 @@ def main() -> None:
     sys.path[:0], sys.argv[:] = given.path, [str(given.file)]
     replies = os.dup(1)
     os.dup2(2, 1)  # an import may print
-    if given.asyncio and not given.definitions:
+    if given.asyncio:
         gc.disable()  # as the kit does later; imports leave little garbage
         from raft_ref.aio import install
 

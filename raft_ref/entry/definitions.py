@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import sys
-from types import FunctionType, ModuleType
+from types import FunctionType, MethodType, ModuleType
 from typing import NamedTuple
 
 from raft_ref.entry import HOME, OURS
@@ -61,6 +61,8 @@ def definitions(server: type) -> Definitions:
 
 def _described(value: object) -> str:
     """Return a text for ``value`` that has no address, and runs none of its code."""
+    if type(value) is MethodType and str(value.__func__.__module__).startswith("raft_ref.aio."):
+        return _described(value.__self__)  # the function that the asyncio kit has replaced
     if type(value) is FunctionType:
         return value.__code__.co_qualname
     if issubclass(type(value), type):

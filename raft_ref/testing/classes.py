@@ -15,7 +15,7 @@ from functools import reduce
 from pathlib import Path
 
 from raft_ref.adapter import AdapterServer
-from raft_ref.entry import CLASS_ADAPTER, FIRST_ENVIRONMENT
+from raft_ref.entry import CLASS_ADAPTER, FIRST_ENVIRONMENT, REFUSED_AT_EXIT
 from raft_ref.entry.definitions import Definitions, definitions, is_library
 
 __tracebackhide__ = True  # for pytest
@@ -36,6 +36,7 @@ def class_command(server: type) -> tuple[str, ...]:
     Raises:
         TypeError: if ``server`` is no adapter's class.
         ValueError: if a new process cannot import it, or would get other code.
+        RuntimeError: if its import does something that the asyncio kit refuses.
     """
     flags = ["--asyncio"] if _is_asyncio(server) else []
     for folder in dict.fromkeys(map(os.path.abspath, sys.path)):
@@ -102,6 +103,8 @@ def _fresh_definitions(
     done = subprocess.run(  # noqa: S603 - this very interpreter
         [*command, "--definitions"], env=environment, stdin=subprocess.DEVNULL, capture_output=True
     )
+    if refusal := done.stderr.decode(errors="replace").partition(REFUSED_AT_EXIT)[2]:
+        raise RuntimeError(refusal.splitlines()[0])
     if done.returncode or not done.stdout:
         frame = r'(?m)^  File "(?:<frozen|.*/raft_ref/).*\n(?:    .*\n)*'
         raise ValueError(

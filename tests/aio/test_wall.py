@@ -299,6 +299,26 @@ def test_writes():
     assert {"written", "touched"} <= {*os.listdir()}
 
 
+@pytest.mark.parametrize(
+    ("line", "outcome"),
+    [("put()", "PYTHONHASHSEED"), ("os.system('rm user/file')", "RuntimeError: mine.py:")],
+)
+def test_a_class_for_pytest_is_imported_anew_only_behind_the_wall(project, line, outcome):
+    project.write(f"""
+from os import replace
+from time import monotonic
+if __name__ == "mine":
+    {line}
+class Mine(Calls): pass
+if __name__ == "__main__":
+    from raft_ref.testing.classes import class_command
+    print(class_command(Mine))
+""")
+    environment = os.environ | {"PYTHONPATH": f"{ROOT}:{PEER}"}
+    done = subprocess.run([sys.executable, "mine.py"], env=environment, capture_output=True)
+    assert outcome.encode() in done.stdout + done.stderr
+
+
 def test_every_clock_is_virtual(project):
     project.write("""
 class Mine(Calls):

@@ -25,10 +25,14 @@ _OWN_DURABILITY = "dbm"
 _importer: FrameType | None = None
 
 
-def install(importer: FrameType | None = None) -> None:
-    """Replace the functions. With an ``importer``, they redirect only until that frame ends."""
+def limit_to(frame: FrameType | None) -> None:
+    """Redirect only while ``frame`` runs; with None, always."""
     global _importer
-    _importer = importer
+    _importer = frame
+
+
+def install() -> None:
+    """Replace the functions."""
     for name in "stat", "lstat", "access", "readlink", "listxattr", "getxattr":
         _redirect(os, name, partial(_on_path, False))
     metadata = "chmod", "chown", "lchown", "utime", "setxattr", "removexattr", "chflags"

@@ -70,7 +70,7 @@ def install() -> None:
 def _register(real: Any, function: Any, /, *args: Any, **kwargs: Any) -> Any:
     """Register an exit handler, unless it is a server's: a server only ever crashes."""
     if not current.loop:
-        real(_ExitHandler(partial(function, *args, **kwargs), calling_place()))
+        real(_ExitHandler(function, partial(function, *args, **kwargs), calling_place()))
     return function
 
 
@@ -78,6 +78,7 @@ def _register(real: Any, function: Any, /, *args: Any, **kwargs: Any) -> Any:
 class _ExitHandler:
     """An exit handler that knows where it was registered."""
 
+    function: object
     call: partial[object]
     origin: str
 
@@ -86,10 +87,10 @@ class _ExitHandler:
 
     def __eq__(self, function: object) -> bool:
         """Let `atexit.unregister` find it."""
-        return self.call.func == function
+        return self.function == function
 
     def __hash__(self) -> int:
-        return hash(self.call.func)
+        return hash(self.function)
 
 
 def _check_bind(_: str, arguments: tuple[Any, ...]) -> None:
