@@ -17,8 +17,8 @@ from typing import Any, NoReturn, TypeVar
 
 from raft_ref.adapter import Unsupported
 from raft_ref.aio.files import using
-from raft_ref.entry import REFUSED_AT_EXIT
 from raft_ref.files import packages
+from raft_ref.files.refusals import refusal_line
 
 _Result = TypeVar("_Result")
 _STANDARD_LIBRARY = os.path.dirname(os.__file__) + os.sep
@@ -55,7 +55,7 @@ def begin_exit() -> None:
 
 def _report_at_exit() -> None:
     while _refusals:
-        os.write(2, f"\n{REFUSED_AT_EXIT}{_refusals.pop(0)}\n".encode(errors="replace"))
+        os.write(2, refusal_line(_refusals.pop(0)))
 
 
 def note_denial(error: BaseException | None) -> None:

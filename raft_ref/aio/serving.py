@@ -30,9 +30,10 @@ from raft_ref.aio.sandbox import (
 )
 from raft_ref.aio.sandbox.variables import record_initial_values
 from raft_ref.aio.server import AsyncioServer
-from raft_ref.entry import LOADED_FILES
 
 _TEST_RUNNERS = "_pytest.", "unittest.loader", "unittest.case"
+_LOADED_FILES = "RAFT_REF_LOADED"
+"""The variable that names the file in which raft-ref's probes list the loaded modules."""
 
 
 def install() -> None:
@@ -62,7 +63,7 @@ def _redirect_files() -> None:
 def _confine() -> None:
     _redirect_files()
     file_functions.limit_to(None)
-    Files.shared = [*filter(None, [os.environ.get(LOADED_FILES)])]
+    Files.shared = [*filter(None, [os.environ.get(_LOADED_FILES)])]
     with using(None):
         for part in wall, processes, clock, randomness, guards, threads, http, grpc:
             part.install()

@@ -24,10 +24,6 @@ FIRST_ENVIRONMENT = dict(os.environ)
 """The environment before any test has changed it: pytest loads its plugins first."""
 CLASS_ADAPTER = "raft_ref.entry.class_adapter"
 """The module that runs a user's class as an adapter."""
-REFUSED_AT_EXIT = "raft-ref has stopped "
-"""Begins the line of standard error by which the asyncio kit reports what it has stopped last."""
-LOADED_FILES = "RAFT_REF_LOADED"
-"""The variable that names the file in which the probes of a Python adapter list its modules."""
 
 OURS = ("raft_ref", "spec", "model_check")
 """The packages that must be imported from the same directory as this one."""

@@ -9,7 +9,7 @@ It knows nothing of Raft, and is not part of the core.
   even if they are `indented`.
 - `syntax`: why a text is no JSON.
 - `documents`: files that are read whole, as text, JSON or TOML.
-- `landlock`: how a process gives up the right to change them.
+- `landlock`: how a process gives up the right to change them. `refusals` reports an attempt.
 - `packages`: which source files belong to installed packages.
 - `text`: the way out, for what users have written.
 """

@@ -15,8 +15,9 @@ from functools import reduce
 from pathlib import Path
 
 from raft_ref.adapter import AdapterServer
-from raft_ref.entry import CLASS_ADAPTER, FIRST_ENVIRONMENT, REFUSED_AT_EXIT
+from raft_ref.entry import CLASS_ADAPTER, FIRST_ENVIRONMENT
 from raft_ref.entry.definitions import Definitions, definitions, is_library
+from raft_ref.files.refusals import refusal_in
 
 __tracebackhide__ = True  # for pytest
 
@@ -103,8 +104,8 @@ def _fresh_definitions(
     done = subprocess.run(  # noqa: S603 - this very interpreter
         [*command, "--definitions"], env=environment, stdin=subprocess.DEVNULL, capture_output=True
     )
-    if refusal := done.stderr.decode(errors="replace").partition(REFUSED_AT_EXIT)[2]:
-        raise RuntimeError(refusal.splitlines()[0])
+    if refusal := refusal_in(done.stderr):
+        raise RuntimeError(refusal)
     if done.returncode or not done.stdout:
         frame = r'(?m)^  File "(?:<frozen|.*/raft_ref/).*\n(?:    .*\n)*'
         raise ValueError(

@@ -205,9 +205,8 @@ def test_an_import_or_an_exit_is_refused_by_line(project, before, line, reason):
     project.has_landlock = False  # it would only hide a gap of the hooks
     with pytest.raises(AdapterFailed) as failed:
         project.start_and_exit(f"{before}\nraft_ref.aio.install()\n{line}")
-    text = " ".join([failed.value.reason, *failed.value.stderr])
-    assert project.place(line) in text
-    assert reason in text
+    assert project.place(line) in failed.value.reason
+    assert reason in failed.value.reason
 
 
 LIBRARY = """\

@@ -80,9 +80,9 @@ def _run_build(
     confinement: Confinement | None,
 ) -> None:
     build = project.table.build or ""
+    command, writable = ["/bin/sh", "-ec", as_argument(build)], None
     if confinement:
-        environment = confinement.build_environment(environment)
-    command, writable = ["/bin/sh", "-ec", as_argument(build)], confinement and confinement.writable
+        environment, writable = confinement.build_environment(environment), confinement.writable
     exit_code, output = run_tool(command, project.directory, environment, writable=writable)
     if exit_code:
         failure = _failure(project, exit_code, output, say)

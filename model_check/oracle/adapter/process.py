@@ -23,10 +23,10 @@ from model_check.oracle.adapter.go_panics import PANIC_EXIT_CODE, uncaught_panic
 from model_check.oracle.adapter.replies import AdapterReply, AnyReply, looks_like_reply
 from model_check.oracle.adapter.requests import AnyRequest, decode_reply, encode_request
 from model_check.oracle.wire.decoding import AdapterProtocolError
-from raft_ref.entry import REFUSED_AT_EXIT
 from raft_ref.entry.systems import require
 from raft_ref.files.errors import TOO_DEEP
 from raft_ref.files.limits import MAX_LINE, MAX_OPAQUE_NESTING, is_too_deep
+from raft_ref.files.refusals import refusal_in
 
 STEP_TIMEOUT = 10.0
 """Seconds within which an adapter must answer each request, by default."""
@@ -214,9 +214,9 @@ class AdapterProcess:
         with suppress(ProcessLookupError, PermissionError):  # macOS, if only zombies are left
             os.killpg(self._process.pid, signal.SIGKILL)
         self._process.wait()
-        refusal = printed.decode(errors="replace").partition(REFUSED_AT_EXIT)[2]
+        refusal = refusal_in(printed)
         if refusal and sys.exception() is None:  # it must not hide an earlier failure
-            raise AdapterFailed(f"at its exit, {refusal.splitlines()[0]}")
+            raise AdapterFailed(f"at its exit, {refusal}")
 
     def _write(self, text: bytes) -> None:
         """Write as much as the pipe accepts now; the rest follows while waiting for replies."""
@@ -286,6 +286,8 @@ class AdapterProcess:
             self.close()
             return OUTPUT_CLOSED
         self._drain_stderr()
+        if refusal := refusal_in(b"\n".join(self._stderr_tail)):  # it is no crash of the Raft
+            raise AdapterFailed(refusal)
         if code < 0:
             return f"{KILLED} {signal.Signals(-code).name}"
         stderr = b"\n".join(self._stderr_tail).decode(errors="replace")

@@ -32,9 +32,8 @@ def connect(files: Files, real: Any, database: Any, *args: Any, **named: Any) ->
     return connection
 
 
-def check_connection(_: str, arguments: tuple[Any, ...]) -> None:
-    """Refuse the audit event of a connection that has bypassed `connect`."""
-    name = os.fsdecode(arguments[0])
+def check_connection(name: str) -> None:
+    """Refuse a new connection if it has bypassed `connect`."""
     path = absolute(unquote(name.removeprefix("file:").removeprefix("//")))
     if Files.current or (_is_file(name) and not path.startswith(temporary_directory())):
         refuse_here(f"opens {name} in a way that the kit cannot redirect", _ADVICE)
@@ -44,7 +43,7 @@ def protect_open_connections() -> list[str]:
     """Make the existing connections to files refuse every change, and return those files."""
     if (sqlite := sys.modules.get("_sqlite3")) is None:
         return []
-    paths = []
+    paths = list[str]()
     for each in gc.get_objects():
         if issubclass(type(each), sqlite.Connection):
             with suppress(sqlite.ProgrammingError):  # it is closed, or belongs to another thread

@@ -64,7 +64,7 @@ def install() -> None:
     shared = [landlock.SHARED_MEMORY] * (not os.getcwd().startswith(landlock.SHARED_MEMORY))
     landlock.restrict([private, *shared, *Files.shared], isolates=True)
     on_audit(_PATHS, partial(_check, private + os.sep))
-    on_audit(["sqlite3.connect"], lambda *event: is_outside() or databases.check_connection(*event))
+    on_audit(["sqlite3.connect"], _check_database)
 
 
 def outside(function: Callable[..., _Result], /, *args: Any, **kwargs: Any) -> _Result:
@@ -143,6 +143,11 @@ def _check(private: str, event: str, arguments: tuple[Any, ...]) -> None:
         path = absolute(arguments[position], None if directory is None else arguments[directory])
         if not path.startswith(private) and _is_protected(event, path):
             refuse_here(f"changes {path} in a way that the kit cannot redirect", _ADVICE)
+
+
+def _check_database(_: str, arguments: tuple[Any, ...]) -> None:
+    if not is_outside():
+        databases.check_connection(os.fsdecode(arguments[0]))
 
 
 def _is_protected(event: str, path: str) -> bool:

@@ -1,0 +1,15 @@
+"""How an adapter reports what it has stopped, once no request is left that could fail."""
+
+from __future__ import annotations
+
+_MARK = "raft-ref has stopped "
+
+
+def refusal_line(text: str) -> bytes:
+    """Return the line for standard error."""
+    return f"\n{_MARK}{text}\n".encode(errors="replace")
+
+
+def refusal_in(printed: bytes) -> str:
+    """Return the text of the first `refusal_line`; an empty string if there is none."""
+    return printed.decode(errors="replace").partition(_MARK)[2].partition("\n")[0]
