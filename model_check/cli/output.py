@@ -37,7 +37,8 @@ _displays: list[Callable[[str], None]] = []
 def announce(phase: str) -> None:
     """Announce a phase that takes long without showing progress, even if stderr is no terminal."""
     if phase in (COMPILING, RESUMING):
-        click.echo(phase, err=True)
+        # An open bar replaces `sys.stderr` to print above itself, which `err=True` would bypass.
+        click.echo(phase, file=sys.stderr)
         for update in _displays:
             update(phase)
 
