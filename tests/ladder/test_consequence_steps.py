@@ -40,7 +40,7 @@ def test_only_damage_to_data_counts_before_the_bug_has_shown(
     assert [found.violated for found in search._found] == [name] * is_kept
 
 
-@pytest.mark.parametrize("case", ["own", "shared", "known", "known harm"])
+@pytest.mark.parametrize("case", ["own", "shared", "known", "known harm", "allowed"])
 def test_only_a_new_finding_of_the_searched_cause_alone_counts(case):
     added, causes = [], [Fake(names="a"), Fake(names="b" if case == "shared" else "a")]
     subject = Fake(
@@ -49,6 +49,7 @@ def test_only_a_new_finding_of_the_searched_cause_alone_counts(case):
         with_signatures=lambda finding: finding,
         accepts=lambda _: case == "known",
         is_accepted_harm=lambda *_: case == "known harm",
+        would_clear=lambda _: case == "allowed",
     )
     groups = Fake(add=lambda finding: added.append(finding) or causes)
     analysis = Fake(_subject=subject, _groups=groups, _deadline=None, _is_brief=False)
