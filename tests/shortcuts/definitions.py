@@ -31,7 +31,7 @@ class History:
     def after(self, step, states):
         old, new = StateFacts(step.before), StateFacts(step.after)
         led = {(step.node, new.term, step.after.log)} if new.leads else set()
-        entries = _compacted(step, new) | new.entries
+        entries = _compacted(step, old, new) | new.entries
         committed = {
             (index, entry, new.term)
             for index, entry in entries.items()
@@ -64,12 +64,11 @@ class History:
         return {name for name, is_violated in found.items() if is_violated}
 
 
-def _compacted(step, new):
+def _compacted(step, old, new):
     """The entries of its own log that a server replaces by a snapshot. It may commit them in the
     same step."""
-    disk = step.before.disk if isinstance(step.event, Restart) else None
-    old = StateFacts(step.before.with_log(disk.durable.log) if disk else step.before)
-    if old.terms.get(new.base) != new.terms[new.base]:
+    is_from_disk = isinstance(step.event, Restart) and step.before.disk
+    if is_from_disk or old.terms.get(new.base) != new.terms[new.base]:
         return {}
     return {i: entry for i, entry in old.entries.items() if old.commit < i <= new.base}
 

@@ -78,8 +78,10 @@ class FaultyServers:
 
     def _restarted(self, state):
         stored = state.disk.durable if state.disk else state.persistent
-        if self.chance.random() < 0.2:
-            stored = replace(stored, log=self._log(stored))
+        log = self._log(stored) if self.chance.random() < 0.2 else stored.log
+        # No state would ever show entries that a restart reads from the disk and compacts at once.
+        if not state.disk or log.snapshot_index <= stored.log.snapshot_index:
+            stored = replace(stored, log=log)
         commit = self.one(0, min(state.commit_index, stored.log.last_index))
         return ReportedState(
             stored,

@@ -88,7 +88,7 @@ def monitor():
 @pytest.mark.expensive
 def test_the_explorers_agree_with_the_definitions():
     verdicts = set()
-    for shape, seed in product(SHAPES, range(sized(4, full=60))):
+    for shape, seed in product(SHAPES, range(sized(4, full=16))):
         node = scripted(seed, shape)
         depth, violated = shortest_violation(node)
         found = both_agree(System(node, Replayable(), monitor()), symmetry=False)

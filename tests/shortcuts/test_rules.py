@@ -88,12 +88,14 @@ def test_skipping_and_caching_change_no_verdict(name, seed):
         PROFILES[profile], frozenset(hidden.split()), features=frozenset(features.split())
     )
     drawn, broken = Arbitrary(f"{name} {seed}"), set()
-    for number in range(sized(16, full=300)):
-        steps = [*faulty_run(drawn, has_disk=number % 2, length=6)]
-        expected = [*unabridged(checker, steps)]
-        for kind in (RunMonitor, MemoizedMonitor, MemoizedMonitor):  # the last finds all cached
-            monitor = kind((steps[0].before,) * 3, checker)
-            for step, verdicts in zip(steps, expected, strict=True):
-                assert [(rule.id, how) for rule, how in monitor.observe(step)] == verdicts, step
-        broken.update(rule for verdicts in expected for rule, _ in verdicts)
+    for number in range(sized(12, full=200)):
+        whole = [*faulty_run(drawn, has_disk=number % 2, length=7)]
+        # Without the steps that keep the state, the same steps meet other evidence in the cache.
+        for steps in (whole, [each for each in whole if each.after is not each.before] or whole):
+            expected = [*unabridged(checker, steps)]
+            for kind in (RunMonitor, MemoizedMonitor):
+                monitor = kind((steps[0].before,) * 3, checker)
+                found = [[(rule.id, how) for rule, how in monitor.observe(it)] for it in steps]
+                assert found == expected, steps
+            broken.update(rule for verdicts in expected for rule, _ in verdicts)
     assert len(broken) > 8

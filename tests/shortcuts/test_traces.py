@@ -8,7 +8,7 @@ import pytest
 
 from model_check.oracle.traces.belief import Belief
 from model_check.oracle.traces.cluster_properties import ClusterProperties
-from raft_ref import role_name
+from raft_ref import Entry, role_name
 from raft_ref.tracing import header
 from spec.observation.shared_log import Chains
 from tests.shortcuts.definitions import DEFINED, History
@@ -67,6 +67,20 @@ def test_the_incremental_properties_miss_nothing(shape, seed):
             assert found, (step, defined)
             seen.update(defined)
     assert len(seen) >= 3
+
+
+@pytest.mark.parametrize(
+    ("command", "violated"), [("a", set()), ("b", {"LogMatching", "StateMachineSafety"})]
+)
+def test_entries_that_return_from_below_a_snapshot_are_checked(command, violated):
+    chains, cluster = Chains(), ClusterProperties()
+    committed, returned = (
+        chains.extended(chains.beginning(), Entry(1, it)) for it in ("a", command)
+    )
+    for server, log in ((2, committed), (1, chains.beginning(1, 1)), (1, returned)):
+        belief = Belief(log, 1, commit_index=1, is_installed=log.entry is None)
+        found = {each.property for each in cluster.update(server, [belief])}
+    assert found == violated
 
 
 def following(server, chance, term):
