@@ -113,6 +113,13 @@ def rank(name: str) -> int:
     return _RANKS.get(name, len(_RANKS))
 
 
+def rank_of_harm(name: str, *, is_lesser: bool) -> int:
+    """Return a number that orders violations by the harm that their runs show. It is as `rank`, but
+    a violation that nobody can see follows all other consequences."""
+    is_last = name not in _RANKS or (is_lesser and name in MAY_GO_UNSEEN)
+    return rank(name) + len(_RANKS) * is_last
+
+
 @dataclass(frozen=True, kw_only=True)
 class Cost:
     """The consequences that were found for one cause of findings."""
@@ -122,7 +129,7 @@ class Cost:
     rules: tuple[str, ...]
     """The rules that the cause breaks."""
     violated: tuple[str, ...]
-    """The `CONSEQUENCES` that runs have shown, the worst first."""
+    """The `CONSEQUENCES` that runs have shown, the worst first, by `rank_of_harm`."""
     steps: int = 0
     """The number of steps that the search for consequences has taken."""
     stopped_by: str | None = None
@@ -153,17 +160,14 @@ class Cost:
 
     @property
     def order(self) -> tuple[int, int]:
-        """A sort key that puts the worst cause first. A crash or a lack of progress is worse than
-        violations that nobody can see."""
-        if self.kind == "safety" and self._unseen.issuperset(self.violated):
-            return COST_KINDS.index("progress"), len(_RANKS) + rank(self.violated[0])
-        is_safe = all(map(risks_no_data, self.rules)) and not self.promise
-        return COST_KINDS.index(self.kind), rank(self.violated[0]) if self.violated else is_safe
+        """A sort key that puts the cause with the worst harm first; see `rank_of_harm`."""
+        if self.kind in ("unknown", "none"):
+            is_safe = all(map(risks_no_data, self.rules)) and not self.promise
+            return COST_KINDS.index(self.kind), rank(self.violated[0]) if self.violated else is_safe
+        return 0, self._rank_of_harm(self.violated[0])
 
-    @property
-    def _unseen(self) -> frozenset[str]:
-        """The names in `violated` for which no run shows harm that a server or client can see."""
-        return MAY_GO_UNSEEN.intersection(dict(self.lesser))
+    def _rank_of_harm(self, name: str) -> int:
+        return rank_of_harm(name, is_lesser=name in dict(self.lesser))
 
     @property
     def fails(self) -> bool:
@@ -184,7 +188,7 @@ class Cost:
             PROGRESS: "progress",
             PROGRESS_PROMISE: "progress",
         }
-        return kinds.get(self.violated[0], "safety")
+        return kinds.get(min(self.violated, key=rank), "safety")
 
     @property
     def consequence(self) -> str:
@@ -206,10 +210,10 @@ class Cost:
     def including(self, milder: Cost) -> Cost:
         """Return this cost together with that of a ``milder`` cause, which is the same bug."""
         failing = self if TOTALITY in self.violated else milder
-        return replace(
+        both = replace(
             self,
             rules=tuple(dict.fromkeys((*self.rules, *milder.rules))),
-            violated=tuple(sorted({*self.violated, *milder.violated}, key=rank)),
+            violated=(*{*self.violated, *milder.violated},),
             together_with=tuple(rule for rule in self.together_with if rule not in milder.rules),
             steps=self.steps + milder.steps,
             stopped_by=self.stopped_by or milder.stopped_by,
@@ -222,6 +226,7 @@ class Cost:
                 *(harm for harm in milder.lesser if harm[0] not in self.violated),
             ),
         )
+        return replace(both, violated=tuple(sorted(both.violated, key=both._rank_of_harm)))
 
     def __str__(self) -> str:
         """All consequences, and how far a worse one was looked for."""

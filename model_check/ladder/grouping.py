@@ -37,7 +37,7 @@ from model_check.drive.consequences.dependence import earlier_harm, needed_breac
 from model_check.drive.consequences.guides import Guide, guide_of
 from model_check.drive.failures import is_failure, is_stall
 from model_check.drive.guided.earlier_violations import EarlierViolations
-from model_check.findings.cost import DATA_DAMAGE, SAFETY_VIOLATIONS, rank
+from model_check.findings.cost import DATA_DAMAGE, SAFETY_VIOLATIONS, rank_of_harm
 from model_check.findings.harm import MAY_NOT_CONVINCE, LesserHarm, lesser_harm
 from model_check.findings.promises import is_promise
 from model_check.findings.stall import PROGRESS, Stall
@@ -261,7 +261,8 @@ class FindingGroups(Generic[CounterexampleT]):
 
         def order(finding: AnalysedFinding[CounterexampleT]) -> tuple[int, bool, bool]:
             is_shared = not {*cause.names}.issuperset(self.blame(finding).blamed_on)
-            return rank(finding.name), is_shared, finding.lesser_harm is not None
+            is_lesser = finding.lesser_harm is not None
+            return rank_of_harm(finding.name, is_lesser=is_lesser), is_shared, is_lesser
 
         findings: list[AnalysedFinding[CounterexampleT]] = []
         for finding in sorted(cause.findings, key=order):

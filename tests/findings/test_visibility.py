@@ -85,3 +85,10 @@ def test_an_unseen_violation_follows_a_stall_and_still_fails():
     stall, rule = Cost(rules=(), violated=("Progress",)), Cost(rules=("VOTE-ONCE",), violated=())
     assert seen.order < stall.order < unseen.order < rule.order
     assert unseen.fails
+
+
+def test_a_crash_heads_a_cause_whose_other_violation_is_unseen():
+    unseen = Cost(rules=(), violated=("CommitStability",), lesser=(("CommitStability", "falls"),))
+    both = unseen.including(Cost(rules=(), violated=("Totality",)))
+    assert (both.violated, both.kind) == (("Totality", "CommitStability"), "safety")
+    assert Cost(rules=(), violated=("LogMatching",)).order < both.order < unseen.order
