@@ -25,10 +25,12 @@ from model_check.raft.runs.replays import run_of_mutant
 from model_check.rules.necessity import NECESSITY
 from raft_ref import (
     AppendEntries,
+    AppendEntriesReply,
     Apply,
     Candidate,
     ClientRequest,
     Follower,
+    HeartbeatTimeout,
     Leader,
     RequestVote,
 )
@@ -259,6 +261,16 @@ def test_a_crash_is_blamed_only_on_a_breach_that_has_changed_its_server(crashing
 def test_a_crash_is_blamed_on_the_malformed_message_that_it_handles():
     run = explained(build(malformed), "1t 12", "Totality")
     assert run.breach.action == 1
+
+
+def test_a_crash_is_blamed_on_an_acknowledgement_that_has_misled_the_leader():
+    def boasting(stepped, step):
+        replies = [sent for sent in stepped.messages if isinstance(sent, AppendEntriesReply)]
+        return replies and sending(stepped, replace(replies[0], match_index=1))
+
+    servers = build(boasting, failing(gets(HeartbeatTimeout)))
+    run = explained(servers, f"{ELECTED} 12 21 1h", "Totality")
+    assert place(run.breach) == ("ACK-CONFIRMED", 4)
 
 
 def test_a_stall_does_not_suspect_the_vote_that_another_server_has_cleared():

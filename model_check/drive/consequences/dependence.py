@@ -177,15 +177,17 @@ def _influences(run: _Run, recorded: RecordedRun, faults: Sequence[_Fault]) -> l
 
 
 def _final_states(run: _Run, repeated: RepairedRun) -> list[object]:
-    """Return the state of the server that fails, or the states of the cluster that stalls. Once a
-    leader is elected, votes do not matter to progress."""
+    """Return the state of the server that fails, or the states of the cluster that stalls. The
+    acknowledgements that a leader has received stand for its hidden matchIndex. Once a leader is
+    elected, votes do not matter to progress."""
     stall = run.violation if isinstance(run.violation, Stall) else None
     nodes = {*range(1, len(run.initial) + 1)} - stall.down if stall else {run.moments[-1].node}
     has_votes = stall is None or stall.key in (None, "no-leader")
     return [
         (
             (state.current_term, has_votes and state.voted_for, type(state.role)),
-            (state.log, state.commit_index, repeated.applied_at(node)),
+            (state.log, state.commit_index),
+            (repeated.evidence(node).last_applied, repeated.evidence(node).match_index),
         )
         for node, state in enumerate(repeated.states, start=1)
         if node in nodes

@@ -26,6 +26,7 @@ from raft_ref.disk import AsyncDisk
 from spec.extensions.disk.evidence import DiskState, ExtendedState, Released, disk_of
 from spec.monitor.checker import RuleChecker
 from spec.monitor.run import MonitoredStep, RuleViolation, RunMonitor
+from spec.observation.evidence import Evidence
 from spec.rule_forms import Rule
 
 MOST_TRIALS = 5_000
@@ -160,9 +161,9 @@ class RepairedRun:
         vote = self._votes.get((node, _vote_in(recorded)), _vote_in(recorded))
         return PersistentState(*vote, self._logs.get((node, recorded.log), recorded.log))
 
-    def applied_at(self, node: NodeId) -> int:
-        """Return the last index that a server has applied at the end."""
-        return self._monitor.evidence(node).last_applied
+    def evidence(self, node: NodeId) -> Evidence:
+        """Return what a server has been told in its term, and has applied, at the end."""
+        return self._monitor.evidence(node)
 
 
 def _vote_in(persistent: PersistentState) -> _Vote:
