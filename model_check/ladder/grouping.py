@@ -63,7 +63,7 @@ class AnalysedFinding(Generic[CounterexampleT]):
     """Whether it is a breach, a crash or a stall that comes after a violated safety property."""
     is_explained_stall: bool
     """Whether it is a stall with an explanation in its own run: an earlier violation of safety, or
-    a needed breach before the fault-free phase."""
+    a breach that it needs."""
     lesser_harm: LesserHarm | None = None
     """The harm that the run shows, if that is less than the usual consequence."""
 
@@ -160,9 +160,7 @@ class FindingGroups(Generic[CounterexampleT]):
         )
         follows_harm = not violates_property and bool(earlier_harm(run.initial, steps, checker))
         needed = needed_breaches(run, steps, checker, breaches)
-        is_explained = isinstance(stall := run.violation, Stall) and (
-            follows_harm or any(breach.action <= stall.begins for breach in needed)
-        )
+        is_explained = isinstance(run.violation, Stall) and (follows_harm or bool(needed))
         guide = guide_of(run, steps)
         harm = lesser_harm(run.violation, steps) if run.violation else None
         return AnalysedFinding(

@@ -17,6 +17,7 @@ from model_check.ladder.verdict import PlanResult
 
 RANDOM_STEPS = 2_000
 """The steps of the random search."""
+_GRAVE = frozenset({*DATA_DAMAGE, *CASCADING_VIOLATIONS})
 
 
 def with_worse_bugs(
@@ -40,15 +41,14 @@ def with_worse_bugs(
 
 def _shows_harm(cost: Cost) -> bool:
     """Whether a cause damages data, lets servers disagree, crashes a server or stops progress."""
-    is_grave = not {*cost.violated}.isdisjoint((*DATA_DAMAGE, *CASCADING_VIOLATIONS))
-    return is_grave or cost.kind in ("failure", "progress")
+    return not _GRAVE.isdisjoint(cost.violated) or cost.kind in ("failure", "progress")
 
 
 def _with_further_findings(
     result: PlanResult[CounterexampleT], deadline: Deadline
 ) -> PlanResult[CounterexampleT]:
-    """Return ``result`` with the new findings of the known bugs' runs, or else of a short random
-    search. They count for its last rung, so the plan remains as unfinished as it was."""
+    """Return ``result`` with the new findings of `_short_searches`, up to the first with harm.
+    They count for its last rung, so the plan remains as unfinished as it was."""
     known = frozenset(label for finding in result.rung_findings for label in finding.labels)
     for rung in _short_searches(result):
         if deadline.ended or not result.subject.is_deterministic:
@@ -59,15 +59,17 @@ def _with_further_findings(
             last = replace(last, findings=(*last.findings, *found))
             result = replace(result, results=(*earlier, last))
             known = known.union(*(finding.labels for finding in found))
-            if not all(finding.is_safe for finding in found):
+            if any(finding.names[0] in _GRAVE for finding in found):
                 break
     return result
 
 
 def _short_searches(result: PlanResult[CounterexampleT]) -> list[Rung]:
-    """Return the first prepared and the first random search of the plan, unless it was finished."""
+    """Return the unfinished searches of ``quick`` that follow scripts, and its first random one."""
     finished = [done.rung for done in result.results if done.is_done]
-    prepared = [rung for rung in result.planned if rung.plan][:1]
+    prepared = [
+        rung for rung in result.planned if rung.depth == "quick" and (rung.plan or rung.has_rivals)
+    ]
     random = [rung for rung in result.planned if rung.name == "random-1"]
     return [
         replace(rung, steps=min(rung.steps, RANDOM_STEPS))

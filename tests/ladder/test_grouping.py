@@ -29,10 +29,10 @@ def _given_runs(monkeypatch):
     monkeypatch.setattr(grouping, "guide_of", lambda *_: None)
 
 
-def finding(label, *rules, accepted=0, earlier=None, lesser=None, begins=0, needless=()):
+def finding(label, *rules, accepted=0, earlier=None, lesser=None, needless=()):
     """Return a finding whose run breaks one of ``rules`` in each step."""
     breaches = [breach(rule, action) for action, rule in enumerate(rules, start=1)]
-    stall = label == STALL and Stall("Progress", "", begins=begins, timeouts=1)
+    stall = label == STALL and Stall("Progress", "", begins=0, timeouts=1)
     run = Fake(
         initial=Fake(breaches=breaches, earlier=earlier),
         violation=stall or Fake(lesser=lesser),
@@ -63,8 +63,8 @@ def groups_of(*findings):
         (finding(CRASH, DURABLE, needless=[DURABLE]), [], [CRASH]),
         (finding(PROMISE, ONCE), [], [PROMISE]),
         (finding(PROMISE, ONCE, earlier=HARM), [], [ONCE]),
-        (finding(STALL, ONCE), [], [STALL]),
-        (finding(STALL, ONCE, SELF, begins=1), [], [ONCE]),
+        (finding(STALL, ONCE, needless=[ONCE]), [], [STALL]),
+        (finding(STALL, ONCE, SELF), [], [ONCE]),
         (finding(STALL, ONCE, earlier=HARM), [], [ONCE]),
     ],
 )

@@ -4,6 +4,7 @@ The servers are the core with one or two bugs: mutants of the catalogue, or edit
 """
 
 from dataclasses import replace
+from types import SimpleNamespace as Fake
 
 import pytest
 
@@ -17,6 +18,8 @@ from model_check.findings.cost import Cost
 from model_check.kernel.counterexample import Moment, Replay
 from model_check.kernel.monitor import Violation
 from model_check.kernel.node import Outcome
+from model_check.oracle.foreign.finding import Finding
+from model_check.present.text import verdict_text
 from model_check.present.text.causes import ExplainedRun
 from model_check.raft.bounds import ASYNC_DISK
 from model_check.raft.monitored import core_steps
@@ -214,6 +217,16 @@ def test_a_run_that_is_too_costly_to_repair_keeps_all_candidates(monkeypatch):
     run = explained(servers, EMPTY_LOG_WINS, "LeaderCompleteness")
     named = {breach.rule.id for breach in (run.breach, *run.candidates)}
     assert (named, run.needless) == ({"VOTE-ONCE", "VOTE-UP-TO-DATE"}, [])
+
+
+def test_a_rule_that_an_earlier_search_has_reported_is_still_marked(monkeypatch):
+    run, record = recorded(ALL_MUTANTS["vote-without-log-check"])
+    monkeypatch.setattr(verdict_text, "monitored_steps", lambda _: record.steps)
+    setup = Fake(space=Fake(rules=True), checker_of=lambda *_: record.checker)
+    cost = Cost(rules=("VOTE-UP-TO-DATE",), violated=("LeaderCompleteness",))
+    blamed = verdict_text.explain(setup, frozenset(), Finding(run, None), cost).breach
+    details = verdict_text.finding_details(Finding(run, None), cost, blamed)
+    assert f"cause        VOTE-UP-TO-DATE by action {blamed.action}" in details
 
 
 def recorded(mutant):

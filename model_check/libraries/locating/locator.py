@@ -27,8 +27,8 @@ from model_check.libraries.locating.changes import changed_lines
 from model_check.libraries.locating.location import CauseLocation, CodePlace
 from model_check.libraries.locating.ranking import FunctionRanking, SuspectFunction, step_weights
 from model_check.libraries.locating.recording import (
+    PassingSpectra,
     RunSpectra,
-    StepSpectrum,
     passing_spectra,
     run_spectra,
 )
@@ -114,7 +114,8 @@ class SourceLocator(ABC):
         explanation = explanation.partition("\nTraceback ")[0]
         if breach is not None:
             explanation = f"{breach.rule.id} {breach.rule.statement} {breach.mismatch}"
-        suspects = self._ranking.suspects(
+        is_unsafe = breach is not None and not breach.rule.serves_liveness
+        suspects = (self._ranking_beside_harmless if is_unsafe else self._ranking).suspects(
             steps, weights, explanation, [frame.name for frame in stack]
         )
         diverges_at = self._divergence(setup, run)
@@ -155,13 +156,19 @@ class SourceLocator(ABC):
         """Return the ``places`` of a run that may be named."""
 
     @cached_property
-    def _passing(self) -> list[StepSpectrum]:
+    def _passing(self) -> PassingSpectra:
         all_are_named = 0 < len(self._changed) <= MOST_FUNCTIONS
         return passing_spectra(self.setup, self._table, is_brief=all_are_named)
 
     @cached_property
     def _ranking(self) -> FunctionRanking:
-        return FunctionRanking(self._table, self._passing)
+        return FunctionRanking(self._table, self._passing.steps)
+
+    @cached_property
+    def _ranking_beside_harmless(self) -> FunctionRanking:
+        """The ranking for a bug of safety, for which steps with a harmless bug pass, too."""
+        steps, harmless = self._passing
+        return FunctionRanking(self._table, [*steps, *harmless]) if harmless else self._ranking
 
     @cached_property
     def _changed(self) -> dict[SourceFunction, list[int]]:

@@ -42,4 +42,4 @@ class ProjectLocator(SourceLocator):
         return [place for place in places if code.has(place.file, place.name)]
 
     def _code(self, spectra: RunSpectra) -> ProjectCode:
-        return self.project.protocol_code(frozenset().union(*self._passing, *spectra.steps))
+        return self.project.protocol_code(frozenset().union(*self._passing.steps, *spectra.steps))

@@ -19,7 +19,7 @@ from typing import NamedTuple, TypeAlias
 from model_check.drive.guided.search import GuidedSearch
 from model_check.drive.run import Run
 from model_check.drive.servers import Stepped
-from model_check.findings.cost import CASCADING_VIOLATIONS
+from model_check.findings.cost import CASCADING_VIOLATIONS, risks_no_data
 from model_check.kernel.monitor import TOTALITY
 from model_check.libraries.probes.table import VARIABLE, ProbeTable
 from model_check.oracle.adapter.observed import ForeignEvent, ForeignReplay, ObservedState
@@ -30,6 +30,7 @@ from model_check.oracle.setup import ForeignSetup
 from model_check.oracle.wire.messages import ForeignMessage
 from raft_ref import NodeId
 from raft_ref.entry import CLASS_ADAPTER
+from spec.rules import RULES_BY_ID
 
 PASSING_STEPS = 800
 """The number of random steps with which findings are compared."""
@@ -86,12 +87,23 @@ class _ProbedServers(AdapterServers):
                 self.spectra.append(frozenset())
 
 
+class PassingSpectra(NamedTuple):
+    """The spectra of random steps with which a finding's run is compared."""
+
+    steps: list[StepSpectrum]
+    """The steps that violate nothing."""
+    harmless: list[StepSpectrum]
+    """The steps that break only a rule which safety does not need. Such a bug may show whenever its
+    function runs, which must not make that function look rare in the search for another bug."""
+
+
 class _PassingSearch(GuidedSearch[ForeignMessage]):
     """A search that takes random runs, and discards the spectrum of each violating step."""
 
     def __init__(self, servers: _ProbedServers) -> None:
         super().__init__(servers, "passing steps")
         self._probed = servers
+        self.harmless: list[StepSpectrum] = []
 
     def take_runs(self, steps: int) -> None:
         """Take ``steps`` steps, but stop once crashes and hangs have cost `PASSING_STEPS`."""
@@ -102,7 +114,9 @@ class _PassingSearch(GuidedSearch[ForeignMessage]):
     def _goes_on_after(self, run: Run[ForeignMessage]) -> bool:
         """Go on, unless the cluster is damaged. If a second, harmless bug ended every run early,
         all code after it would look as rare as the bug that is sought."""
-        self._probed.spectra.pop()
+        spectrum = self._probed.spectra.pop()
+        if run.violated in RULES_BY_ID and risks_no_data(run.violated):
+            self.harmless.append(spectrum)
         if run.violated in (TOTALITY, *CASCADING_VIOLATIONS):
             return False
         run.violated = None
@@ -134,9 +148,10 @@ def run_spectra(setup: ForeignSetup, table: ProbeTable, run: ForeignReplay) -> R
 
 def passing_spectra(
     setup: ForeignSetup, table: ProbeTable, *, is_brief: bool = False
-) -> list[StepSpectrum]:
-    """Return the spectra of random steps that violate nothing. They are the same on each call."""
+) -> PassingSpectra:
+    """Return the spectra of random steps that do no harm. They are the same on each call."""
     is_brief |= CLASS_ADAPTER in setup.adapter.command
     with _probed(setup, table) as servers:
-        _PassingSearch(servers).take_runs(FEW_PASSING_STEPS if is_brief else PASSING_STEPS)
-        return servers.spectra
+        search = _PassingSearch(servers)
+        search.take_runs(FEW_PASSING_STEPS if is_brief else PASSING_STEPS)
+        return PassingSpectra(servers.spectra, search.harmless)

@@ -261,7 +261,10 @@ def explain(
 ) -> ExplainedRun:
     """Return the run of ``finding`` with the step to blame. The ``hidden`` fields are unseen."""
     run = finding.run
-    if finding.breach is None or (finding.is_broken_rule and finding.label not in CONSEQUENCES):
+    # A search does not name the rules that it has reported already, so a run may have a breach
+    # although its finding has none. In a replay, that means that the baseline accepts them all.
+    has_none = finding.breach is None and (cost is None or not setup.space.rules)
+    if has_none or (finding.is_broken_rule and finding.label not in CONSEQUENCES):
         return ExplainedRun(run, finding.breach, cost, harmful)
     checker = setup.checker_of(run, hidden)
     return ExplainedRun.of(run, [*monitored_steps(run)], checker, cost, harmful)
@@ -297,9 +300,9 @@ def finding_details(
             lines += as_rows([("safe", risk_of(finding.labels))])
     lines += describe_cost(cost)
     lines += as_rows([("run", settings_phrase(settings_of(finding.run.initial)))])
+    if blamed is not None and blamed.rule.id not in finding.labels:
+        lines += _describe_breach("cause", blamed)
     if breach is not None and not finding.is_broken_rule:
-        if blamed is not None and blamed.rule != breach.rule:
-            lines += _describe_breach("cause", blamed)
         lines += _describe_breach("broken first", breach)
     return "\n".join(lines)
 
