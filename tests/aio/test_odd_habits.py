@@ -98,3 +98,13 @@ def test_a_deviation_is_allowed_also_after_a_broken_rule(play):
     code, answer = play("loser-clears-its-vote,vote-keeps-the-timer", steps)
     assert code == 1
     assert answer.startswith("violates: TIMER-RESET "), answer
+
+
+def test_many_legal_habits_pass_together(capsys):
+    habits = (
+        f"{LAZY},{LATE},counted-sentinel,gives-up-its-candidacy,drops-a-mismatch,own-terms,"
+        "commits-on-heartbeat,asks-again,silent-refusals,sticky,noop"
+    )
+    runs = "--schedules", "partitions", "--walks", "10", "--option", f"habits={habits}"
+    code = run(["conform", "play", *runs, "--", sys.executable, odd_raft.__file__])
+    assert code == 0, capsys.readouterr()
