@@ -193,7 +193,7 @@ class Evidence:
         earlier = self.earlier_leaders
         if earlier is not None:
             senders = (each.source for each in self.unknown_messages if each.source is not None)
-            earlier = earlier.union(self.leaders, senders)
+            earlier = earlier.union(self.leaders, self.termless_leaders, senders)
         return Evidence(
             highest_commit=self.highest_commit,
             reported_commit=self.reported_commit,

@@ -194,4 +194,4 @@ class ClientRedirection(HistoryProperty[NodeState, Event, Output, Redirections, 
         def renamed(leaderships: frozenset[Leadership]) -> frozenset[Leadership]:
             return frozenset((term, renaming.node(leader)) for term, leader in leaderships)
 
-        return Redirections(renamed(memory.led), renamed(memory.named))
+        return Redirections(renamed(memory.led), renamed(memory.named), renamed(memory.heard))

@@ -48,6 +48,7 @@ def test_all_evidence_is_accounted_for():
     unaffected = "votes_granted pre_votes applied_unseen snapshot_at_start replaced_log"
     of_others = "late_pre_votes earlier_leaders confirmed_earlier unknown_messages deferred_commit"
     names = f"{updated} {on_demand} {settled} {unaffected} {of_others} informed_terms"
+    names += " termless_leaders"
     names += " contact_expired in_possible_contact candidacy unread_terms timer earlier_candidacies"
     assert {each.name for each in fields(Evidence)} == set(names.split())
 

@@ -188,6 +188,7 @@ EVIDENCE_OF_ALL = Evidence(
     informed_terms=frozenset({1}),
     begun_reads=(BegunRead(1, 1, 0, 0, Members.all_voting((1, 2)), frozenset({1})),),
     earlier_leaders=frozenset({1}),
+    termless_leaders=frozenset({1}),
     effective_index=2,
     reads=ReadEvidence(answered=IndexMap(((1, 2),))),
     lease=LeaseEvidence(expired=1),
@@ -219,6 +220,7 @@ def test_evidence_is_kept_by_name() -> None:
             | READ_EVIDENCE
             | {"unread_terms", "timer", "earlier_candidacies"}
             | {"reported_commit", "deferred_commit", "informed_terms", "begun_reads"}
+            | {"termless_leaders"}
             | {"highest_commit", "earlier_leaders", "effective_index", "confirmed_earlier"}
         )
         == EVIDENCE_OF_ALL

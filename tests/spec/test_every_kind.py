@@ -155,6 +155,7 @@ def test_it_is_declared_which_message_brings_which_evidence() -> None:
         "reported_commit",
         "deferred_commit",
         "earlier_leaders",
+        "termless_leaders",
         "informed_terms",
         "unread_terms",
         "earlier_candidacies",

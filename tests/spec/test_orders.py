@@ -63,6 +63,7 @@ BASE = Evidence(reads=ReadEvidence(), lease=LeaseEvidence())
         ({"earlier_candidacies": (EarlierCandidacy(1, (1, 1)),)}, False),
         ({"begun_reads": ()}, False),
         ({"earlier_leaders": frozenset({2})}, True),
+        ({"termless_leaders": frozenset({2})}, True),
         ({"reads": ReadEvidence(received=1)}, True),
         ({"reads": ReadEvidence(received=1, sent=1)}, False),
         ({"reads": ReadEvidence(sent=1)}, False),

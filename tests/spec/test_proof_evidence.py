@@ -58,6 +58,7 @@ NOT_IN_PROOF = {
     "reported_commit",
     "deferred_commit",
     "earlier_leaders",
+    "termless_leaders",
     "informed_terms",
     "unread_terms",
     "earlier_candidacies",
