@@ -5,6 +5,7 @@ import shutil
 import signal
 import subprocess
 import sys
+from contextlib import nullcontext
 from pathlib import Path
 
 import pytest
@@ -12,7 +13,9 @@ import pytest
 from model_check.cli.main import run
 from model_check.libraries.catalogue import LibraryError
 from model_check.libraries.confinement import WriteDenied
+from model_check.libraries.projects.file import ConformTable, Project
 from model_check.libraries.projects.installs import refuse_installs
+from model_check.libraries.projects.trees import TreeFile
 from raft_ref.files import landlock
 from tests.oracle.test_project_base import of_base
 from tests.support import projects
@@ -121,17 +124,20 @@ def test_go_installs_into_the_copy(tmp_path, monkeypatch):
         ("install -m 755 kv /usr/local/bin\necho done", True),
         ("cargo install --path . --root ~/.local", True),
         ("make install PREFIX=$PWD/out", False),
+        ("./ci/all.sh", True),
+        ("sh -e ci/all.sh", True),
+        ("sh own.sh > /dev/null && cp kv ROOT/bin && touch ~/.cache/kv", False),
         ("cp ~/lib/raft.jar lib", False),
         ("go install ./... && cargo install --path . && pip install .", False),
         ("cc -I /usr/include -o adapter adapter.c /usr/lib/libraft.a", False),
     ],
 )
-def test_without_landlock_a_plain_install_is_refused(build, is_refused):
-    if is_refused:
-        with pytest.raises(LibraryError, match="would replace"):
-            refuse_installs(build)
-    else:
-        assert refuse_installs(build) is None
+def test_without_landlock_a_plain_install_is_refused(repository, build, is_refused):
+    table = ConformTable(build=build.replace("ROOT", str(repository)), adapter="kv")
+    project = Project(repository / "raft-ref.toml", table)
+    tree = {"ci/all.sh": TreeFile(b"cp kv /opt/kv\n"), "own.sh": TreeFile(b"# make install\n")}
+    with pytest.raises(LibraryError, match="would replace") if is_refused else nullcontext():
+        refuse_installs(project, tree)
 
 
 def test_a_build_of_several_lines_prints_no_command_for_a_ci_runner(capsys):

@@ -119,7 +119,7 @@ def built_copy(
     Raises:
         LibraryError: if it cannot be built.
     """
-    refuse_installs(project.table.build or "")
+    refuse_installs(project, tree)
     owner = hashlib.sha256(os.fsencode(project.path)).hexdigest()[:12]
     contents = _digest(tree, (project.table.build, sorted(environment.items())))
     try:

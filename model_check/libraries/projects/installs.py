@@ -11,6 +11,7 @@ from xml.etree import ElementTree
 
 from model_check.libraries.catalogue import LibraryError
 from model_check.libraries.confinement import maven_repository
+from model_check.libraries.projects.file import Project
 from model_check.libraries.projects.relocation import Relocation
 from model_check.libraries.projects.trees import Tree
 from raft_ref.files import landlock
@@ -20,20 +21,30 @@ _SHARED = re.compile(
     r"|uv pip [^;&|\n]*--system|sudo make install"
 )
 """Matches a build step whose result a copy would share with the original."""
+_ELSEWHERE = r"""["']?(?:~|\$\{?HOME\b|/(?!dev/))(?![^\s;&|]*\.cache/)[^\s;&|]*"""
 _OUTSIDE = re.compile(
     r"(?m)\b(?:make\b[^;&|\n]*\sinstall|cmake --install)\b(?![^;&|\n]*(?i:prefix|destdir))"
     r"|\bnpm (?:link|i\w* (?:-g|--global))\b"
-    r"""|(?:\b(?:cp|mv|ln|rm|install)\s(?:[^;&|\n]*\s)?|\s-o\s+|>\s*|(?i:prefix|--root)[= ])["']?"""
-    r"(?:~|\$\{?HOME\b|/(?:usr|opt|home|Users)\b)[^\s;&|]*(?=\s*(?:$|[;&|])|\s+\.)"
+    rf"|(?:\s-o\s+|>\s*|(?i:prefix|--root|GOBIN)[= ]){_ELSEWHERE}"
+    rf"|\b(?:cp|mv|ln|rm|install|touch|tee)\s(?:[^;&|\n]*\s)?{_ELSEWHERE}(?=\s*(?:$|[;&|]))"
 )
 """Matches a step that plainly writes outside the project. Only Landlock can stop it as it runs."""
+_SCRIPT = re.compile(r"(?:\b(?:ba)?sh (?:-\w+ )*|(?=[\w./-]+\.sh\b))([\w./-]+)")
 _PREFIXES = {"GOBIN": "bin", "CARGO_INSTALL_ROOT": ""}
 """The variables that say where tools install, each with its folder below a prefix."""
 
 
-def refuse_installs(build: str) -> None:
-    """Raise `LibraryError` if this command must not run in a copy."""
-    if found := _SHARED.search(build) or (not landlock.version() and _OUTSIDE.search(build)):
+def refuse_installs(project: Project, tree: Tree) -> None:
+    """Raise `LibraryError` if the project's build must not run in a copy with these files."""
+    found = _SHARED.search(build := project.table.build or "")
+    if not found and not landlock.version():
+        folder = project.directory.relative_to(project.root)
+        words = _SCRIPT.findall(build)
+        scripts = filter(None, (tree.get(os.path.normpath(folder / word)) for word in words))
+        texts = build, *(script.content.decode(errors="replace") for script in scripts)
+        inside = Relocation(project.root, Path("copy"))
+        found = _OUTSIDE.search(re.sub(r"(?m)^\s*#.*", "", inside.text("\n".join(texts))))
+    if found:
         raise LibraryError(
             f"`{found[0].strip()}` in a copy would replace what your own build has installed: let "
             "the build write only below the project"
