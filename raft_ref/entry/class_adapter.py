@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import argparse
+import atexit
 import gc
 import json
 import os
 import sys
+import threading
 from contextlib import nullcontext
 from functools import reduce
 from importlib.machinery import ModuleSpec
@@ -48,6 +50,13 @@ def _namespace(name: str, folder: Path) -> ModuleSpec:
     return spec
 
 
+def _try_exit_handlers() -> None:
+    """Let the asyncio kit report what it stops at the exit. The adapters of a check are reused, and
+    exit only after the verdict."""
+    threading.Timer(1, os._exit, [0]).start()  # a handler may wait for a thread
+    atexit._run_exitfuncs()
+
+
 def main() -> None:
     """Serve the class that the command line names."""
     parser = argparse.ArgumentParser(description="An adapter for a class in a Python file.")
@@ -75,6 +84,8 @@ def main() -> None:
     if given.definitions:
         with open(replies, "w", encoding="utf-8") as output:
             json.dump(definitions(server), output)
+        if given.asyncio:
+            _try_exit_handlers()
         os._exit(0)  # an import may have started a thread
     os.dup2(replies, 1)
     os.close(replies)

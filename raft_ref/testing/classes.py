@@ -37,7 +37,7 @@ def class_command(server: type) -> tuple[str, ...]:
     Raises:
         TypeError: if ``server`` is no adapter's class.
         ValueError: if a new process cannot import it, or would get other code.
-        RuntimeError: if its import does something that the asyncio kit refuses.
+        RuntimeError: if its import or its exit does something that the asyncio kit refuses.
     """
     flags = ["--asyncio"] if _is_asyncio(server) else []
     for folder in dict.fromkeys(map(os.path.abspath, sys.path)):

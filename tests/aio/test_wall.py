@@ -300,7 +300,14 @@ def test_writes():
 
 @pytest.mark.parametrize(
     ("line", "outcome"),
-    [("put()", "PYTHONHASHSEED"), ("os.system('rm user/file')", "RuntimeError: mine.py:")],
+    [
+        ("put()", "PYTHONHASHSEED"),
+        (
+            "atexit.register(os.system, 'rm user/file')",
+            "RuntimeError: a call scheduled by mine.py:",
+        ),
+        ("os.system('rm user/file')", "RuntimeError: mine.py:"),
+    ],
 )
 def test_a_class_for_pytest_is_imported_anew_only_behind_the_wall(project, line, outcome):
     project.write(f"""
