@@ -284,7 +284,7 @@ def test_saved_runs_are_replayed_with_the_profile_that_the_check_chose(
     out, err = capsys.readouterr()
     error = next(line for line in out.splitlines() if line.startswith("::error"))
     replay = error.rpartition(" raft-ref ")[2]
-    assert "--profile harmless" in replay
+    assert "--profile keeps-an-old-vote+" in replay
     assert f"saved: raft-ref {replay}" in err.splitlines()
 
 
