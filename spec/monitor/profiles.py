@@ -234,9 +234,9 @@ def profile_named(name: str) -> Profile:
             raise ProfileError(
                 f"{last!r} is not one of {', '.join(PROFILES)}, nor their departures, nor a file"
             )
-        added = [_BY_NAME[last]]
+        added = [*_BY_NAME[last]]
         while (parts := first.rpartition("+"))[2] in _BY_NAME:
-            first, added = parts[0], [_BY_NAME[parts[2]], *added]
+            first, added = parts[0], [*_BY_NAME[parts[2]], *added]
         if combined := extended(profile_named(first) if first else PAPER, added):
             return combined
         raise ProfileError(
@@ -261,12 +261,13 @@ def extended(profile: Profile, added: Iterable[Departure]) -> Profile | None:
     new = tuple(each for each in DEPARTURES.values() if each in wanted)
     departures = *profile.departures, *new
     ids = {each.id for each in departures}
-    borrowed = {name: it for name, it in PROMISES.items() if it in wanted and it.id not in ids}
+    borrowed = tuple(each for each in PROMISES if each in wanted and each.id not in ids)
     if not (new or borrowed):
         return profile
-    names = (*(() if profile == PAPER else (profile.name,)), *(it.id for it in new), *borrowed)
-    promises = (*(it for it in profile.borrowed if it.id not in ids), *borrowed.values())
-    wider = replace(profile, name="+".join(names), departures=departures, borrowed=promises)
+    names = (*(() if profile == PAPER else (profile.name,)), *(each.id for each in new))
+    promises = (*(each for each in profile.borrowed if each.id not in ids), *borrowed)
+    name = "+".join((*names, *_names_of_promises(borrowed, ids)))
+    wider = replace(profile, name=name, departures=departures, borrowed=promises)
     if not (borrowed or any(each.concerns_safety for each in new)):
         return wider
     for each in PROFILES.values() if profile == PAPER and not borrowed else ():
@@ -274,6 +275,15 @@ def extended(profile: Profile, added: Iterable[Departure]) -> Profile | None:
             return each
     variants = _variants_for((*departures, *promises)) if wider.safety_departures else ()
     return replace(wider, membership=variants[0], other_variants=variants[1:]) if variants else None
+
+
+def _names_of_promises(borrowed: tuple[Departure, ...], own: set[str]) -> list[str]:
+    """The names of some `PROMISES`, beside the departures with the ids ``own``: one name, if they
+    are those of a built-in profile."""
+    for name, promises in _BY_NAME.items() if borrowed else ():
+        if {each for each in promises if each.id not in own} == {*borrowed}:
+            return [name]
+    return [f"promises-of-{each.id}" for each in borrowed]
 
 
 def with_defaults(profile: Profile, features: frozenset[str]) -> Profile:
@@ -366,13 +376,12 @@ DEPARTURES = {
     for each in departures_in(tomllib.loads(path.read_text("utf-8")).get("departure", {}))
 }
 """The departures of the built-in profiles, by id."""
-PROMISES = {
-    f"promises-of-{each.id}": each.only_promises
+PROMISES = tuple(
+    each.only_promises
     for each in DEPARTURES.values()
     if each.promises.parts and each.concerns_safety
-}
-"""The promises of those departures alone, by the name that a profile gives them."""
-_BY_NAME = DEPARTURES | PROMISES
+)
+"""The promises of those departures, without the departures."""
 DEFAULT_DEPARTURES = tuple(
     DEPARTURES[name]
     for name in (
@@ -391,3 +400,14 @@ PROFILES = {PAPER.name: PAPER} | {
     for each in _FILES
 }
 ETCD = PROFILES["etcd"]
+_BY_NAME: dict[str, tuple[Departure, ...]] = {
+    **{name: (each,) for name, each in DEPARTURES.items()},
+    **{f"promises-of-{each.id}": (each,) for each in PROMISES},
+    **{
+        f"promises-of-{each.name}": tuple(
+            it.only_promises for it in each.promising if it.concerns_safety
+        )
+        for each in _FILES
+    },
+}
+"""The parts that may follow a ``+`` in the name of a profile."""

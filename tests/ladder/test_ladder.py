@@ -185,7 +185,7 @@ class Copying(Executor):
     [
         (None, (False, "paper")),
         ("vote-not-persisted", (True, "paper")),
-        ("candidate-clears-its-vote", (False, "harmless")),
+        ("candidate-clears-its-vote", (False, "loser-clears-its-vote+promises-of-harmless")),
     ],
 )
 def test_workers_give_the_same_result_as_one_process(mutant, outcome) -> None:
@@ -479,7 +479,7 @@ def test_a_harmless_departure_is_a_note(
     assert run(arguments) == 0
     assert "with departures from VOTE-ONCE" in capsys.readouterr().out.splitlines()[0]
     report = written("check_report")[0]
-    assert report["profile"] == "harmless"
+    assert report["profile"] == "loser-clears-its-vote+promises-of-harmless"
     assert "vote-cleared-by-append" in report["detection"]["missed"]
     assert run([*arguments, "--profile", "paper"]) == 1
 

@@ -171,7 +171,8 @@ def test_a_departure_may_change_what_is_stored(claims):
     header = {"synchronous": False} | HEADERS[claims]
     cleared = (showing(it, current_term=1, voted_for=None) for it in (request(1, [], 0), RESTART))
     stands = TIMEOUT, persists(current_term=1, voted_for=1)
-    assert judged(*stands, *cleared, **header) == ("conforms", "harmless")
+    allowed = "loser-clears-its-vote+promises-of-harmless"
+    assert judged(*stands, *cleared, **header) == ("conforms", allowed)
     lines = encoded([header, START, FILLED, WRITTEN, request(2, [], 0), EMPTY])
     assert verdict_on(lines, "ra").verdict == "conforms"
     assert verdict_on(lines).violation.name == "RESTART-LOG"
