@@ -9,7 +9,6 @@ paper need not keep its promises.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from itertools import combinations
 from typing import NamedTuple, TypeAlias
 
 from spec.monitor.departures import Departure
@@ -19,6 +18,8 @@ from spec.rules.restart import restart_vote
 from spec.rules.vote import vote_once
 
 Fallbacks: TypeAlias = Sequence[Departure]
+_Added: TypeAlias = frozenset[Departure]
+"""Departures and borrowed promises, to add to a profile."""
 
 FALLBACKS: Fallbacks = tuple(
     each
@@ -73,36 +74,45 @@ def clearing(
     start: Profile, fallbacks: Fallbacks, accusations: Sequence[Accusation]
 ) -> Profile | None:
     """``start`` with those of ``fallbacks`` that clear all accusations, and that were explored
-    together; None if there are none."""
+    together; None if there are none.
 
-    def extensions(added: frozenset[Departure], left: Sequence[Accusation]) -> Iterator[Profile]:
+    Each accusation first gets a single departure. One step may need several, so whole profiles are
+    tried next, and lose the departures that no accusation needs.
+    """
+
+    def clears(added: _Added, accusation: Accusation) -> bool:
+        name, is_cleared_by, causes = accusation
+        if (profile := extended(start, added)) is None:
+            return False
+        # A rule may also be broken by a promise, which another choice does not make.
+        may_clear = name in RULES_BY_ID or profile.weakened & {name, *causes}
+        return bool(may_clear) and is_cleared_by(profile)
+
+    def extensions(added: _Added, left: Sequence[Accusation], *, whole: bool) -> Iterator[_Added]:
         if not left:
-            yield from filter(None, [extended(start, added)])
+            yield added
             return
-        name, is_cleared_by, causes = left[0]
-        more = (
-            it for each in (name, *sorted(causes)) for it in _with_one_more(added, each, fallbacks)
-        )
+        names = left[0].name, *sorted(left[0].causes)
+        more = (it for each in names for it in _with_one_more(added, each, fallbacks, whole=whole))
         for wider in dict.fromkeys((added, *more)):
-            if (profile := extended(start, wider)) is None:
-                continue
-            # A rule may also be broken by a promise, which another choice does not make.
-            may_clear = name in RULES_BY_ID or profile.weakened & {name, *causes}
-            if may_clear and is_cleared_by(profile):
-                yield from extensions(wider, left[1:])
+            if clears(wider, left[0]):
+                yield from extensions(wider, left[1:], whole=whole)
                 if wider is added:
                     return
 
-    return next(extensions(frozenset(), accusations), None)
+    for added in extensions(frozenset(), accusations, whole=False):
+        return extended(start, added)
+    for added in extensions(frozenset(), accusations, whole=True):
+        needed = _needed(added, lambda fewer: all(clears(fewer, each) for each in accusations))
+        return extended(start, needed)
+    return None
 
 
-def _with_one_more(
-    added: frozenset[Departure], name: str, fallbacks: Fallbacks
-) -> list[frozenset[Departure]]:
+def _with_one_more(added: _Added, name: str, fallbacks: Fallbacks, *, whole: bool) -> list[_Added]:
     """``added`` with a departure that weakens ``name``, first without promises.
 
-    A departure may have been explored only beside the promises of others. Then those promises
-    come with it, those of the smallest profile first.
+    A departure may have been explored only beside the promises of others. Then those promises come
+    with it, or with ``whole`` its entire profile; the smallest profile first.
     """
     found = []
     for each in fallbacks:
@@ -111,24 +121,20 @@ def _with_one_more(
             wanted = {it for it in found[-1] if it.concerns_safety}
             for profile in sorted(PROFILES.values(), key=lambda it: len(it.safety_departures)):
                 if each in profile.safety_departures and not profile.includes(wanted):
-                    choices = _with_promises(added | {each}, profile)
-                    found += (choice for choice in choices if profile.includes(choice))
+                    promises = (it.only_promises for it in profile.promising if it.concerns_safety)
+                    choice = added.union([each], profile.departures if whole else promises)
+                    found += [choice] if profile.includes(choice) else []
     others = (each for each in dict.fromkeys(found) if each != added)
-
-    def order(choice: frozenset[Departure]) -> tuple[bool, int]:
-        new = choice - added
-        return any(it.promises.parts for it in new), len(new.intersection(fallbacks))
-
-    return sorted(others, key=order)
+    return sorted(others, key=lambda each: any(it.promises.parts for it in each - added))
 
 
-def _with_promises(added: frozenset[Departure], profile: Profile) -> Iterator[frozenset[Departure]]:
-    """``added`` with the promises of ``profile``: first alone, then with ever more of their
-    departures, since one step may need several."""
-    others = [it for it in profile.safety_departures if it.promises.parts and it not in added]
-    for count in range(len(others) + 1):
-        for needed in combinations(others, count):
-            yield added.union(it if it in needed else it.only_promises for it in others)
+def _needed(added: _Added, suffices: Callable[[_Added], bool]) -> _Added:
+    """``added`` without the departures that are not needed; their promises may stay."""
+    for each in sorted(added, key=lambda it: it.id):
+        without = added - {each}
+        choices = [without, without | {each.only_promises}] if each.promises.parts else [without]
+        added = next(filter(suffices, choices), added)
+    return added
 
 
 class FallbackChoice:
