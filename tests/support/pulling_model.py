@@ -6,7 +6,8 @@ at once, to everyone, and each may arrive at any later time, repeatedly, or neve
 
 Pulling does not change elections, so an election is one step: a majority with logs that are no more
 up-to-date enters a new term. Terms are durable at once. With ``disks``, a log is flushed at any
-time, and a crash loses the rest. There are no snapshots, and the members are fixed.
+time, and a crash loses the rest. There are no snapshots, and the members are fixed. Reads, allowed
+deviations and the commit index of followers are not modelled.
 
 A log is the tuple of its entries' terms, since one leader makes one entry for each index.
 """

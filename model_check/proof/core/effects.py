@@ -2,6 +2,7 @@
 
 All goals would hold of a feature that cannot be turned on, or that acts only together with one that
 is not proved. So the real step is run with each feature, until a result differs from that without.
+If none does in 5,000 random steps, the verdict is ``unknown``.
 """
 
 from __future__ import annotations

@@ -7,6 +7,9 @@ that the proof's assumptions allow. If these contradicted each other, it would f
 Each feature multiplies the paths. So with all of them, only each *outcome* gets a witness: each
 way at a branch, and each statement, also within a loop, for each call that leads there.
 
+Leases, follower reads and changes on apply are left out. Witnesses are searched among small inputs
+only. For all but 15 cases, z3 proves that larger inputs add no further path.
+
 With membership changes, the cases are those of the proof: heads, stages and contracts. A stage is
 no step, so its witnesses give no test vectors. These come from the outcomes of whole steps.
 """

@@ -1,4 +1,8 @@
-"""From a goal that is not proved to a run in which the real step breaks a rule."""
+"""From a goal that is not proved to a run in which the real step breaks a rule.
+
+Such a run has at most 104 servers, 100,000 entries, 2,000 rounds or reads, and 270 outstanding
+writes. A bug that needs more gives the verdict ``unknown``.
+"""
 
 from __future__ import annotations
 
