@@ -17,8 +17,15 @@ it is refused, and stops. No number of starts gives an older copy that token.
 ==============  ===================================================================================
 
 **Old copies.** Besides the check above, a leader notices a copy that lacks
-entries acknowledged in the current term. A refused copy never starts again.
-docs/how-to/run-a-cluster.md lists the old copies that go unnoticed.
+entries acknowledged in the current term. A refused copy never starts again. In these cases, an old
+copy goes unnoticed, and can lose acknowledged writes:
+
+- All servers, or the only server, are old copies.
+- No peer that the copy reaches has heard from the server since a later restart. Until one does,
+  the copy may vote.
+- The copy was taken from a running server, which has not restarted since, and the leader has
+  changed.
+- ``raft.db-wal`` is cut or removed after a power cut, or rolled back together with its watermark.
 """
 
 from __future__ import annotations
