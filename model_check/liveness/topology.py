@@ -115,7 +115,9 @@ def topologies_with_quorum(servers: int) -> list[Topology]:
 def chosen_topologies(servers: int, sample: int, seed: int) -> tuple[list[Topology], str]:
     """The topologies to check, and a description of them.
 
-    Of five servers, these are the symmetric ones and a ``sample`` of the others.
+    Of five servers, these are the symmetric ones and a ``sample`` of the others. Of topologies that
+    differ only by the servers' numbers, one is chosen. The default order of deliveries depends on
+    those numbers, so only ``--order any`` strictly covers the others.
 
     Raises:
         ValueError: if there are too many servers.

@@ -4,6 +4,17 @@
 does, on every system and in every thread, and name the user's line. Landlock also binds code in C
 and child processes, but only fails their calls.
 
+Writes of imports, exit handlers and files that are already open are redirected, too. A guard stops
+the check even if the Raft catches its exception. An import may still resolve names and run queries
+such as ``git describe``. Bytecode and coverage.py's data are still saved. On every system, guards
+also stop signals, SQLite's ``ATTACH``, dbm, LMDB, LevelDB, RocksDB, ZeroMQ and gRPC.
+
+Landlock stops writes from Linux 5.13 on, except to ``/dev/shm``. From 6.2 it stops truncation, from
+6.7 TCP, from 6.12 signals, from 7.1 Unix sockets, and from 7.2 UDP except DNS. It does not cover
+modes, owners, times, or earlier threads, mappings and connections. The check goes on if a denial
+raises no exception, is caught during the import or after the first commit, or hits a destructor
+during Python's shutdown.
+
 The kit's own few writes are done by a thread that starts before the restriction; see `outside`.
 """
 
