@@ -76,12 +76,14 @@ def timer_rules() -> Rows:
 
 def bug_counts() -> Rows:
     yield "count", "of", "used by"
-    yield len(MUTANTS), "mutants: bugs, controls, and equivalents of the core", "`raft-ref mutants`"
-    yield len(BUGS), "bugs", "the line `detection` of the [default plan](ladder.md#detection-power)"
+    kinds = Counter(each.kind for each in MUTANTS.values())
+    harmless = f"{kinds['control']} [controls](#controls) and {kinds['equivalent']} equivalents"
+    yield len(MUTANTS), f"mutants: {len(BUGS)} bugs, {harmless}", "`raft-ref mutants`"
+    yield len(BUGS), "bugs", "[detection rates](detection.md#the-catalogue)"
     yield (
         len(recorded_runs()),
         "bugs that need no asynchronous disk",
-        "the known runs of `conform`; [what to log](what-to-log.md)",
+        "`conform`, which tries each bug's run on your Raft; [what to log](what-to-log.md)",
     )
     yield (
         len(bugs_within(Bounds())),

@@ -17,6 +17,7 @@ This is a lucky order of timeouts, and an operator stops servers that were remov
 not reported for the livelocks that `model_check.liveness` finds. The phase ends once its `goals`,
 such as an elected leader and equal logs, are reached; or at its `limits`, with a *stall*. It is
 *undecided* if one of the `exemptions` applies. It has no random choices, so a replay repeats it.
+A stall is a long wait, not a proof, unless a core returns to a state that it had before.
 """
 
 from __future__ import annotations

@@ -2,6 +2,10 @@
 
 They are not among the `MUTANTS` by which safety checks are measured.
 `model_check.liveness` says how each is killed.
+
+Three kinds of stall with snapshots have no mutant: a follower rejects entries below its snapshot
+for ever, a leader never stops waiting for a snapshot's acknowledgement, or a failed transfer of
+chunks is never repeated.
 """
 
 from __future__ import annotations
