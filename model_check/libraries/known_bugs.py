@@ -43,7 +43,8 @@ class KnownBug(msgspec.Struct, kw_only=True, forbid_unknown_fields=True, dict=Tr
     settings: tuple[Annotated[str, msgspec.Meta(pattern="^[^=]+=[^=]+$")], ...] = ()
     """The settings that some server must have, as a finding prints them: ``NAME=VALUE``."""
     harm: str = ""
-    """The worst consequence that a run with this bug has shown."""
+    """The worst consequence that a run with this bug has shown, such as "elects two leaders".
+    ``--depth quick`` shows it, and does not search for harm again."""
     upstream: str = ""
     """Reports and fixes in the library's own project."""
     page: str | None = None
