@@ -90,8 +90,8 @@ def test_each_finding_is_recorded() -> None:
 @pytest.mark.parametrize("name", sampled(RECORDED_FINDINGS, 5))
 def test_each_finding_opens_at_what_its_page_names(name: str) -> None:
     last, text = PAGES.page(PAGES.opened(name)).here.alarms, page_of(name)
-    if " (Progress)\n" in text:  # no single step is at fault
-        assert all(f"(MinorPromise `{each.explanation.split(':')[0]}`)" in text for each in last)
+    if " the property Progress)\n" in text:  # no single step is at fault
+        assert all(f"MinorPromise `{each.explanation.split(':')[0]}`" in text for each in last)
     else:
         assert any(each.name in text or each.explanation in text for each in last)
     assert PAGES.answer(f"open={name}", is_part=True).status == 200
