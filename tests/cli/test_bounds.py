@@ -78,6 +78,7 @@ def test_an_option_is_refused_without_the_one_that_it_needs(
         "network replayable or once": ["--network", "fifo"],
         "engine ray": [],
         "engine compiled or ray": ["--engine", "reference"],
+        "engine compiled or reference or ray": ["--engine", "symbolic"],
         "disk async": ["--disk", "sync"],
         "reads": [],
         "membership": [],

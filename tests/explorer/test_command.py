@@ -69,7 +69,7 @@ def test_a_counterexample_of_check(opened: Opened, tmp_path: Path, option: str) 
     assert run(["check", mutant, "--engine=reference", "--network=fifo", option, file]) == 1
     page = opened("--replay", file, mutant)
     assert "This action violates ElectionSafety" in page
-    assert "network fifo" in page
+    assert "network: fifo" in page
 
 
 def test_a_departure_of_an_adapter_is_taken_up(opened: Opened, tmp_path: Path) -> None:

@@ -79,8 +79,8 @@ def step_to(before: NodeState, shown: Shown) -> RaftStep:
     after = shown.state
     applied = tuple(
         Apply(index, entry)
-        for index in range(before.commit_index + 1, after.commit_index + 1)
-        if (entry := after.log.entry_at(index)) is not None
+        for index, entry in enumerate(shown.log[: shown.commit], start=1)
+        if index > before.commit_index or entry != before.log.entry_at(index)
     )
     return Step(shown.server, before, HeartbeatTimeout(), after, applied)
 
