@@ -4,6 +4,7 @@ takes.
 A search is a *rung*, and the known bugs are mutants of the reference Raft. A *cell* is the result
 of one rung on one mutant. ``raft-ref mutants detection`` stores the cells. Later checks use them to
 say how many known bugs they would have found, and to estimate their remaining time.
+The cells hold times, so a measurement on Ray needs machines of one kind.
 """
 
 from __future__ import annotations

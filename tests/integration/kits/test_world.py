@@ -72,6 +72,27 @@ def test_a_legal_order_passes(play, calls, name):
     assert code == 0, text
 
 
+TORN_SPLICE = (
+    "servers 5; option split_writes=true; manual writes; timeout 1; write 1; "
+    "deliver RequestVote 1 -> 2; write 2; deliver RequestVote 1 -> 3; write 3; "
+    "deliver RequestVoteReply 2 -> 1; deliver RequestVoteReply 3 -> 1; write 1; "
+    "deliver newest AppendEntries 1 -> 3 entries>0; write 3; "
+    "request 1 v1; write 1; request 1 v2; write 1; "
+    "deliver newest AppendEntries 1 -> 2 entries>0; write 2 x3; timeout 3; write 3; "
+    "deliver RequestVote 3 -> 4; write 4; deliver RequestVote 3 -> 5; write 5; "
+    "deliver RequestVoteReply 4 -> 3; deliver RequestVoteReply 5 -> 3; write 3; "
+    "deliver newest AppendEntries 3 -> 1 entries>0; write 1 x2; crash 1"
+)
+"""S1 overwrites its entry 2, and crashes before it deletes entry 3. So it has the terms 1 2 1."""
+
+
+def test_a_torn_splice_is_reported_at_the_restart(play, language):
+    if language != "go":
+        pytest.skip("only the variants in Go have this store")
+    code, text = play("state overwrite-then-truncate sync send apply", TORN_SPLICE)
+    assert (code, text.startswith("violates: LogMatching ")) == (1, True), text
+
+
 @pytest.mark.parametrize(
     ("mistake", "rule"),
     [

@@ -129,6 +129,16 @@ func (v variant) perform(call string, ready *Ready) {
 		h.Atomically(func() { v.perform("vote", ready); v.perform("state", ready) })
 	case "entries":
 		h.SaveEntries(ready.Entries...)
+	case "overwrite-then-truncate": // as a store of keys does
+		for _, entry := range ready.Entries {
+			log := h.Disk().Log()
+			kept := append([]Entry{entry}, log[min(int(entry.Index), len(log)):]...)
+			h.Atomically(func() { h.SaveEntries(kept...) })
+			h.Sync()
+		}
+		if count := len(ready.Entries); count > 0 && ready.Entries[count-1].Index < h.Disk().LastIndex() {
+			h.Truncate(ready.Entries[count-1].Index)
+		}
 	case "rewrite-log":
 		if len(ready.Entries) > 0 {
 			kept := h.Disk().Entries(1, ready.Entries[0].Index)
