@@ -1,4 +1,7 @@
-"""The possible and the impossible next events at a server, and their effects."""
+"""The possible and the impossible next events at a server, and their effects.
+
+A button changes at most two voters at once, and a configuration has at most one learner.
+"""
 
 from __future__ import annotations
 

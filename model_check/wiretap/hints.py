@@ -6,6 +6,9 @@ probably does not reset the election timer. Line numbers in the recording serve 
 
 The *tree* has each leader's log as *runs*: for each term, the range of indexes up to ``high``.
 ``knowledge.highest`` is the highest committed index, first shown in ``highest_line``.
+
+Two hints are given even without a stall: a follower accepts a heartbeat that does not match its
+log, or rejects an entry that it has acknowledged. Both are safe, but often the first sign of a bug.
 """
 
 from __future__ import annotations

@@ -3,6 +3,8 @@
 Figure 2 asks for a write before a response, not after every change. So a crash may undo a change on
 which no message and no commit depends. The conditions are those of an asynchronous disk
 (``spec/extensions/disk``), except that every message depends on its term.
+
+A crash interrupts a write only if the server has already sent a message that depends on this write.
 """
 
 from __future__ import annotations

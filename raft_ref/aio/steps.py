@@ -3,6 +3,8 @@
 The rules compare the states before and after one event. But a handler that awaits a write acts in
 later events, and one event may release a lock and so run several handlers. So each step holds the
 work of one handler, and names the request or timeout that it continues.
+
+Each call of an executor takes a step, so a Raft with many such calls gets less far in each run.
 """
 
 from __future__ import annotations

@@ -1,4 +1,9 @@
-"""The parts of raft-ref that need a POSIX system, such as Linux or macOS."""
+"""The parts of raft-ref that need a POSIX system, such as Linux or macOS.
+
+macOS has all parts, with three differences. A search's default memory limit ignores containers.
+``--spill`` counts its files as used memory. In the live cluster, a heartbeat can wait behind
+entries.
+"""
 
 from __future__ import annotations
 

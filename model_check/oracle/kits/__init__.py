@@ -3,6 +3,9 @@
 A kit owns the disk, the apply thread, the clients and the shutdown of a server. It is assembled
 from its folder here and the protocol and simulation files of its language's skeleton. raft-ref
 writes it into an ignored folder of the user's project, where compilers and editors find it.
+
+A library's call that acts like a timeout, such as forgetting the leader, cannot be one of
+``Library.Calls``. The adapter makes that call in ``Timeout`` instead, when a setting says so.
 """
 
 from __future__ import annotations
