@@ -134,14 +134,14 @@ def summary_of_library_bugs() -> Rows:
     yield (
         "library",
         "bugs",
-        "found first by a search",
-        "only its broken rule found by a search (‡)",
-        "first seen in the source or upstream (†)",
+        "found by a search",
+        "found by reading (†)",
+        "found by both (‡)",
     )
     bugs = {f"`{name}`": _bugs_of(library) for name, library in libraries().items()}
     for name, some in {**bugs, "**all**": [*chain(*bugs.values())]}.items():
         ways = Counter(bug.found_by for bug in some)
-        yield name, len(some), ways["search"], ways["both"], ways["reading"]
+        yield name, len(some), ways["search"], ways["reading"], ways["both"]
 
 
 def library_bugs(name: str) -> Rows:
@@ -153,7 +153,7 @@ def library_bugs(name: str) -> Rows:
 
 
 def duties_of_the_application() -> Rows:
-    yield "library", "name", "finding", "harm", "upstream"
+    yield "library", "name", "trap", "harm", "upstream"
     for name, library in libraries().items():
         duties = (bug for bug in known_bugs_of(library) if bug.kind == "duty of the application")
         yield from ((name, *_known_cells(duty, library)) for duty in duties)
