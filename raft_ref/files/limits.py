@@ -17,7 +17,7 @@ MAX_NESTING = 100
 MAX_OPAQUE_NESTING = 910
 """The same for a clean line of a trace or an adapter's reply: messages may have any fields."""
 MAX_SERVERS = 100_000
-"""The most servers in a trace."""
+"""The most servers in a trace. The time of a check grows with the square of their number."""
 MAX_RUN_SERVERS = 1000
 """The most servers in a schedule or a report. After each step, all pairs of them are compared."""
 MAX_TIMES = 100_000

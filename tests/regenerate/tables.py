@@ -75,7 +75,7 @@ def timer_rules() -> Rows:
 
 
 def bug_counts() -> Rows:
-    yield "count", "of", "used by"
+    yield "number", "what is counted", "used by"
     kinds = Counter(each.kind for each in MUTANTS.values())
     harmless = f"{kinds['control']} [controls](#controls) and {kinds['equivalent']} equivalents"
     yield len(MUTANTS), f"mutants: {len(BUGS)} bugs, {harmless}", "`raft-ref mutants`"

@@ -77,9 +77,11 @@ def _only_messages(line: Json) -> Json | None:
 
 OBSERVATIONS: Mapping[str, Observation] = {
     "everything": Observation("Everything, with all claims", _same, _same),
-    "not applied": Observation("The same without `apply`", _claiming("apply"), _without("apply")),
+    "not applied": Observation(
+        "The same, without `apply` lines", _claiming("apply"), _without("apply")
+    ),
     "no entries": Observation(
-        "The same without `apply` and the entries of logs and messages, only their number",
+        "The same, and entries are only counted, not listed",
         _claiming("apply"),
         lambda line: None if line["event"] == "apply" else _without_logs(line),
     ),
@@ -88,8 +90,7 @@ OBSERVATIONS: Mapping[str, Observation] = {
     ),
     "no claims": Observation("Everything, without any claim", _claiming_nothing, _same),
     "messages": Observation(
-        "Messages sent and received, and the state at a start or restart; `complete` but for "
-        "`apply`, and `synchronous`",
+        "Only messages, and the state at a start or restart, with both claims",
         _claiming("apply"),
         _only_messages,
     ),
@@ -112,7 +113,7 @@ def tables() -> Iterator[str]:
         bug: {name: found(bug, each) for name, each in OBSERVATIONS.items()}
         for bug in recorded_runs()
     }
-    yield "| what is logged | found | inconclusive | missed |"
+    yield "| what is logged | bugs found | inconclusive | missed |"
     yield "|---|---|---|---|"
     for name, observation in OBSERVATIONS.items():
         answers = [row[name] for row in results.values()]

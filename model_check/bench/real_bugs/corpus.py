@@ -2,6 +2,11 @@
 
 Each library's folder lists its bugs in ``history/bugs.toml``. A bug is a few edits that undo the
 fix in a copy of a release, or else an older release that lacks the fix.
+
+The blind sample of 30 bugs was drawn from the commits whose hashes begin with 8 to f. Of these,
+261 have subjects that suggest a fix of the protocol (model-labelled). They were sorted on
+``sha256("20270101" + hash)``, and taken from the top until each library had its quota of grave and
+minor bugs. Fixes that only port a known fix from another library were skipped.
 """
 
 from __future__ import annotations

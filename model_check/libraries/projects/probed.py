@@ -2,6 +2,10 @@
 
 In Go, Rust and Java, the project's own ``build`` compiles a copy with probes. A Python adapter runs
 in place with a trace function, and so needs no project file.
+
+As in Go's own coverage, a block counts as run once it is entered. Rust's macros and ``const``
+functions, and the body of a Java ``if`` without braces, are not counted. Rust code behind a
+disabled feature counts as not run.
 """
 
 from __future__ import annotations
