@@ -73,7 +73,8 @@ def test_a_legal_order_passes(play, calls, name):
 
 
 TORN_SPLICE = (
-    "servers 5; option split_writes=true; manual writes; timeout 1; write 1; "
+    "servers 5; option settings=default; option slow_disk=true; option split_writes=true; "
+    "manual writes; timeout 1; write 1; "
     "deliver RequestVote 1 -> 2; write 2; deliver RequestVote 1 -> 3; write 3; "
     "deliver RequestVoteReply 2 -> 1; deliver RequestVoteReply 3 -> 1; write 1; "
     "deliver newest AppendEntries 1 -> 3 entries>0; write 3; "
