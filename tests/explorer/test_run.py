@@ -16,6 +16,7 @@ from model_check.explorer.page import RunPage
 from model_check.explorer.recordings import finding_files
 from model_check.explorer.scenarios import SCENARIOS
 from model_check.explorer.search import nearest
+from model_check.libraries.catalogue import libraries
 from model_check.raft.mutants import MUTANTS
 from raft_ref import Leader
 from spec.rules import FEATURE_RULES
@@ -61,7 +62,6 @@ def test_the_core_refuses_the_vote_that_servers_without_the_rule_grant() -> None
 
 UNRECORDED = {
     "etcd-raft-broken-promises",
-    "hashicorp-raft",
     "kafka-raft-observer-retries-a-dead-leader",
     "microraft-vote-keeps-the-timer",
     "microraft-waits-for-a-snapshot-that-nobody-sends",
@@ -76,10 +76,13 @@ UNRECORDED = {
     "raft-rs-read-in-a-joint-of-one",
     "raft-rs-requested-snapshot-never-comes",
 }
-"""The pages without a run in the explorer: a library with threads, timers, and some stalls."""
+"""The findings without a run in the explorer: timers, and some stalls."""
 
 
-RECORDED_FINDINGS = sorted({page.stem for page in FINDINGS.glob("*.md")} - UNRECORDED)
+RECORDED_FINDINGS = sorted(
+    {page.stem for page in FINDINGS.glob("*.md")} - UNRECORDED - {*libraries()}
+)
+"""A page that is named after a library lists all its bugs, and has no run of its own."""
 
 
 def test_each_finding_is_recorded() -> None:

@@ -17,6 +17,7 @@ import click
 
 from model_check.cli.help import command_helps
 from model_check.cli.main import cli
+from model_check.findings.known import KnownKind
 from model_check.libraries.catalogue import Library, libraries
 from model_check.libraries.known_bugs import KnownBug, known_bugs_of
 from model_check.oracle.vectors.bugs import bugs_within
@@ -116,47 +117,82 @@ def searches() -> Rows:
 
 
 def _known_cells(bug: KnownBug, library: Library, *, is_linked: bool = True) -> tuple[str, ...]:
+    """A bug's name, defect, harm, and the releases and settings that it needs."""
     name = f"`{bug.name}`"
     if bug.page and is_linked:
         name = f"[{name}](../findings/{bug.page}.md)"
     versions = () if {*bug.versions} == {*library.versions} else bug.versions
-    conditions = "; ".join(filter(None, (", ".join(versions), _code(bug.settings))))
-    summary = f"{bug.summary} ({conditions})" if conditions else bug.summary
-    mark = {"search": "", "reading": " †", "both": " ‡"}[bug.found_by]
-    return name, summary + mark, bug.harm, bug.upstream
+    needs = "; ".join(filter(None, (" or ".join(versions), _code(bug.settings))))
+    return name, bug.summary, bug.harm, needs
 
 
-def _bugs_of(library: Library) -> list[KnownBug]:
-    return [bug for bug in known_bugs_of(library) if bug.kind == "bug"]
+def _bugs_of(library: Library, kind: KnownKind = "bug") -> list[KnownBug]:
+    return [bug for bug in known_bugs_of(library) if bug.kind == kind]
 
 
 def summary_of_library_bugs() -> Rows:
-    yield (
-        "library",
-        "bugs",
-        "found by a search",
-        "found by reading (†)",
-        "found by both (‡)",
-    )
+    yield "library", "releases", "bugs", "found by a search", "by reading", "by both"
     bugs = {f"`{name}`": _bugs_of(library) for name, library in libraries().items()}
+    releases = {f"`{name}`": ", ".join(each.versions) for name, each in libraries().items()}
     for name, some in {**bugs, "**all**": [*chain(*bugs.values())]}.items():
         ways = Counter(bug.found_by for bug in some)
-        yield name, len(some), ways["search"], ways["reading"], ways["both"]
+        counts = len(some), ways["search"], ways["reading"], ways["both"]
+        yield name, releases.get(name, ""), *counts
 
 
-def library_bugs(name: str) -> Rows:
+def library_bugs(name: str, kind: KnownKind = "bug") -> Rows:
     library = libraries()[name]
-    yield "name", f"bug in {', '.join(library.versions)}", "harm", "upstream"
-    bugs = _bugs_of(library)
+    subject = f"defect in {', '.join(library.versions)}" if kind == "bug" else "duty"
+    yield "name", subject, "harm", "only with", "found by", "upstream"
+    bugs = _bugs_of(library, kind)
     is_linked = len({bug.page for bug in bugs}) > 1  # or the table is on their only page
-    yield from (_known_cells(bug, library, is_linked=is_linked) for bug in bugs)
+    for bug in bugs:
+        yield *_known_cells(bug, library, is_linked=is_linked), bug.found_by, bug.upstream
 
 
-def duties_of_the_application() -> Rows:
-    yield "library", "name", "trap", "harm", "upstream"
-    for name, library in libraries().items():
-        duties = (bug for bug in known_bugs_of(library) if bug.kind == "duty of the application")
-        yield from ((name, *_known_cells(duty, library)) for duty in duties)
+_GRAVEST = {
+    "etcd-raft": (
+        "leads-a-term-twice",
+        "entries-without-commit",
+        "change-after-snapshot",
+        "removed-leader-reads",
+    ),
+    "hashicorp-raft": (
+        "concurrent-heartbeat",
+        "store-error",
+        "starts-from-an-older-snapshot",
+        "skips-entries-at-shutdown",
+    ),
+    "kafka-raft": (
+        "misses-voters-after-a-truncation",
+        "accepts-a-change-behind-a-change",
+        "restarts-as-a-candidate",
+    ),
+    "microraft": (
+        "removed-server-counts-its-own-vote",
+        "commits-on-half-during-a-change",
+        "learner-restarts-as-a-voter",
+    ),
+    "openraft": (
+        "deposed-leader-sends",
+        "replaced-task-skips-entries",
+        "joint-left-both-ways",
+        "purge-before-snapshot",
+    ),
+    "raft-rs": (
+        "old-snapshot-meets-a-request",
+        "batch-after-an-empty-append",
+        "entries-without-commit-index",
+        "reads-at-a-removed-leader",
+    ),
+}
+
+
+def gravest_bugs(name: str) -> Rows:
+    library = libraries()[name]
+    yield "name", "defect", "harm", "only with"
+    bugs = {bug.name: bug for bug in _bugs_of(library)}
+    yield from (_known_cells(bugs[each], library) for each in _GRAVEST[name])
 
 
 def _command_names(group: click.Group, prefix: str = "") -> Iterator[str]:
@@ -194,7 +230,11 @@ TABLES: Mapping[str, Callable[[], Rows]] = {
     "consequences found": lambda: consequences.table(consequences.read()),
     **{f"known bugs of {name}": partial(library_bugs, name) for name in libraries()},
     "summary of known bugs": summary_of_library_bugs,
-    "duties of the application": duties_of_the_application,
+    **{f"gravest bugs of {name}": partial(gravest_bugs, name) for name in _GRAVEST},
+    **{
+        f"duties with {name}": partial(library_bugs, name, "duty of the application")
+        for name in ("etcd-raft", "raft-rs")
+    },
     "searches": searches,
 }
 
