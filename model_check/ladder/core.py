@@ -12,6 +12,11 @@ The optional Raft features, such as snapshots, are chosen in three stages. The *
 are those that the user declares or the mutant needs. `_features_to_check` adds the others that the
 core has, and removes those that the user or the profile excludes. Each random run then draws a
 subset of the result (`_swarm`); an exploration has the features of its bounds.
+
+By default, the reference core has all features. A mutant from a file has all but ``async_disk``,
+since its function may assume a synchronous disk; the check is inconclusive if that function is
+never called. A user's core has ``pipelining``, ``conflict_hints`` and ``max_size_per_append``. A
+catalogued mutant has these three, and the features that it needs.
 """
 
 from __future__ import annotations

@@ -9,6 +9,9 @@ A *milestone* is a notable event that shows such an effect, such as a compaction
 
 *Guided* runs are the checker's coverage-guided random runs. *Simulated* runs are those that the
 adapter of an external implementation takes by itself; the checker replays the unusual ones.
+
+The check is also inconclusive if an adapter returns more kinds of failure than can be replayed, or
+if a step of a user's core has not returned after 10 seconds of processor time.
 """
 
 from __future__ import annotations

@@ -2,6 +2,9 @@
 
 Landlock enforces that where the kernel has it. Everywhere, variables send into the copy what the
 usual tools would install, so that such a build still works.
+
+A build may also write to its own ``$TMPDIR``. If it fails because another write was denied, the
+exit code is 3. The network stays open, so a daemon such as Docker is not confined.
 """
 
 from __future__ import annotations

@@ -16,6 +16,9 @@ has had.
 
 An occurrence that passes all three steps without showing on the base is new. Without a literal
 replay, a violated property is *presumed* old if old breaches of rules explain it.
+
+A stall is presumed old if the base stalls earlier in the run for another reason, since the base
+then never gets far enough to show it.
 """
 
 from __future__ import annotations

@@ -6,6 +6,9 @@ the most up-to-date log first. To lose contact is to get the event `ContactLost`
 election timeout has passed. A pre-candidate gets it only just before its own timeout. Getting it
 earlier would hide a bug in which each timeout renews a server's trust in its old leader. Requests
 time out in every role.
+
+A candidate that ignores three AppendEntries of its own term within a period, and then deposes their
+sender, is reported as a stall, although its election may succeed.
 """
 
 from __future__ import annotations
