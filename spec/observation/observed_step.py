@@ -387,8 +387,9 @@ def _with_conflict(request: AppendEntries, before: Log, after: Log) -> Receive |
     """The arrival of the request with the entry at ``prevLogIndex`` among its entries, if the
     receiver has removed its own entry there, because that is of another term.
 
-    The leader may also have sent that entry, which conflicts with the receiver's (§5.3). Nothing is
-    added to the log, so its contents do not matter, nor does the entry before it.
+    The leader's entry conflicts with the receiver's (§5.3). Nothing is added to the log, so its
+    contents do not matter, nor does the entry before it. The proof covers the request as it was
+    sent, since a leader cannot send an entry that it has discarded.
     """
     if isinstance(request, FetchDiverged):
         return None

@@ -5,8 +5,7 @@ from __future__ import annotations
 from raft_ref import node, replication
 from raft_ref.messages import AppendEntries
 from spec.describe import entry_at, entry_text, term_text
-from spec.extensions.disk.evidence import ReportedState
-from spec.extensions.pulling.conditions import drops_mismatched_entry, unfounded_truncation
+from spec.extensions.pulling.conditions import unfounded_truncation
 from spec.extensions.pulling.messages import FetchDiverged
 from spec.observation.observed_step import ObservedStep, additions, first_conflict
 from spec.observation.shared_log import differences
@@ -168,10 +167,7 @@ def follower_splice_conflict(step: ObservedStep) -> Mismatch | None:
         return None
     if isinstance(request, FetchDiverged):
         return unfounded_truncation(request, before, after)
-    # Like the conditions for pulling, this one is outside the proof, which covers the core.
-    is_foreign = isinstance(step.after.state, ReportedState)
-    if is_foreign and drops_mismatched_entry(request, before, after):
-        return None
+    # `observe` has made a deleted mismatch at prevLogIndex the first entry of the request.
     removed = next(differences(before, after, until=before.last_index), None)
     conflict = first_conflict(before, request)
     if removed is not None and removed != conflict:

@@ -51,7 +51,7 @@ from spec.properties import FIGURE_3
 from spec.rule_forms import Rule
 from spec.rules import RULES_BY_ID, SAFETY_RULES
 from tests.support.guards import GUARDED, UNDEFINED, as_guarded
-from tests.support.observed_steps import BREACHES, append, server
+from tests.support.observed_steps import BREACHES, append, compacted, server
 from tests.support.random_steps import Way
 
 
@@ -313,6 +313,24 @@ def test_a_guard_is_equivalent_to_its_rule_on_breaches_of_every_rule(rule: Rule)
             continue  # the proof assumes synchronous writes
         is_obeyed = rule.predicate(step) is None
         assert all(each.obeys(step) is is_obeyed for each in finite)
+
+
+@pytest.mark.expensive
+def test_the_guard_on_conflicts_agrees_with_its_rule_on_the_request_as_it_was_sent() -> None:
+    """The rule sees another request if a follower deletes a mismatch at prevLogIndex."""
+    rule, members = RULES_BY_ID["FOLLOWER-SPLICE-CONFLICT"], Members.all_voting(THREE.servers)
+    guard = FiniteGuard.of(GUARDS[rule.id], THREE.servers, 5, UNDEFINED[0])
+    whole = [server(2, log=log) for log in THREE.logs]
+    shortened = [compacted(each, 1) for each in whole if each.log.entries]
+    requests = (it for it in appends(THREE, 2, 1) if it.term == 2 and not it.leader_commit)
+    pairs = (*product(whole, repeat=2), *product(shortened, repeat=2))
+    rewritten = 0
+    for event, (before, after) in product(map(Receive, requests), pairs):
+        observed = observe(MonitorState(1, members, before), event, after, ())
+        is_allowed = rule.predicate(observed) is None
+        assert guard.obeys(replace(observed, event=event)) == is_allowed, observed
+        rewritten += is_allowed and observed.event != event
+    assert rewritten
 
 
 def test_a_guard_that_is_slightly_too_strong_or_too_weak_is_found() -> None:

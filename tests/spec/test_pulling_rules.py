@@ -16,7 +16,6 @@ from raft_ref import (
     Restart,
 )
 from spec.describe import DISCARDED
-from spec.extensions.disk.evidence import ReportedState
 from spec.extensions.pulling.messages import (
     Fetch,
     FetchDiverged,
@@ -235,19 +234,3 @@ def test_a_condition_is_needed(key):
     """The others need three terms: see ``tests/slow/rules/test_pulling.py``."""
     model = PullingModel(without=key, disks=key == "stored-entry")
     assert model.search()[0] == "LeaderCompleteness"
-
-
-@pytest.mark.parametrize(
-    ("previous", "kept", "broken"),
-    [
-        ((2, 3), (1,), []),
-        ((2, 3), (), ["FOLLOWER-SPLICE-CONFLICT"]),
-        ((2, 3), (1, 2), ["FOLLOWER-SPLICE-CONFLICT"]),
-        ((2, 2), (1,), ["FOLLOWER-SPLICE-CONFLICT"]),
-        ((4, 3), (1, 2), ["FOLLOWER-SPLICE-CONFLICT"]),
-    ],
-)
-def test_a_follower_may_drop_exactly_the_entries_from_a_mismatch_on(previous, kept, broken):
-    before, after = (ReportedState(it.persistent) for it in (follower(1, 2, 2), follower(*kept)))
-    dropping = step(before, append(term=4, prev=previous), after)
-    assert [rule.id for rule, _ in STRICT.verdicts(dropping)] == broken

@@ -7,7 +7,6 @@ servers that do everything they allow.
 
 from __future__ import annotations
 
-from raft_ref.messages import AppendEntries
 from raft_ref.types import Log
 from spec.describe import term_text
 from spec.extensions.pulling.messages import FetchDiverged, LastEntryReply
@@ -61,14 +60,3 @@ def unfounded_truncation(reply: FetchDiverged, before: Log, after: Log) -> Misma
     return Mismatch(
         "the entries removed", allowed, f"those from index {removed} on", key="truncated-entries"
     )
-
-
-def drops_mismatched_entry(request: AppendEntries, before: Log, after: Log) -> bool:
-    """Whether a follower removes only the entry at prevLogIndex and those after it, because that
-    entry has another term than prevLogTerm. The request shows that the leader lacks them, exactly
-    as a FetchDiverged that ends at this index does."""
-    index = request.prev_log_index
-    held = before.entry_at(index)
-    if held is None or held.term == request.prev_log_term:
-        return False
-    return after == before.truncate_from(index)

@@ -71,8 +71,14 @@ def follower_splice_conflict(step: SymbolicStep) -> Expr:
     has_earlier = Exists(("Int",), lambda i: And(i < step.first_removed, conflicts(before, i)))
     is_first_conflict = And(conflicts(before, step.first_removed), Not(has_earlier))
     removes_rest = And(is_first_conflict, after.length <= last_new_index(request))
+    removes_from_mismatch = And(
+        Equal(step.first_removed, prev_log_index(request)),
+        Distinct(entry_term(before.at(step.first_removed)), prev_log_term(request)),
+        after.length < step.first_removed,
+    )
+    removes_otherwise = And(step.first_removed <= before.length, Not(removes_from_mismatch))
     keeps_conflict = Exists(("Int",), lambda i: conflicts(after, i))
     return And(
-        Implies(And(step.changes_log_on_append, step.first_removed <= before.length), removes_rest),
+        Implies(And(step.changes_log_on_append, removes_otherwise), removes_rest),
         Implies(step.changes_log_on_append, Not(keeps_conflict)),
     )

@@ -108,7 +108,7 @@ def _request_lemmas(step: ExtendedStep) -> tuple[Lemma, ...]:
         _LEADER.matches(MESSAGE),
     )
     conflicts = And(
-        previous < first,
+        previous <= first,
         first > _BASE,
         first <= last,
         NEW_LOG.length <= last,
