@@ -154,7 +154,8 @@ class Redirections:
 
 
 class ClientRedirection(HistoryProperty[NodeState, Event, Output, Redirections, Redirections]):
-    """A server redirects a client only to a leader of its current term (§5.1, §8)."""
+    """A server redirects a client only to a leader of its current term (§5.1, §8), or to a leader
+    whose heartbeat without a term has reached a server in that term."""
 
     exercised_by = (frozenset({"redirect"}),)
     observes = frozenset({"current_term", "role", "redirect"})

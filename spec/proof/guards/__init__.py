@@ -10,6 +10,17 @@ A guard equals its rule only while the members are fixed: all servers count the 
 Those of reads equal their rules only where no `ReadIndexReply` has arrived. No guard has
 the conditions of `spec.extensions.pulling`: in the proof, no server fetches.
 
+A `LastEntryReply` has no guard either. A run with such replies amounts to a run without them, in
+which the servers have the same states. This argument is trusted, and its steps are tested in
+`tests/spec/test_unusual_designs.py`:
+
+- A reply to a server that does not lead the reply's term counts for nothing, like a rejection.
+- A reply that names an entry of an earlier term amounts to an acknowledgement of index 0, since
+  a leader commits only by counting an entry of its own term.
+- Any other reply amounts to an acknowledgement of the entry that it names. The sender has that
+  entry, or a snapshot that covers it, from the leader. So the leader could also have sent a
+  heartbeat after that entry or snapshot, which arrives just before the reply, and confirms it.
+
 The rules on asynchronous disks and on membership changes have their guards in
 `spec.proof.extended.guards`. The others without a guard are never assumed: see `WITHOUT_GUARD`.
 """
