@@ -93,7 +93,11 @@ class AsyncioServer(ABC):
         return entry
 
     def activate(self) -> None:  # noqa: B027 - most Rafts have no global settings
-        """Switch global settings to this server. Called before `start`, and before each event."""
+        """Switch global settings to this server. Called before `start`, and before each event.
+
+        Use it for environment variables and the globals of installed packages. The project's own
+        globals and class attributes are copied for each server, if they change in the first trial.
+        """
 
     # --- to use ----------------------------------------------------------------------------------
 

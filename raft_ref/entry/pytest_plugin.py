@@ -5,7 +5,11 @@ Each run is a test. The runs are those of ``raft-ref conform play``, or with
 ``conform``, and its run is written to pytest's cache, for ``raft-ref conform replay``. A summary
 says what all runs together reached. The session fails if all runs passed, but could not have found
 a violation: no leader was elected, nothing was committed, or most deliveries were skipped. It does
-not fail for this reason if only a selection of the runs was played.
+not fail for this reason if only a selection of the runs was played, as with ``-k``.
+
+The adapter may use another environment: ``--raft-adapter ".venv/bin/python adapter.py"``. For a
+supported library, give ``--raft-library`` and ``--raft-source`` instead. ``--raft-baseline FILE``
+accepts known findings; ``raft-ref conform play --baseline FILE --update-baseline`` writes it.
 
 pytest loads this module in every environment in which raft-ref is installed. So it does not import
 the checker: if there is an adapter, a separate process judges its runs (see `raft_ref.entry`).

@@ -3,6 +3,7 @@
 Connecting always succeeds at once, and the other end accepts when the first frame arrives. As in
 TCP, no frame arrives twice, or after a later one of its connection. A lost frame stands for a
 broken connection: a caller that would otherwise read the wrong reply finds its connection reset.
+A connection outlives the peer's restart.
 """
 
 from __future__ import annotations

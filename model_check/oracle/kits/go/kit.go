@@ -1,12 +1,5 @@
-// Package kit connects a Raft library to raft-ref. You translate; the kit owns the world around
-// the library: the disk, the network, the apply thread, the clients and the shutdown.
-//
-// Write a [Node] that wraps one server, and pass a [Library] to [Run]. The kit calls the node, and
-// the node hands the library's work to its [Host]. Nothing waits for the disk unless you say so.
-// Each optional interface that the node implements declares a feature.
-//
-// The type parameters M and E are the library's own types for a message and a log entry.
-// Servers and log entries are numbered from 1.
+// The types by which an adapter describes its library.
+
 package kit
 
 import "raftref/kit/protocol"

@@ -17,6 +17,9 @@
 //! | takes `self` by value | keep it in a [`Slot`] |
 //! | sends to its peers in the order of a `HashMap` | do nothing: the kit sorts by receiver |
 //!
+//! Unlike in the kit for Go, no rule checks that an election timeout resets its own timer. A panic
+//! while a new server bootstraps makes the search inconclusive, and is no finding.
+//!
 //! Build with `--release`, and keep the library's checks in the adapter's `Cargo.toml`:
 //!
 //! ```toml
