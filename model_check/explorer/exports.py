@@ -1,4 +1,8 @@
-"""A run up to a position, as text to copy: a test, a diagram, a schedule or a command."""
+"""A run up to a position, as text to copy: a test, a diagram, a schedule or a command.
+
+A *scripted test* is a schedule that asserts the states at the position. After a violation it
+asserts none, and so fails only until the bug is fixed.
+"""
 
 from __future__ import annotations
 

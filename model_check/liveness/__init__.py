@@ -20,4 +20,17 @@ order in which to read them:
 - `known`: the failures that are known from the literature and from outages, and their cures;
 - `mutants` and `step_bugs`: the bugs that cost liveness, and the rules that liveness needs;
 - `report` and `text`: the results as JSON, and for a terminal.
+
+**Limits**, besides those on that page:
+
+- Not modelled: clocks of different speeds, leases, the core's asynchronous disk, and snapshots
+  together with changing members. A flaky link is the nearest substitute for one that recovers.
+- A log is repaired within one step, so no server catches up slowly.
+- Logs have a bounded length, so a further write might end a reported cycle. A reported lasso need
+  not be the shortest.
+- A changed core is assumed only to compare and increment terms.
+- With ``--members``, removed servers keep running. A leader that reaches all members of the next
+  configuration must complete the change. If no run commits a change, the verdict is inconclusive.
+- All topologies are tried for at most five servers. With five, asymmetric ones are sampled.
+- No Raft can guarantee a transfer to a server with a dead link.
 """

@@ -6,6 +6,9 @@ edges are stored, and searched backwards from those on which a leader commits.
 Every run ends at the bounds. So only states *with room* are judged: every term is below
 ``max_term``, and every log shorter than ``max_log``. The core needs at most one more term and one
 more entry to commit.
+
+A state that needs several terms to recover can be falsely reported, so confirm a dead end with a
+higher ``max_term``.
 """
 
 from __future__ import annotations

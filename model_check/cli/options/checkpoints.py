@@ -1,4 +1,8 @@
-"""The options that save a search and resume it."""
+"""The options that save a search and resume it.
+
+A damaged checkpoint, or a changed core or engine, starts the search again, with a note. Resuming
+calls the core once more for each distinct step of a server, which is slow with ``--rules``.
+"""
 
 from __future__ import annotations
 
