@@ -56,4 +56,17 @@ steps, and `logic` has formulas as such. `interpretation` evaluates guards on ob
 `finite_domains` lets solvers find counterexamples. `received`, `clients`, `leases` and `on_apply`
 have what the proof of the core takes from the invariants. Solvers are called by
 `model_check.proof`, never from here.
+
+The basic proof fails without any one of its invariants, or of the 43 rules that it needs. The
+extended proof needs twelve more rules. For each, a test replays a harmful run that breaks only that
+rule.
+
+**Designs that neither proof covers:**
+
+- Disks that store part of a log, or entries before their term.
+- A restart that brings compacted entries back.
+- Sending a snapshot other than the sender's latest, or confirming a read by a snapshot's reply.
+- Followers that pull, which are only explored.
+- Leases and follower reads in any server but the core. That their rules suffice is only explored;
+  for follower reads, with two servers and one term.
 """

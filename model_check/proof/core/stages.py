@@ -8,6 +8,8 @@ invariant, as a step of the rules without an event.
 The rest of the step is its *head*. While that is interpreted, the results of stages are opaque.
 `StageChain` has the goals that the step does nothing with them but pass each state on, and join the
 outputs in order.
+
+The proof that the stages raise no exception assumes that no message is forged.
 """
 
 from __future__ import annotations
