@@ -54,7 +54,7 @@ def append_leader(step: ObservedStep) -> Mismatch | None:
 )
 def append_truthful(step: ObservedStep) -> Mismatch | None:
     """The entries in an AppendEntries, and the entry at its prevLogIndex, are those of the sender's
-    log; a FetchDiverged denies no entry of that log."""
+    log. A FetchDiverged never says that the sender lacks an entry that it holds."""
     log = step.after.state.log
     for request in step.sent(AppendEntries):
         if isinstance(request, FetchDiverged) and (untrue := untrue_divergence(request, log)):
@@ -135,9 +135,9 @@ def ack_term(step: ObservedStep) -> Mismatch | None:
     implemented_by=replication.reply_to,
 )
 def ack_confirmed(step: ObservedStep) -> Mismatch | None:
-    """A server acknowledges entries only up to the last index at which a request of the
-    current term has shown its log to match the leader's, even if its log is longer; a Fetch, which
-    the leader compares, names an entry of the sender's log."""
+    """A server acknowledges entries only up to the last index at which a request of the current
+    term has shown its log to match the leader's, even if its log is longer. A Fetch need only name
+    an entry of the sender's log."""
     confirmed = step.after.evidence.confirmed_index
     for reply in step.sent(AppendEntriesReply):
         if isinstance(reply, LastEntryReply):

@@ -23,6 +23,8 @@ from spec.rule_text import (
 )
 def commit_monotonic(step: ObservedStep) -> Mismatch | None:
     """While it runs, a server never decreases its commit index."""
+    # The rule is redundant (``prove --without`` shows that), unless membership changes take effect
+    # when applied: a leader whose commit index falls would count a majority of outdated voters.
     before, after = step.before.state.commit_index, step.after.state.commit_index
     if after >= before or step.is_restart:
         return None

@@ -160,8 +160,8 @@ def follower_splice_source(step: ObservedStep) -> Mismatch | None:
 )
 def follower_splice_conflict(step: ObservedStep) -> Mismatch | None:
     """A non-leader that changes its log deletes the first entry that conflicts with the
-    AppendEntries and all that follow it, and no others; on a FetchDiverged, or if the entry at
-    prevLogIndex has another term, it deletes only entries that this shows the leader to lack."""
+    AppendEntries and all that follow it, and no others. After a FetchDiverged or a mismatch of
+    prevLogTerm, it may delete only entries that the message proves the leader lacks."""
     request, before, after = step.appended_by, step.before.state.log, step.after.state.log
     if request is None:
         return None

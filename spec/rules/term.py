@@ -37,9 +37,9 @@ def term_monotonic(step: ObservedStep) -> Mismatch | None:
     implemented_by=election.adopt_term,
 )
 def term_adopt(step: ObservedStep) -> Mismatch | None:
-    """A server increases its current term only to start an election, on a timeout, a TimeoutNow or
-    a completed write; or to a term that it learns from a message that it has just received, or from
-    an earlier reply. A server that alone is a majority may do so at any time."""
+    """A server increases its term only to adopt a term or to start an election. It adopts a term
+    from the message just received, or from a reply that it reads late. It starts an election on a
+    timeout, a TimeoutNow or a completed disk write. A server that alone is a majority is exempt."""
     # A granted pre-vote carries the term of the election that it starts.
     before, after = step.before.state.current_term, step.after.state.current_term
     if after <= before or isinstance(step.event, ElectionTimeout | WriteCompleted):

@@ -10,6 +10,9 @@ Six suspects (model-labelled) got 60,000 more steps. The rates leave out 32 muta
 exception, 46 without harm, and 20 that never behaved differently. ``check --mutant`` has its
 defaults, and ``conform`` the settings of the harmful run.
 
+Of the 34 other mutants, one is safe, and was reported wrongly. ``conform`` runs with and without
+no-ops; in each case, one of the 33 does no harm. With 95 % confidence, the rate is at least 89 %.
+
 To measure again, run ``python -m tests.detection harm --key 9 --key a --key b`` and then ``try``,
 both with ``--half held-out`` and a new file. A suspect gets
 ``harm --key KEY --steps 60000 --share 1 --seed 1``.

@@ -76,26 +76,24 @@ def _only_messages(line: Json) -> Json | None:
 
 
 OBSERVATIONS: Mapping[str, Observation] = {
-    "everything": Observation("Everything, with all claims", _same, _same),
-    "not applied": Observation(
-        "The same, without `apply` lines", _claiming("apply"), _without("apply")
-    ),
+    "everything": Observation("Everything, with both claims", _same, _same),
+    "not applied": Observation("No `apply` lines", _claiming("apply"), _without("apply")),
     "no entries": Observation(
-        "The same, and entries are only counted, not listed",
+        "No `apply` lines, and only counts of entries",
         _claiming("apply"),
         lambda line: None if line["event"] == "apply" else _without_logs(line),
     ),
     "threads": Observation(
-        "Everything, `complete`, but not `synchronous`", _claiming(synchronous=False), _same
+        "Everything, claiming only `complete`", _claiming(synchronous=False), _same
     ),
-    "no claims": Observation("Everything, without any claim", _claiming_nothing, _same),
+    "no claims": Observation("Everything, without claims", _claiming_nothing, _same),
     "messages": Observation(
-        "Only messages, and the state at a start or restart, with both claims",
+        "State only at starts, no `apply` lines",
         _claiming("apply"),
         _only_messages,
     ),
     "messages, no claims": Observation(
-        "The same without any claim", _claiming_nothing, _only_messages
+        "As the previous row, without claims", _claiming_nothing, _only_messages
     ),
 }
 

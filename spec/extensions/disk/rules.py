@@ -57,8 +57,9 @@ def vote_durable(step: ObservedStep) -> Mismatch | None:
     implemented_by=disk.submit,
 )
 def vote_request_durable(step: ObservedStep) -> Mismatch | None:
-    """A RequestVote leaves a server only once its term and the candidate's own vote, if it has
-    one, are durable; likewise the requests of a leader, which may have needed no other vote."""
+    """A RequestVote leaves a server only once its term and the candidate's own vote, if any, are
+    durable. The same holds for a leader's requests, since a sole voter leads without sending a
+    RequestVote."""
     # The log need not be: a server that restarts can only be elected in a later term, with the log
     # that it then has. And a leader does not count itself for entries that it has not written.
     durable, own = step.after.durable, step.after.id
@@ -89,9 +90,9 @@ def vote_request_durable(step: ObservedStep) -> Mismatch | None:
     implemented_by=disk.submit,
 )
 def ack_durable(step: ObservedStep) -> Mismatch | None:
-    """An acknowledgement of entries leaves a server only once its term is durable, and these
-    entries, unless it knows them to be committed. No write deletes stored entries that the log
-    keeps, even to write them again."""
+    """An acknowledgement of entries leaves a server only once its term is durable. The entries must
+    be durable too, unless the server knows that they are committed. No disk write deletes stored
+    entries that the log keeps, even to write them again."""
     # An answer to a heartbeat may confirm a read. It says that the server has not voted in a later
     # term, and no crash makes that false.
     for reply, made_in in step.maybe_leaving(AppendEntriesReply):
@@ -118,8 +119,8 @@ def ack_durable(step: ObservedStep) -> Mismatch | None:
     implemented_by=disk.submit,
 )
 def vote_stored_with_term(step: ObservedStep) -> Mismatch | None:
-    """A disk stores a vote together with its term: it never replaces the one before the other. Only
-    a new term without a vote may be stored first."""
+    """A disk stores a vote and its term atomically. Only a new term without a vote may be stored
+    first."""
     for before, stored in step.maybe_stored:
         if (mismatch := _torn_vote(before, stored, step.after.state.persistent)) is None:
             continue
@@ -141,8 +142,8 @@ def vote_stored_with_term(step: ObservedStep) -> Mismatch | None:
     implemented_by=election.start_election,
 )
 def candidate_new_term(step: ObservedStep) -> Mismatch | None:
-    """A server with an asynchronous disk becomes a candidate only in a new term: in the old one, it
-    may have sent entries as leader that a crash has lost."""
+    """A server with an asynchronous disk never becomes a candidate without increasing its term: it
+    may have led the old term, and a crash may have lost entries that it sent."""
     before, after = step.before.state, step.after.state
     was_follower = isinstance(before.role, Follower | PreCandidate)
     if step.after.disk is None or not step.keeps_term or not was_follower:

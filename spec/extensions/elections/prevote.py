@@ -110,8 +110,8 @@ def prevote_truthful(step: ObservedStep) -> Mismatch | None:
     implemented_by=node.after_pre_votes,
 )
 def prevote_quorum(step: ObservedStep) -> Mismatch | None:
-    """A server becomes a candidate only on a TimeoutNow or a forced election, or once a majority
-    has granted it pre-votes since its last election timeout."""
+    """A server becomes a candidate only on a TimeoutNow or an operator's command, or once a
+    majority has granted it pre-votes since its last election timeout."""
     if not step.starts_election or step.received(TimeoutNow):
         return None
     if ForcedElection in map(type, step.outputs):
@@ -179,8 +179,8 @@ def prevote_contact(step: ObservedStep) -> Mismatch | None:
     implemented_by=prevote.may_grant,
 )
 def prevote_up_to_date(step: ObservedStep) -> Mismatch | None:
-    """A server grants a pre-vote only to a log that is at least as up-to-date as its own; while it
-    campaigns itself, it does not refuse a later term to a log that is more up-to-date."""
+    """A server grants a pre-vote only to a log that is at least as up-to-date as its own. While
+    campaigning, it does not refuse a PreVote that has a later term and a more up-to-date log."""
     # A follower may have other reasons to refuse, such as a recent restart; so may a rival with an
     # equal log, such as a priority.
     before = step.before.state

@@ -25,9 +25,9 @@ from spec.rule_forms import Mismatch, rule
     implemented_by=transfer.hand_over,
 )
 def transfer_target(step: ObservedStep) -> Mismatch | None:
-    """A leader sends TimeoutNow only to a voter that has acknowledged its whole log, then appends
-    nothing until the transfer times out or its target may have been removed, and after a timeout no
-    longer turns clients away."""
+    """A leader sends TimeoutNow only to a voter that has acknowledged its whole log. It then
+    appends nothing until the transfer times out, or a membership change may have removed that
+    voter. After a timeout, it accepts clients' requests again."""
     # A leader may step down in the step in which it hands over.
     leader = replace(step.after, state=step.before.state) if step.steps_down else step.after
     for request in step.sent(TimeoutNow):

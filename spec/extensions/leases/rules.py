@@ -23,8 +23,8 @@ from spec.rule_text import vote_text
     implemented_by=leases.holds_lease,
 )
 def lease_grant(step: ObservedStep) -> Mismatch | None:
-    """A leader answers a read without a new round only if a majority has answered a round whose
-    lease, counted from when it was sent, had not expired when the read began."""
+    """A leader answers a read without a new round only if it held a lease when the read began. A
+    round that a majority has answered gives a lease, counted from when the round was sent."""
     read = unconfirmed(step)
     if read is None or _has_transferred_lease(step):
         return None

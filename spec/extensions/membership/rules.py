@@ -34,8 +34,8 @@ _CHANGES = "single_server_changes|joint_consensus"
     implemented_by=membership.is_adjacent,
 )
 def members_adjacent(step: ObservedStep) -> Mismatch | None:
-    """A new configuration adds or removes at most one voter, or is joint with the voters before it,
-    or leaves a joint configuration for its new voters."""
+    """A new configuration adds or removes at most one voter, or goes from C_old to C_old,new, or
+    from C_old,new to C_new."""
     for index in step.new_configurations:
         old, new = step.after.members_at(index - 1), step.after.members_at(index)
         if not are_adjacent(old, new):
@@ -152,8 +152,8 @@ def members_candidate(step: ObservedStep) -> Mismatch | None:
     implemented_by=membership.recover_commit_index,
 )
 def members_known_committed(step: ObservedStep) -> Mismatch | None:
-    """A candidate knows that all changes of the voters in its log but the last are committed, even
-    after a restart; so does a server that restarts as leader."""
+    """A server campaigns, or resumes leading after a restart, only if it knows that every change of
+    voters in its log, except the last, is committed."""
     if not (_stands(step) or (step.is_restart and step.leads)):
         return None
     state, log = step.after.state, step.after.state.log
@@ -308,9 +308,9 @@ def campaign_member(step: ObservedStep) -> Mismatch | None:
     implemented_by=election.may_grant_vote,
 )
 def vote_stranger(step: ObservedStep) -> Mismatch | None:
-    """A server without a leader votes for an up-to-date candidate of a later term, even if one of
-    the two has no vote in the server's configuration. A voter that enters the term may refuse an
-    equal log."""
+    """A server without a leader votes for an up-to-date candidate of a later term, even if the
+    server or the candidate is no voter in the server's configuration. Exception: a voter that
+    adopts the term may refuse a log equal to its own, since it can campaign instead."""
     request, before, after = step.received(RequestVote), step.before, step.after.state
     if request is None or request.term <= before.state.current_term or step.has_leader:
         return None

@@ -177,9 +177,9 @@ def read_applied(step: ObservedStep) -> Mismatch | None:
     implemented_by=follower_reads.may_reply,
 )
 def read_reply(step: ObservedStep) -> Mismatch | None:
-    """A server gives another a read index only if it could answer a read at that index which began
-    when the request first arrived, as the leader or by a reply to a later request of its own; it
-    need not have applied the entries."""
+    """A server replies to a request for a read index only with an index at which it could itself
+    answer a read that began when the request first arrived. It must be the leader, or have a reply
+    to its own later request. It need not have applied the entries."""
     for reply in step.sent(ReadIndexReply):
         read = read_evidence(step).requested(reply.destination, reply.id)
         request = f"request {reply.id} of S{reply.destination}"

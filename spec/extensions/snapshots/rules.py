@@ -160,7 +160,8 @@ def snapshot_ahead(step: ObservedStep) -> Mismatch | None:
 )
 def snapshot_keeps(step: ObservedStep) -> Mismatch | None:
     """If a log contains the last entry of a new snapshot, all later entries stay, and the disk
-    keeps the others until it has the snapshot; otherwise no entry stays."""
+    keeps the covered entries until it has the snapshot. If the log lacks that entry, no entry
+    stays."""
     before, after = step.before.state.log, step.after.state.log
     if not step.advances_base:
         return None

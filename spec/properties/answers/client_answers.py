@@ -25,9 +25,9 @@ _OUTPUTS = Apply, Appended, NotLeader, ChangeRefused, ClientAnswer
 
 
 class ClientAnswers(HistoryProperty[NodeState, Event, Output, RaftStep, WriteHistory]):
-    """An accepted write is applied at the index that was named, or is lost with its term; one that
-    is reported as committed is not lost; a refused write is never applied; and two commands never
-    share an entry (§8).
+    """If a server accepts a write at some index and term, the write is applied as that entry or not
+    at all. A write reported as committed is not lost, a refused write is never applied, and two
+    commands never share an entry (§8).
 
     A write is a command or a change of the members. No answer is always allowed. Only runs check
     this property, not explorations: each refusal would be a new state.
