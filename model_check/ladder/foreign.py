@@ -51,6 +51,7 @@ from model_check.oracle.guided.adapter import AdapterServers, provided_events
 from model_check.oracle.guided.against import ComparedFinding, compare_finding
 from model_check.oracle.guided.confirmation import confirmed
 from model_check.oracle.self_test.checks import NO_MESSAGE, SelfTest, self_test
+from model_check.oracle.self_test.effects import remedy_for
 from model_check.oracle.self_test.fixed_size import describe_undeclared_size, undeclared_size
 from model_check.oracle.self_test.visibility import visibility
 from model_check.oracle.setup import ForeignSetup
@@ -148,6 +149,10 @@ class ForeignSubject(Subject[Finding]):
         """The features that must have an effect: all declared features, except a no-op that cannot
         be seen since the adapter does not report applied entries."""
         return self.features - {"noop"} if "applied" in self.tested.hidden else self.features
+
+    def remedy_for(self, name: str) -> str | None:
+        """Return the remedy that the adapter's self-test names too."""
+        return remedy_for(name)
 
     def shortfalls(self) -> Iterator[str]:
         """Yield the reasons to distrust a pass that the adapter's self-test has found."""

@@ -196,6 +196,10 @@ class Subject(ABC, Generic[CounterexampleT]):
         """The features that must have an effect in some run, or a pass is inconclusive."""
         return frozenset()
 
+    def remedy_for(self, name: str) -> str | None:
+        """Return what the user can do if the event or feature ``name`` has no effect, if known."""
+        return None
+
     def shortfalls(self) -> Iterator[str]:
         """Yield any further reasons why a check without findings is inconclusive."""
         return iter(())

@@ -312,10 +312,15 @@ class PlanResult(Generic[CounterexampleT]):
             effective.add(Compact)
         for name, kind in EVENT_KINDS.items():
             if kind.type in self.subject.events - effective:
-                yield f"no {name} had any effect"
+                yield self._with_remedy(name, f"no {name} had any effect")
         for name, milestone in EFFECTS.items():
             if name in self.subject.features_to_exercise and milestone not in self.reached:
-                yield f"the feature {name} had no effect: in no run {DESCRIPTIONS[milestone]}"
+                lack = f"in no run {DESCRIPTIONS[milestone]}"
+                yield self._with_remedy(name, f"the feature {name} had no effect: {lack}")
+
+    def _with_remedy(self, name: str, reason: str) -> str:
+        remedy = self.subject.remedy_for(name)
+        return f"{reason}: {remedy}" if remedy else reason
 
     @property
     def outcome(self) -> Literal["passed", "failed", "inconclusive"]:

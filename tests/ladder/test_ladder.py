@@ -570,7 +570,8 @@ def test_an_adapter_that_ignores_an_event_is_inconclusive(only, event) -> None:
     Path("adapter.py").write_text(DEAF.format(event=event))
     command = "--", sys.executable, str(Path.cwd() / "adapter.py")
     assert run(["conform", *FILES, "--option", "snapshots=true", *command]) == 4
-    assert f"no {event} had any effect" in written("conform_report")[0]["reason"]
+    reason = written("conform_report")[0]["reason"]
+    assert f"no {event} had any effect: pass it on to the library, or do not provide it" in reason
 
 
 @pytest.mark.parametrize(

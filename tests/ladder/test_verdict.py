@@ -38,6 +38,7 @@ def plan(*results, left=(), events=(), features=(), shortfalls=(), **fields):
         features_to_exercise=features,
         why_unsearchable=None,
         milestones=(),
+        remedy_for=lambda _: None,
     )
     subject.shortfalls, subject.plan = lambda: shortfalls, lambda _: [GUIDED]
     planned = *(result.rung for result in results), *left

@@ -40,6 +40,7 @@ from model_check.oracle.self_test.recording import (
     directed_plans,
 )
 from raft_ref.disk import WriteCompleted
+from raft_ref.event_kinds import EVENT_KINDS
 from raft_ref.features import FEATURES
 from spec.milestones import FEATURE_MILESTONES
 from spec.properties.figure_3 import RaftStep
@@ -96,12 +97,20 @@ def with_effects(result: SelfTest) -> SelfTest:
     return replace(result, shortfalls=tuple(map(_describe, sorted(idle))))
 
 
+def remedy_for(name: str) -> str | None:
+    """Return what to do about the event or feature ``name`` if it has no effect; None for a feature
+    without a known remedy."""
+    if name in EVENT_KINDS and EVENT_KINDS[name].type is WriteCompleted:
+        name = "disk"
+    usual = "pass it on to the library, or do not provide it" if name in _EVENTS else None
+    return _REMEDIES.get(name, usual)
+
+
 def _describe(name: str) -> str:
     if name in _MILESTONES:
         lack = f"in no run {_MILESTONES[name].description}"
-        return f"the adapter declares {name}, but {lack}: {_REMEDIES[name]}"
-    remedy = _REMEDIES.get(name, "pass it on to the library, or do not provide it")
-    return f"the adapter provides {name}, but that never had an effect: {remedy}"
+        return f"the adapter declares {name}, but {lack}: {remedy_for(name)}"
+    return f"the adapter provides {name}, but that never had an effect: {remedy_for(name)}"
 
 
 def _without_effect(names: set[str], steps: Sequence[RecordedStep], servers: int) -> set[str]:

@@ -20,6 +20,7 @@ from model_check.ladder.measure import is_worth_trying, measure_cell, measure_ma
 from model_check.ladder.plan import RUNGS, ladder
 from model_check.ladder.rungs import SubjectKind
 from model_check.oracle.adapter.core import COMMAND
+from model_check.oracle.self_test.effects import remedy_for
 from model_check.raft.mutants import MUTANTS
 from spec.monitor.profiles import PROFILES, VARIANT_FEATURES
 from tests.detection import record
@@ -123,7 +124,8 @@ def test_nor_is_it_accused_behind_an_adapter(control: str, only: Callable[..., N
     only("known-runs", "known-runs-of-five", "terms", steps=3000)
     code = run(["conform", *FILES, "--option", f"mutant={control}", "--", *COMMAND])
     reason = written("conform_report")[0]["reason"]
-    assert (code, reason) == ((4, DOUBTS[control]) if control in DOUBTS else (0, None))
+    doubt = f"{DOUBTS.get(control)}: {remedy_for('restart')}"
+    assert (code, reason) == ((4, doubt) if control in DOUBTS else (0, None))
 
 
 @pytest.mark.parametrize("kind", KINDS)
