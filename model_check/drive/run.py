@@ -12,6 +12,7 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from collections import defaultdict, deque
 from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
 from itertools import islice, takewhile
 from typing import Any, Generic, NamedTuple, TypeVar, cast
 
@@ -37,12 +38,19 @@ from raft_ref import (
     Leader,
     LeaseExpired,
     NodeId,
+    Output,
     ReadRequest,
     Restart,
 )
 from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import EnvironmentEvent
 from spec.extensions.disk.evidence import disk_of
+from spec.extensions.disk.losable import (
+    Losable,
+    acknowledged_at,
+    has_unreported_disk,
+    losable_after,
+)
 from spec.extensions.leases.clocks import BoundedClockDrift
 from spec.extensions.membership.unique_ids import UniqueIds
 from spec.monitor.run import MonitoredStep
@@ -150,6 +158,12 @@ class Run(Generic[MessageT]):
         self._observers: dict[type[RunObserver], Any] = {}
         self._timers = _CLOCKS.initial() if LeaseExpired in servers.events else None
         self._removed = _IDS.initial()
+        self._losable: dict[NodeId, Losable | None] = {
+            node: None
+            for node, state in enumerate(self.states, start=1)
+            if has_unreported_disk(state)
+        }
+        """The changes that a crash may undo, for each server that does not report its disk."""
 
     def _connect(self, links: RunLinks[MessageT]) -> None:
         """Use ``links`` as the network, and expose its lists of messages."""
@@ -251,7 +265,7 @@ class Run(Generic[MessageT]):
         other.checker = self.checker.copy()
         other._observers = {kind: observer.copy() for kind, observer in self._observers.items()}
         other.steps = None if self.steps is None else [*self.steps]
-        other.requests = self.requests.copy()
+        other.requests, other._losable = self.requests.copy(), {**self._losable}
         return other
 
     def resume(self) -> Run[MessageT]:
@@ -397,7 +411,7 @@ class Run(Generic[MessageT]):
 
     def _record(self, stepped: Stepped[MessageT]) -> MonitoredStep | None:
         """Store the new state, send the messages, notify the observers, and check the step."""
-        step = stepped.step
+        step = self._with_acknowledged(stepped) if self._losable else stepped.step
         self.checker.known.add(step)
         if base := self.checker.known.base:
             base.follow(self)
@@ -418,6 +432,19 @@ class Run(Generic[MessageT]):
                 witness.violated = label
                 self.promise_witnesses += (witness,)
         return step
+
+    def _with_acknowledged(self, stepped: Stepped[MessageT]) -> MonitoredStep:
+        """Update the changes that a crash may undo. Return the step; a restart with the state that
+        the crash had to leave."""
+        step = stepped.step
+        if stepped.failure is not None:
+            return step
+        known = self._losable[step.node]
+        sent = (self.servers.arrival_from(step.before, message) for message in stepped.messages)
+        self._losable[step.node] = losable_after(known, step, sent, len(self.states))
+        if (acknowledged := acknowledged_at(known, step)) is None:
+            return step
+        return replace(step, outputs=(*step.outputs, cast(Output, acknowledged)))
 
     def _remember(self, step: MonitoredStep) -> None:
         """Pass ``step`` to the run's records and observers."""

@@ -252,6 +252,10 @@ class Servers(ABC, Generic[MessageT]):
     def arrival(self, message: MessageT) -> ObservedEvent:
         """The arrival of a message, as the rules see it."""
 
+    def arrival_from(self, sender: NodeState, message: MessageT) -> ObservedEvent:
+        """As `arrival`, with what the ``sender`` declares about the kind of the message."""
+        return self.arrival(message)
+
     @abstractmethod
     def reads(self, state: NodeState) -> ServerReads:
         """The pending reads and the rounds of a server."""

@@ -38,6 +38,7 @@ from model_check.oracle.adapter.schedule import (
     write_schedule,
 )
 from model_check.oracle.adapter.states import ReadProgress
+from model_check.oracle.foreign.losses import RunLosses
 from model_check.oracle.foreign.step import ForeignStep, outcome_of, step_in_outcome
 from model_check.oracle.learn.table import LocalEvent
 from model_check.oracle.schedules.steps import TextSchedule
@@ -202,12 +203,13 @@ class _RecordedNode(Node[ObservedState, ForeignEvent, ForeignOutput, ForeignMess
     def __init__(self, recording: FindingRecord, schedule: Schedule) -> None:
         self._initial = [_learnt(each, 0).state for each in recording.initial]
         self._outcomes: dict[LocalEvent, tuple[ForeignOutcome, ...]] = {}
-        states = dict(enumerate(self._initial, start=1))
+        states, losses = dict(enumerate(self._initial, start=1)), RunLosses(self.count)
         steps = zip(filter(None, map(local_event, schedule.actions)), recording.steps, strict=True)
         for number, ((node, event), step) in enumerate(steps, start=1):
             outcome = outcome_of(states[node], event, _learnt(step, number), self.count)
             if step.failure is not None:
                 outcome = Outcome(states[node], failure=step.failure)
+            outcome = losses.follow(node, states[node], event, outcome)
             self._outcomes[node, states[node], event] = (outcome,)
             states[node] = outcome.state
 

@@ -140,6 +140,10 @@ def adapter_subject(setup: ForeignSetup, learner: Learner) -> ExploredSubject:
 class _AskedNode(ForeignNode):
     """Servers behind an adapter, of which every failure is shown."""
 
+    def __init__(self, learner: Learner, bounds: Bounds) -> None:
+        super().__init__(learner, bounds)
+        self.tracks_losses = True  # the user's steps cannot be repeated
+
     def allows(self, node: NodeId, state: ObservedState, event: ForeignEvent) -> bool:
         """Whether ``event`` can occur. That includes the adapter's custom events, so that saved
         runs can be opened."""
@@ -151,5 +155,5 @@ class _AskedNode(ForeignNode):
             return False
 
     def step(self, node: NodeId, state: ObservedState, event: ForeignEvent) -> ForeignOutcome:
-        failure = self._learner.step((node, state, event)).failure
+        failure = self._learner.step((node, state.as_reported, event)).failure
         return Outcome(state, failure=failure) if failure else super().step(node, state, event)

@@ -14,22 +14,20 @@ from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
     Message,
-    NodeId,
     PreVote,
     PreVoteReply,
-    RequestVote,
-    RequestVoteReply,
     Restart,
     Send,
 )
-from spec.extensions.disk.evidence import Released, ReportedState, disk_at_crash, disk_of
+from spec.extensions.disk.evidence import Released, disk_at_crash, disk_of
+from spec.extensions.disk.losable import has_unreported_disk, shown_vote
 from spec.monitor.run import MonitoredStep
 from spec.observation.shared_log import differences
 from spec.observation.writes import is_waiting
 
 _UNREPORTED_DISK = (
-    "no message depended on what the crash has lost. If the server always stores before it sends, "
-    "it is correct, and its adapter must report `acknowledged` or a `disk`"
+    "no message of a known kind depended on what the crash has changed. If the server's own kinds "
+    "need no write, its adapter must list them in `harmless_kinds`, or report a `disk`"
 )
 
 
@@ -54,23 +52,16 @@ def _sent_by_last_server(steps: Sequence[MonitoredStep]) -> Iterator[Message]:
             yield from (it for it in _leaving(step) if not isinstance(it, PreVote | PreVoteReply))
 
 
-def _candidate_of(message: Message) -> NodeId | None:
-    """Return the server for which the sender of ``message`` has voted, if the message shows it."""
-    if isinstance(message, RequestVoteReply):
-        return message.destination if message.vote_granted else None
-    return message.source if isinstance(message, RequestVote | AppendEntries) else None
-
-
 def _is_crash_without_disk(step: MonitoredStep) -> bool:
-    """Return whether a server behind an adapter restarts, and nothing says what it may lose."""
-    is_reported = isinstance(step.after, ReportedState)
-    return is_reported and isinstance(step.event, Restart) and disk_at_crash(step) is None
+    """Return whether a server behind an adapter restarts, and may lose nothing."""
+    is_restart = isinstance(step.event, Restart)
+    return is_restart and has_unreported_disk(step.after) and disk_at_crash(step) is None
 
 
 def _of_vote(steps: Sequence[MonitoredStep]) -> str | None:
     last = steps[-1]
     in_term = (it for it in _sent_by_last_server(steps) if it.term == last.after.current_term)
-    candidates = {*map(_candidate_of, in_term)} - {None}
+    candidates = {*map(shown_vote, in_term)} - {None}
     if len(candidates) > 1:
         return None
     if not candidates and _is_crash_without_disk(last):
@@ -84,7 +75,7 @@ def _of_term(steps: Sequence[MonitoredStep]) -> str | None:
     if highest <= last.after.current_term and _is_crash_without_disk(last):
         return _UNREPORTED_DISK
     for message in _leaving(last):
-        agrees = _candidate_of(message) or (
+        agrees = shown_vote(message) or (
             isinstance(message, AppendEntriesReply) and message.success
         )
         if agrees and message.term < highest:

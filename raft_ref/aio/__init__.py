@@ -5,7 +5,6 @@ Importing this package patches nothing. From the top down:
 - `adapter` speaks the protocol. `calibration` and `election_timer` experiment on spare servers.
 - `machine` is one server across its restarts, and `timers` lets its time pass.
 - `process` is one start of a server. `steps` and `races` observe it between callbacks.
-- `acknowledged` follows those steps, and says what a crash may lose.
 - `network` carries its messages. `messages`, `states` and `values` translate them and its state.
 - `sandbox` replaces clocks, randomness and files, and walls off the real ones.
 - `loop` is the event loop, and `server` the class that the user writes.

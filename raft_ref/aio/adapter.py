@@ -1,4 +1,7 @@
-"""An `AsyncioServer` behind the adapter protocol."""
+"""An `AsyncioServer` behind the adapter protocol.
+
+A crash interrupts a write only if the server has already sent a message that depends on this write.
+"""
 
 from __future__ import annotations
 
@@ -8,7 +11,6 @@ from typing import Any
 
 from raft_ref.adapter import AdapterServer, Json, event, sent
 from raft_ref.aio import election_timer, timers
-from raft_ref.aio.acknowledged import AcknowledgedState
 from raft_ref.aio.machine import Machine, Setup, deliver, finish_job
 from raft_ref.aio.messages import APPEND_REPLY, OTHER, REQUESTS, VOTE, Message
 from raft_ref.aio.process import Process
@@ -57,9 +59,6 @@ class AsyncioAdapter(AdapterServer):
         self._stored: Snapshot | None = self._process.state
         """The state before the unfinished jobs; None once one of them has finished."""
         self._promised: Snapshot | None = None
-        servers, first = len(self._setup.nodes), self._process.first_state
-        self._acknowledged = AcknowledgedState(self._node, servers, first)
-        self._left_by_crash: Json | None = None
 
     # --- events ----------------------------------------------------------------------------------
 
@@ -95,9 +94,7 @@ class AsyncioAdapter(AdapterServer):
         notes = self._machine.restart(loses_power=loses_power)
         self._record("restart", loses_power)
         self._history = None
-        left = self._acknowledged.nearest(self._machine.process.first_state)
         self._begin()
-        self._left_by_crash = left
         self._step.notes = notes
         return []
 
@@ -146,8 +143,6 @@ class AsyncioAdapter(AdapterServer):
             self._stored, self._promised = process.state, None
         jobs = [*process.loop.jobs]
         self._machine.run(event, *args)
-        if event is deliver and (arrived := process.outbox.messages.arriving):
-            self._acknowledged.receive(arrived)
         if jobs != process.loop.jobs[: len(jobs)]:  # a sleep also ends when time passes
             self._stored = self._promised = None
         if process.loop.callbacks > callbacks:
@@ -164,7 +159,6 @@ class AsyncioAdapter(AdapterServer):
         """Report the next step as that of ``event``, or else an empty one."""
         steps, state = self._process.steps.finished, self._step.after
         self._step, self._continues, self._was_reset = Step(state, state), None, None
-        self._left_by_crash = None
         if not steps or not is_next:
             return []
         continues = self._earlier_cause(steps[0], event)
@@ -172,7 +166,6 @@ class AsyncioAdapter(AdapterServer):
             return []  # the rules must see this event, too
         step = self._step = steps.popleft()
         self._continues = continues
-        self._acknowledged.observe(step.after, step.messages)
         stored = self._stored
         if stored and any(_promises(each, stored, step.after) for each in step.messages):
             self._promised = step.after
@@ -219,9 +212,6 @@ class AsyncioAdapter(AdapterServer):
 
     def continues(self) -> Json | None:
         return self._continues
-
-    def acknowledged_state(self) -> Json | None:
-        return self._left_by_crash
 
     def step_notes(self) -> list[str]:
         return self._step.notes

@@ -7,7 +7,7 @@ run of one is displayed like a run of the other.
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Literal, TypeAlias, cast
 
 from model_check.findings.promises import BrokenPromise, OpenCall
@@ -46,6 +46,7 @@ from raft_ref import (
 from raft_ref.event_kinds import EnvironmentEvent
 from spec.describe import servers_text
 from spec.extensions.disk.evidence import Acknowledged, ReportedState, disk_of
+from spec.extensions.disk.losable import Losable
 from spec.observation.answers import ClientAnswer
 from spec.observation.events import (
     HarmlessMessage,
@@ -89,6 +90,14 @@ class ObservedState(ReportedState):
     """Whether the adapter declares `MEMBERS_ON_ARRIVAL`."""
     is_busy: bool = False
     """Whether the server must take its `due` events before it can crash."""
+    losable: Losable | None = field(default=None, repr=False)
+    """The changes that a crash may undo, in a search that merges runs with equal states. The
+    checker derives them; see `model_check.oracle.foreign.losses`."""
+
+    @property
+    def as_reported(self) -> ObservedState:
+        """The state as the adapter has reported it, without `losable`."""
+        return self if self.losable is None else replace(self, losable=None)
 
     @property
     def outstanding_writes(self) -> int:

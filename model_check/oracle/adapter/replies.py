@@ -33,7 +33,7 @@ from model_check.oracle.adapter.declarations import (
 )
 from model_check.oracle.adapter.settings import SettingPart, check_settings
 from model_check.oracle.adapter.simulation import ReturnedRun
-from model_check.oracle.adapter.states import StatePart, StoredPart
+from model_check.oracle.adapter.states import StatePart
 from model_check.oracle.adapter.timers import TimerEffect, check_timeouts, majority_shares_timeout
 from model_check.oracle.wire.events import (
     published_stem,
@@ -224,8 +224,6 @@ class EventReply(AdapterReply, frozen=True, kw_only=True):
     """Remarks on the step, for the reader of a run."""
     election_timer: TimerEffect = "kept"
     continues: ContinuationPart | None = None
-    acknowledged: StoredPart | None = None
-    """In a restart, the state that the crash had to leave; null for the whole state before it."""
 
     def all_messages(self) -> list[MessagePart]:
         """The messages that have left the server, and those that wait for its disk."""

@@ -30,7 +30,6 @@ from model_check.oracle.adapter.replies import (
     RepeatOk,
     ResetOk,
 )
-from model_check.oracle.adapter.stored import durable_state
 from model_check.oracle.adapter.timers import TimerEffect
 from model_check.oracle.wire.decoding import AdapterProtocolError
 from model_check.oracle.wire.entries import entry_in
@@ -52,7 +51,6 @@ from raft_ref import (
     Restore,
 )
 from raft_ref.messages import LeaderRequest
-from spec.extensions.disk.evidence import Acknowledged
 from spec.observation.answers import ClientAnswer
 
 
@@ -103,16 +101,6 @@ def reported_continuation(reply: EventReply, node: NodeId) -> Continued | None:
             f"server {node} continues a message to server {part.destination}"
         )
     return Continued(Arrival(foreign_message(part, part.source)))
-
-
-def reported_acknowledged(reply: EventReply, provided: frozenset[str]) -> Acknowledged | None:
-    """The state that a crash had to leave, if ``reply`` has one.
-
-    Raises:
-        AdapterProtocolError: if it has other fields than are ``provided``.
-    """
-    part = reply.acknowledged
-    return None if part is None else Acknowledged(durable_state("acknowledged", part, provided))
 
 
 def late_messages(reply: EventReply) -> tuple[ForeignMessage, ...]:

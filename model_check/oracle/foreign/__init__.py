@@ -5,5 +5,5 @@ system's nodes, and `live_servers` takes them on a running process. A run that v
 a `finding`. It counts once a new process repeats it (`confirm`); if not, `difference` says what
 changed. `result` is the base of all results. `fallbacks` repeats a check with the
 departures that it needs.
-`failures` tells failed steps apart.
+`failures` tells failed steps apart, and `losses` says what a crash may lose.
 """

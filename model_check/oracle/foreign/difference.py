@@ -62,7 +62,6 @@ def _as_reply(step: ForeignStep, decode: Callable[[str], object]) -> dict[str, o
         ],
         "election_timer": step.timer,
         "continues": step.continues and repr(step.continues.event),
-        "acknowledged": step.acknowledged and _as_stored(step.acknowledged.persistent),
         "fingerprint": step.state.fingerprint,
     }
 

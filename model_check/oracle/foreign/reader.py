@@ -21,7 +21,6 @@ from model_check.oracle.adapter.observed import (
 from model_check.oracle.adapter.replies import EventReply, InitOk
 from model_check.oracle.adapter.reported_outputs import (
     late_messages,
-    reported_acknowledged,
     reported_continuation,
     reported_outputs,
     reported_timer,
@@ -135,7 +134,6 @@ class StepReader:
             timer=reported_timer(reply, self._provided),
             continues=reported_continuation(reply, node),
             late=late_messages(reply),
-            acknowledged=reported_acknowledged(reply, self._provided),
         )
 
     def _interned(self, messages: list[ForeignMessage]) -> tuple[ForeignMessage, ...]:
@@ -218,7 +216,6 @@ def step_in(reply: EventReply, node: NodeId, cluster: Cluster) -> ForeignStep:
             timer=reported_timer(reply, provided),
             continues=reported_continuation(reply, node),
             late=late_messages(reply),
-            acknowledged=reported_acknowledged(reply, provided),
         )
     except AdapterProtocolError as error:
         raise cluster.failed(str(error), reply) from None

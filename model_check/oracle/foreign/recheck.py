@@ -21,6 +21,7 @@ from model_check.oracle.adapter.observed import (
 )
 from model_check.oracle.adapter.schedule import ForeignAction, local_event
 from model_check.oracle.coverage import Coverage
+from model_check.oracle.foreign.losses import RunLosses
 from model_check.oracle.foreign.memoized_monitor import MemoizedMonitor
 from model_check.oracle.foreign.reader import StepReader
 from model_check.oracle.foreign.servers import ForeignServers, foreign_system
@@ -78,7 +79,7 @@ class _SteppingOnce(ForeignServers):
 
     def __init__(self, reader: StepReader, take: TakeStep) -> None:
         super().__init__(reader)
-        self._take = take
+        self._take, self._losses = take, RunLosses(reader.servers)
         self._outcome: ForeignOutcome | None = None
 
     def following(self, actions: Iterable[ForeignAction]) -> Iterator[ForeignAction]:
@@ -96,5 +97,5 @@ class _SteppingOnce(ForeignServers):
 
     def step(self, node: NodeId, state: ObservedState, event: ForeignEvent) -> ForeignOutcome:
         if self._outcome is None:
-            self._outcome = self._take(node, state, event)
+            self._outcome = self._losses.follow(node, state, event, self._take(node, state, event))
         return self._outcome

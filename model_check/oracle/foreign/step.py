@@ -50,7 +50,7 @@ from raft_ref import (
 )
 from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import EnvironmentEvent
-from spec.extensions.disk.evidence import Acknowledged, Released, disk_of
+from spec.extensions.disk.evidence import Released, disk_of
 from spec.monitor.run import MonitoredStep, Ticked
 from spec.observation.answers import ClientAnswer
 from spec.observation.events import ForcedElection
@@ -77,7 +77,6 @@ class ForeignStep:
     continues: Continued | None = None
     late: tuple[ForeignMessage, ...] = field(default=(), compare=False)
     """The `messages` that were created in an earlier state."""
-    acknowledged: Acknowledged | None = None
 
 
 def without_fingerprint(step: ForeignStep) -> ForeignStep:
@@ -90,7 +89,7 @@ def step_in_outcome(outcome: ForeignOutcome) -> ForeignStep:
     outputs = outcome.outputs
     named = (output.leader for output in outputs if isinstance(output, NotLeader))
     return ForeignStep(
-        outcome.state,
+        outcome.state.as_reported,
         leaving(outputs),
         tuple(output for output in outputs if isinstance(output, Apply)),
         next(named, None),
@@ -101,7 +100,6 @@ def step_in_outcome(outcome: ForeignOutcome) -> ForeignStep:
         tuple(broken_promises(outputs)),
         timer_effect(outputs),
         next((output for output in outputs if isinstance(output, Continued)), None),
-        acknowledged=next((output for output in outputs if isinstance(output, Acknowledged)), None),
     )
 
 
@@ -163,11 +161,6 @@ def outcome_of(
             "only the reply to a timeout, a write or a custom event may have `continues`: "
             "end this step first, and list a due event for the rest"
         )
-    if learnt.acknowledged and (before.disk or not isinstance(observed_event(event), Restart)):
-        raise AdapterFailed(
-            "only the reply to a restart may have `acknowledged`, and only without a `disk`, whose "
-            "durable state says the same"
-        )
     carried = tuple([each for each in learnt.messages if each.destination <= servers])
     redirects = () if learnt.redirect is None else (NotLeader(learnt.redirect),)
     waited = () if isinstance(event, Restart) else before.waiting
@@ -180,7 +173,6 @@ def outcome_of(
         *lost,
         *learnt.write_answers,
         *learnt.broken,
-        *(() if learnt.acknowledged is None else (learnt.acknowledged,)),
     )
     if before.due and not outputs and event in before.due and learnt.state == before:
         raise AdapterFailed(

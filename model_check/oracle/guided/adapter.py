@@ -382,6 +382,9 @@ class AdapterServers(Servers[ForeignMessage]):
     def arrival(self, message: ForeignMessage) -> ObservedEvent:
         return observed_event(Arrival(message))
 
+    def arrival_from(self, sender: NodeState, message: ForeignMessage) -> ObservedEvent:
+        return observed_event(Arrival(message), sender)
+
     def allows_sole_voter(self, state: NodeState) -> bool:
         return allows_sole_voter(state)
 

@@ -302,7 +302,10 @@ class _ConformanceCheck:
 
     def _explore(self, system: ForeignSystem) -> ForeignExploration:
         self._node.has_omitted_steps = False
+        self._node.begins_to_track_losses()  # the table may come from a file
         found = explore_system(system, self._budget, self._means, self._on_progress)
+        if self._node.begins_to_track_losses():
+            return self._explore(system)
         is_planned_end = found.stopped_by is None or limit_of(found.stopped_by) == "states"
         if self._node.has_omitted_steps and is_planned_end and found.violation is None:
             budget = f"the budget of {self._learner.max_steps} steps of the adapter"

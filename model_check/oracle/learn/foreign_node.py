@@ -10,6 +10,7 @@ from model_check.findings.promises import LibraryPromise
 from model_check.kernel.actions import Action, Occur
 from model_check.kernel.node import Outcome
 from model_check.oracle.adapter.observed import Arrival, ForeignEvent, ForeignOutcome, ObservedState
+from model_check.oracle.foreign.losses import with_losable
 from model_check.oracle.foreign.servers import ForeignServers
 from model_check.oracle.foreign.step import can_occur, kind_of_failure, outcome_of
 from model_check.oracle.learn.learner import Learner
@@ -62,6 +63,16 @@ class ForeignNode(ForeignServers):
         """The promises that a step has broken, by their labels."""
         self.has_omitted_steps = False
         """Whether a step was not enabled only because the learner has reached its limit."""
+        self.tracks_losses = False
+        """Whether each state includes the changes that a crash may undo. Otherwise a crash may undo
+        none."""
+
+    def begins_to_track_losses(self) -> bool:
+        """Set `tracks_losses` if a learnt restart needs it. Return whether that is new, so that the
+        last search must be repeated. Most servers lose nothing, and are spared the extra states."""
+        is_new = self._learner.table.has_lossy_restart and not self.tracks_losses
+        self.tracks_losses |= is_new
+        return is_new
 
     def events(self, node: NodeId, state: ObservedState) -> Iterator[ForeignEvent]:
         """The events that the bounds allow and the adapter can cause."""
@@ -116,11 +127,12 @@ class ForeignNode(ForeignServers):
         """A step that submits a write is not enabled once the bound on writes is reached, nor a
         forwarded command once the leader's log is full, nor a read or heartbeat that begins a round
         too many. Nor is a refused change, which would only use up a limit."""
-        if not self._learner.can_give((node, state, event)):
+        key = node, state.as_reported, event
+        if not self._learner.can_give(key):
             self.has_omitted_steps = True
             return ()
         outcome = self.step(node, state, event)
-        if self.avoids_failures and self._learner.step((node, state, event)).failure is not None:
+        if self.avoids_failures and self._learner.step(key).failure is not None:
             return ()
         if self._skips_refusals and isinstance(event, ChangeRequest) and _refuses(outcome, state):
             return ()
@@ -135,17 +147,20 @@ class ForeignNode(ForeignServers):
         return () if must_wait and not isinstance(event, Restart | WriteCompleted) else (outcome,)
 
     def step(self, node: NodeId, state: ObservedState, event: ForeignEvent) -> ForeignOutcome:
-        learnt = self._learner.step((node, state, event))
+        learnt = self._learner.step((node, reported := state.as_reported, event))
         if learnt.failure is not None:
             kind = kind_of_failure(learnt.failure)
             self.failures.setdefault(kind, learnt.failure)
             return Outcome(state, failure=learnt.failure if kind == self.failing else None)
         for broken in learnt.broken:
             self.broken[broken.promise.label] = broken.promise
-        return outcome_of(state, event, learnt, self.count)
+        outcome = outcome_of(reported, event, learnt, self.count)
+        if self.tracks_losses:
+            return with_losable(node, state, event, outcome, self.count)
+        return outcome
 
     def prefetch(self, steps: Iterable[LocalEvent]) -> None:
-        self._learner.learn(steps)
+        self._learner.learn((node, state.as_reported, event) for node, state, event in steps)
 
 
 class ScheduledNode(ForeignNode):

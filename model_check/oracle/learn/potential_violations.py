@@ -145,7 +145,7 @@ def _monitored_steps(
 
     def is_known(possible: EnabledStep[NodeState, ForeignEvent]) -> bool:
         number, state, event = possible
-        return (number, cast(ObservedState, server_of(state)), event) in table
+        return (number, cast(ObservedState, server_of(state)).as_reported, event) in table
 
     for move in relaxation(monitored_node(node, rules, checker), is_known):
         deadline.check()

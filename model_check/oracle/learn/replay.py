@@ -39,8 +39,11 @@ def replay_schedule(
         actions, undeclared = _declared(schedule.actions, learner.table.custom)
         node = ScheduledNode(learner, setup.space.bounds, actions)
         system = foreign_system(node, setup.space, judged)
-        while (action := _redescribed(run := replay(system, actions))) is not None:
-            actions[len(run.moments)] = action
+        while True:
+            if (action := _redescribed(run := replay(system, actions))) is not None:
+                actions[len(run.moments)] = action
+            elif not node.begins_to_track_losses():
+                break
         run = replace(run, violation=run.violation or stall)
         learner.confirm(run)
         breach = first_rule_violation(run, setup.checker(hidden)) if setup.space.rules else None

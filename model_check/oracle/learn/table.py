@@ -16,7 +16,7 @@ import msgspec
 
 from model_check.oracle.adapter.cluster import Adapter, Cluster
 from model_check.oracle.adapter.declarations import PARTIAL_FINGERPRINTS
-from model_check.oracle.adapter.observed import ForeignEvent, ObservedState
+from model_check.oracle.adapter.observed import ForeignEvent, ObservedState, observed_event
 from model_check.oracle.adapter.replies import AnyEventReply, EventReply, InitOk
 from model_check.oracle.adapter.schedule import decode_local_event, encode_local_event
 from model_check.oracle.foreign.reader import StepReader
@@ -25,9 +25,7 @@ from model_check.oracle.learn.table_file import StepRow, TableFile, UntrustedTab
 from model_check.oracle.learn.table_file import TableError as TableError
 from model_check.oracle.wire.decoding import AdapterProtocolError, decode_strictly
 from model_check.oracle.wire.messages import ForeignMessage
-from raft_ref import (
-    NodeId,
-)
+from raft_ref import NodeId, Restart
 
 LocalEvent: TypeAlias = tuple[NodeId, ObservedState, ForeignEvent]
 """An event at a server, with the state of the server before it."""
@@ -50,6 +48,8 @@ class Table(StepReader):
 
     def _forget(self) -> None:
         super()._forget()
+        self.has_lossy_restart = False
+        """Whether a restart has changed the term, vote or log of a server without a disk."""
         self._messages: dict[ForeignMessage, ForeignMessage] = {}
         self._steps: dict[LocalEvent, ForeignStep] = {}
         self._origins: dict[tuple[NodeId, ObservedState], LocalEvent | None] = dict.fromkeys(
@@ -98,7 +98,7 @@ class Table(StepReader):
     def history(self, node: NodeId, state: ObservedState) -> list[tuple[ForeignEvent, ForeignStep]]:
         """The events that lead ``node`` from its initial state to ``state``, with their steps."""
         steps = []
-        origin = self._origins[node, state]
+        origin = self._origins[node, state.as_reported]
         while origin is not None:
             _, before, event = origin
             steps.append((event, self._steps[origin]))
@@ -150,11 +150,13 @@ class Table(StepReader):
             self._file = None
 
     def _enter(self, key: LocalEvent, learnt: EventReply | str, row: int) -> None:
-        node, before, _ = key
+        node, before, event = key
         if isinstance(learnt, str):
             self._steps[key] = ForeignStep(before, failure=learnt)
             return
         step = self._steps[key] = self.identified(key, self.read(node, learnt))
+        if before.disk is None and isinstance(observed_event(event), Restart):
+            self.has_lossy_restart |= step.state.persistent != before.persistent
         if (node, step.state) not in self._origins:
             self._origins[node, step.state] = key
             self._states[node, step.state.fingerprint] = step.state

@@ -19,10 +19,11 @@ from model_check.oracle.adapter.observed import (
 )
 from model_check.oracle.adapter.schedule import ForeignAction
 from model_check.oracle.coverage import Coverage
+from model_check.oracle.foreign.losses import with_acknowledged
 from model_check.oracle.guided.adapter import AdapterServers
 from model_check.oracle.wire.messages import FIGURE_2_KINDS, PULL_KINDS, ForeignMessage
 from model_check.raft.custom_events import as_custom
-from raft_ref import ApplyTurn, Candidate, Leader, Log, NodeId
+from raft_ref import ApplyTurn, Candidate, Leader, Log, NodeId, Restart
 from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import EnvironmentEvent
 from spec.monitor.run import MonitoredStep
@@ -143,6 +144,8 @@ class RecordingDriver(GoalDriver[ForeignMessage]):
         if move.sent_message is not None:
             self.unknown.pop(move.sent_message.message, None)
         outcome = self.servers.outcome
+        if step is not None and outcome is not None and isinstance(step.event, Restart):
+            outcome = with_acknowledged(outcome, step.outputs)
         self.moments.append(Moment(action, move.node, before, outcome))
         self.coverage.steps += 1
         if step is not None and outcome is not None:

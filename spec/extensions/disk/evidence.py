@@ -72,8 +72,8 @@ class Released:
 class Acknowledged:
     """An observation among the outputs of a restart: the state that the crash had to leave.
 
-    It stands for the disk of a server that shows none, but stores a change only once a message or a
-    commit depends on it. Without it, such a server must keep its whole persistent state.
+    It stands for the disk of a server that shows none, and `spec.extensions.disk.losable` derives
+    it. Without it, such a server must keep its whole persistent state.
     """
 
     persistent: PersistentState

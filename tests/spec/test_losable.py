@@ -1,0 +1,147 @@
+"""A crash may lose exactly the changes on which no message and no commit depends."""
+
+import pytest
+
+from raft_ref import (
+    AppendEntries,
+    AppendEntriesReply,
+    Apply,
+    Entry,
+    HeartbeatTimeout,
+    Log,
+    Members,
+    NodeState,
+    PersistentState,
+    PreVote,
+    Receive,
+    RequestVote,
+    RequestVoteReply,
+    Restart,
+)
+from spec.extensions.disk.losable import acknowledged_at, losable_after
+from spec.extensions.pulling.messages import Fetch
+from spec.observation.events import HarmlessMessage, TermlessHeartbeat, UnknownMessage
+from spec.property_forms import Step
+
+A, B, C = Entry(1, "v1"), Entry(1, "v2"), Entry(2, "v3")
+TO_PEER = {"source": 1, "destination": 2}
+LAST = {"last_log_index": 0, "last_log_term": 0}
+
+
+def state(term, vote=None, *entries, commit=0, base=0):
+    log = Log(entries).compacted(base) if base else Log(entries)
+    return NodeState(PersistentState(term, vote, log), commit_index=commit)
+
+
+def grant(term):
+    return Receive(RequestVoteReply(**TO_PEER, term=term, vote_granted=True))
+
+
+def ack(term, index, source=1):
+    ends = {"source": source, "destination": 2 if source == 1 else 1}
+    return Receive(AppendEntriesReply(**ends, term=term, success=True, match_index=index))
+
+
+def request(*entries, commit=0):
+    first = {"prev_log_index": 0, "prev_log_term": 0}
+    return Receive(AppendEntries(**TO_PEER, **first, term=1, entries=entries, leader_commit=commit))
+
+
+def step(after, *sent, event=None, outputs=()):
+    return after, sent, event or HeartbeatTimeout(), outputs
+
+
+def followed(steps):
+    known, before = None, state(0)
+    for after, sent, event, outputs in steps:
+        known = losable_after(known, Step(1, before, event, after, outputs), sent, 3)
+        before = after
+    return known, before
+
+
+def left(steps, recovered):
+    """Return the persistent state from which the restart is checked."""
+    known, before = followed(steps)
+    return (acknowledged_at(known, Step(1, before, Restart(), recovered, ())) or before).persistent
+
+
+VOTED, HOLDS, LEADS = (
+    step(state(1, 2), grant(1)),
+    step(state(1, None, A), ack(1, 1)),
+    state(1, 1, A),
+)
+ADDED = Entry(1, None, Members.all_voting(range(1, 5)))
+FETCH = Receive(Fetch(**TO_PEER, term=2, last_log_index=1, last_log_term=1))
+
+
+@pytest.mark.parametrize(
+    ("steps", "recovered"),
+    [
+        ([step(state(1, 2))], state(0)),
+        ([step(state(1, 2))], state(1)),
+        ([VOTED, step(state(2))], state(1, 2)),
+        ([step(state(1, 2)), step(state(2), grant(1))], state(1, 2)),
+        ([step(state(1), Receive(PreVote(**TO_PEER, **LAST, term=2)))], state(0)),
+        ([step(state(1, None, A), HarmlessMessage(1, "Ping", 1))], state(1)),
+        ([step(state(1, None, A, B), ack(1, 1))], state(1, None, A)),
+        ([HOLDS, step(state(2, None, C))], state(1, None, A)),
+        ([HOLDS, step(state(2, None, C))], state(2)),
+        ([HOLDS, step(state(2, None, C))], state(2, None, A)),
+        ([step(state(1, None, A)), step(state(2, None, C), ack(1, 1))], state(1, None, A)),
+        ([HOLDS, step(state(1, None, A, base=1))], state(1, None, A)),
+        ([step(LEADS, request(A))], state(1, 1)),
+        ([step(state(1, None, A, commit=1), event=request(A, commit=1))], state(1)),
+    ],
+)
+def test_a_crash_may_lose_what_nothing_has_depended_on(steps, recovered):
+    assert left(steps, recovered) == recovered.persistent
+
+
+@pytest.mark.parametrize(
+    ("steps", "recovered", "expected"),
+    [
+        ([step(state(1, 2))], state(1, 3), state(1)),
+        ([step(state(1, 2))], state(2), state(1, 2)),
+        ([VOTED], state(1), state(1, 2)),
+        ([VOTED, step(state(2))], state(1), state(1, 2)),
+        ([VOTED, step(state(2))], state(0), state(1, 2)),
+        ([step(state(1, 1), Receive(RequestVote(**TO_PEER, **LAST, term=1)))], state(1), None),
+        ([step(state(1, 1), request())], state(1), None),
+        ([step(state(1, 1), TermlessHeartbeat(1, "Beat"))], state(1), None),
+        ([step(state(1), HarmlessMessage(1, "Ping", 1))], state(0), None),
+        ([step(state(1, 2, A), UnknownMessage(1, "Own"))], state(1), None),
+        ([step(state(1, None, A, B), ack(1, 2))], state(1, None, A), None),
+        ([step(state(2, None, A), FETCH)], state(2), None),
+        ([step(state(1, None, A))], state(0, None, A), None),
+        ([step(state(1, None, A))], state(1, None, B), None),
+        ([HOLDS, step(state(2, None, C), ack(2, 1))], state(2, None, A), None),
+        ([HOLDS, step(state(1, None, A, base=1))], state(1), None),
+        ([step(state(1, None, A, B, base=2), ack(1, 2))], state(1), None),
+        ([step(LEADS, request(A, commit=1))], state(1, 1), None),
+        ([step(LEADS, outputs=(Apply(1, A),))], state(1, 1), state(1, 1, A)),
+        ([step(state(1)), step(state(1), event=Restart())], state(0), None),
+    ],
+)
+def test_any_other_restart_is_checked_from_the_nearest_legal_state(steps, recovered, expected):
+    assert left(steps, recovered) == (expected or steps[-1][0]).persistent
+
+
+@pytest.mark.parametrize(
+    ("entry", "arrivals", "is_kept"),
+    [
+        (A, [ack(1, 1, 2)], True),
+        (A, [ack(1, 1, 2), ack(1, 1, 3)], False),
+        (A, [ack(1, 1, 2), ack(0, 1, 3)], True),
+        (ADDED, [ack(1, 1, 2), ack(1, 1, 3)], True),
+    ],
+)
+def test_a_leader_keeps_an_entry_for_which_it_has_counted_itself(entry, arrivals, is_kept):
+    steps = [step(state(1, 1, entry), event=arrival) for arrival in arrivals]
+    steps += [step(state(1, 1, entry, commit=1)), step(state(2, None, entry, commit=1))]
+    steps += [step(steps[-1][0], outputs=(Apply(1, entry),))]
+    assert left(steps, state(1, 1)).log.entries == (entry,) * is_kept
+
+
+def test_a_server_that_alternates_between_two_states_has_few_values():
+    cycle = [step(state(1, 2, A)), step(state(1, 3, B))]
+    assert followed(cycle * 2) == followed(cycle * 3)
