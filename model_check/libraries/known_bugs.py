@@ -38,7 +38,7 @@ class KnownBug(msgspec.Struct, kw_only=True, forbid_unknown_fields=True, dict=Tr
     name: Annotated[str, msgspec.Meta(pattern="^[a-z0-9]+(-[a-z0-9]+)*$")]
     kind: KnownKind = "bug"
     summary: str
-    """What the code does wrong, in the terms of the Raft paper; not only what triggers it."""
+    """The defect, in the terms of the Raft paper; not only its trigger."""
     versions: tuple[str, ...] = ()
     """The tested releases that have the bug; for a project, such Git revisions."""
     settings: tuple[Annotated[str, msgspec.Meta(pattern="^[^=]+=[^=]+$")], ...] = ()

@@ -66,7 +66,7 @@ class RepairedRun:
         self._repaired = {(breach.action, breach.rule.id) for breach in repaired}
         self._monitor = RunMonitor(recorded.initial, recorded.checker)
         self._messages: dict[Message, Message | None] = {}
-        """What is sent in place of each recorded message."""
+        """The replacement of each recorded message."""
         self._synchronous: set[NodeId] = set()
         """The servers whose repair is to complete each write within its step."""
         self._votes: dict[tuple[NodeId, _Vote], _Vote] = {}

@@ -1,4 +1,4 @@
-"""Of a harmful and a harmless bug, each kind of check names the harmful one."""
+"""Each kind of check names the harmful bug, not the harmless bug beside it."""
 
 from itertools import cycle
 
