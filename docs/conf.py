@@ -26,8 +26,8 @@ include_patterns = [
     "model_check/a-check-through-the-code.md",
     "model_check/compat/README.md",
     "model_check/kernel/distributed/README.md",
-    "model_check/symbolic/README.md",
-    "model_check/libraries/*/README.md",
+    "model_check/proof/interpreter/README.md",
+    "model_check/targets/*/README.md",
     "tests/peers/README.md",
     "spec/formats/*.md",
     "tests/peers/**.md",
@@ -44,7 +44,7 @@ html_theme = "furo"
 html_copy_source = False
 html_show_copyright = False
 html_favicon = "site/static/logo.svg"
-html_static_path = ["site/static", "../model_check/pages/templates/style"]
+html_static_path = ["site/static", "../model_check/web/pages/templates/style"]
 html_css_files = ["palette.css", "diagram.css", "site.css"]
 html_js_files = [("accessibility.js", {"type": "module"})]
 pygments_style, pygments_dark_style = "a11y-high-contrast-light", "a11y-high-contrast-dark"

@@ -14,11 +14,12 @@ To add an event:
 1. Add a frozen dataclass with at most one field to ``ExtensionEvent`` in `raft_ref.events`, and
    export it.
 2. Name it here, and under its features in `raft_ref.features`. All file formats follow, if the
-   field is a number, server or command (``tests/oracle/test_event_formats.py`` is an example).
+   field is a number, server or command (``tests/stepped/test_event_formats.py`` is an example).
 3. Handle it wherever ``mypy`` and ``pytest tests/spec tests/explorer`` ask.
-4. Say when it may happen. ``tests/oracle/test_searched_events.py`` names the searches that lack
-   it. In ``model_check/``, see ``raft/system.py``, ``oracle/stateful/rules.py``,
-   ``oracle/learn/foreign_node.py``, ``drive/``, ``liveness/servers.py`` and ``liveness/timing.py``.
+4. Say when it may happen. ``tests/runs/test_searched_events.py`` names the searches that lack
+   it. In ``model_check/``, see ``raft/system.py``, ``stepped/stateful/rules.py``,
+   ``stepped/exploring/foreign_node.py``, ``runs/``, ``liveness/servers.py`` and
+   ``liveness/timing.py``.
 5. Add a method with ``@event`` to ``AdapterServer``. `raft_ref.adapter` must work as a single file,
    so it cannot derive the method.
 """

@@ -88,7 +88,7 @@ def _long_time_limits() -> Iterator[None]:
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr("model_check.cli.output.STATUS_SECONDS", 600)
         patch.setattr("model_check.cli.schedule.SIMPLIFYING_SECONDS", 600)
-        patch.setattr("model_check.oracle.stateful.failure.SHORTENING_SECONDS", 600)
+        patch.setattr("model_check.stepped.stateful.failure.SHORTENING_SECONDS", 600)
         yield
 
 

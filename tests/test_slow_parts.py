@@ -65,10 +65,13 @@ def test_no_background_part_installs_anything_while_another_part_may():
 @pytest.mark.parametrize(
     ("file", "nearest"),
     [
-        ("model_check/wiretap/lab/hook/new.go", "lab"),
-        ("model_check/wiretap/threaded/runs.py", "hashicorp hashicorp_bugs"),
-        ("model_check/libraries/hashicorp_raft/findings/new.json", "hashicorp hashicorp_bugs"),
-        ("model_check/libraries/raft_rs/Cargo.lock", "libraries raft_rs raft_rs_deep"),
+        ("model_check/recorded/lab/hook/new.go", "lab"),
+        ("model_check/recorded/threaded/runs.py", "hashicorp hashicorp_bugs"),
+        (
+            "model_check/adapters/libraries/hashicorp_raft/findings/new.json",
+            "hashicorp hashicorp_bugs",
+        ),
+        ("model_check/adapters/libraries/raft_rs/Cargo.lock", "libraries raft_rs raft_rs_deep"),
         ("model_check/kernel/distributed/driver.py", "ray"),
         ("spec/proof/guards/__init__.py", "diff_rules guards"),
         ("docs/new.md", "docs site"),
@@ -129,12 +132,16 @@ def test_a_change_touches_the_parts_that_use_it_and_no_others():
 
 def test_a_change_touches_the_parts_whose_tests_or_commands_import_it():
     assert {"ladder", "prover"} <= touched_by("raft_ref/election.py")
-    assert "soundness" in touched_by("model_check/drive/guided/search.py")
-    assert "ladder" in touched_by("model_check/drive/consequences/strategies.py")
+    assert "soundness" in touched_by("model_check/runs/guided/search.py")
+    assert "ladder" in touched_by("model_check/runs/consequences/strategies.py")
 
 
 def test_imports_are_not_followed_through_the_command_line():
-    assert touched_by("model_check/symbolic/machine.py") == {"proofs", "prover"}
+    assert touched_by("model_check/proof/interpreter/machine.py") == {
+        "proofs",
+        "prover",
+        "faults_spec",
+    }
 
 
 def test_a_change_of_a_test_touches_the_parts_that_use_it():

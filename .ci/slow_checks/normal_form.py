@@ -16,7 +16,7 @@ import tomllib
 from contextlib import suppress
 from itertools import groupby
 
-_PRINTED_FILES = ("raft_ref/examples/toy.py", "model_check/oracle/skeletons/")
+_PRINTED_FILES = ("raft_ref/examples/toy.py", "model_check/adapters/skeletons/")
 """The paths of the files that the product prints whole, with their comments."""
 
 _PLAIN_DECORATORS = frozenset(

@@ -22,10 +22,10 @@ from docs.site.browser import write_explorer
 from docs.site.links import broken_links
 from docs.site.redirects import write_redirects
 from docs.site.source_pages import write_sources
-from model_check.explorer.address import cluster_of
-from model_check.explorer.answers import ExplorerPages
-from model_check.pages.liveness import write_liveness_study
-from model_check.pages.pages import write_gallery
+from model_check.web.explorer.address import cluster_of
+from model_check.web.explorer.answers import ExplorerPages
+from model_check.web.pages.liveness import write_liveness_study
+from model_check.web.pages.pages import write_gallery
 
 
 def _finish(app: Sphinx, error: Exception | None) -> None:

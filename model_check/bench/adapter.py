@@ -6,7 +6,7 @@ import sys
 
 import msgspec
 
-from model_check.oracle.adapter.core import CoreHost
+from model_check.stepped.protocol.core import CoreHost
 from raft_ref.event_kinds import EVENT_KINDS
 
 COMMON_COMMAND = (sys.executable, "-m", "model_check.bench.adapter")

@@ -19,8 +19,8 @@ import msgspec
 
 from model_check.bench.adapter import COMMON_COMMAND
 from model_check.bench.installations import BenchFailed, TimedProcess, timed
-from model_check.oracle.adapter.core import COMMAND
 from model_check.raft.own_core import CORE_FUNCTIONS
+from model_check.stepped.protocol.core import COMMAND
 
 OPTIONS = (
     *("noop=true", "pre_vote=true", "check_quorum=true", "transfer=true"),

@@ -19,15 +19,15 @@ from model_check.cli.options.groups import (
 from model_check.cli.options.project import chosen
 from model_check.cli.options.settings import settings_field
 from model_check.cli.output import require_writable, write_json
-from model_check.oracle.self_test.checks import self_test, with_five_servers
-from model_check.oracle.self_test.contradictions import with_contradictions
-from model_check.oracle.self_test.effects import with_effects
-from model_check.oracle.self_test.simulation import with_simulation
-from model_check.oracle.self_test.visibility import visibility_after
 from model_check.present.json.self_test import self_test_report
 from model_check.present.text.self_test import describe_self_test
 from model_check.present.text.summary import as_rows
 from model_check.raft.bounds import Bounds
+from model_check.stepped.self_test.checks import self_test, with_five_servers
+from model_check.stepped.self_test.contradictions import with_contradictions
+from model_check.stepped.self_test.effects import with_effects
+from model_check.stepped.self_test.simulation import with_simulation
+from model_check.stepped.self_test.visibility import visibility_after
 from spec import formats
 
 _PAGES = (

@@ -10,11 +10,11 @@ from pathlib import Path
 import click
 
 from model_check.cli.output import usable
-from model_check.libraries.build import TOOLCHAINS
-from model_check.libraries.catalogue import Library, LibraryError, as_folder, libraries
-from model_check.libraries.checkout import mirror, read_files
-from model_check.libraries.projects.file import PROJECT_FILE, repository_root
 from model_check.present.text.summary import as_rows
+from model_check.targets.build import TOOLCHAINS
+from model_check.targets.catalogue import Library, LibraryError, as_folder, libraries
+from model_check.targets.checkout import mirror, read_files
+from model_check.targets.projects.file import PROJECT_FILE, repository_root
 
 
 def copy_adapter(name: str, directory: Path) -> None:

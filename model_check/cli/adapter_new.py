@@ -7,18 +7,18 @@ from pathlib import Path
 
 import click
 
+from model_check.adapters.kits import install_kits
+from model_check.adapters.skeletons import SKELETONS
 from model_check.cli.adapter_copy import copy_adapter
 from model_check.cli.options.profile import has_profile
 from model_check.cli.output import usable
-from model_check.libraries.catalogue import LibraryError, libraries
-from model_check.libraries.projects.file import PROJECT_FILE, Project, find_project
-from model_check.libraries.projects.scaffold.files import Scaffold
-from model_check.libraries.projects.scaffold.layout import DEFAULT_FOLDER, choose_layout, relative
-from model_check.libraries.projects.scaffold.plan import ON_KIT, plan_project
-from model_check.libraries.projects.scaffold.workflow import add_workflow
-from model_check.oracle.kits import install_kits
-from model_check.oracle.skeletons import SKELETONS
 from model_check.present.text.summary import as_rows
+from model_check.targets.catalogue import LibraryError, libraries
+from model_check.targets.projects.file import PROJECT_FILE, Project, find_project
+from model_check.targets.projects.scaffold.files import Scaffold
+from model_check.targets.projects.scaffold.layout import DEFAULT_FOLDER, choose_layout, relative
+from model_check.targets.projects.scaffold.plan import ON_KIT, plan_project
+from model_check.targets.projects.scaffold.workflow import add_workflow
 from raft_ref.files.errors import InputError
 
 

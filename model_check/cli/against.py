@@ -18,19 +18,19 @@ from model_check.cli.options.project import project_command, project_use
 from model_check.cli.options.usage import given, refuse
 from model_check.cli.output import usable
 from model_check.findings.signature import Baseline
-from model_check.libraries.base import choose_base, with_adapters
-from model_check.libraries.catalogue import LibraryChoice, LibraryError
-from model_check.libraries.known_bugs import known_bugs_of
-from model_check.libraries.projects.base import built_base, choose_project_base
-from model_check.libraries.projects.file import Project
-from model_check.libraries.projects.trees import Tree
-from model_check.oracle.adapter.cluster import Adapter, OptionsRefused
-from model_check.oracle.adapter.declarations import HAS_EQUAL_TIMEOUTS, REPEAT, WIDE_LIMITS
-from model_check.oracle.adapter.process import AdapterFailed
-from model_check.oracle.adapter.replies import InitOk
-from model_check.oracle.guided.against import BaseDifferences, comparison_with
-from model_check.oracle.self_test.checks import self_test
-from model_check.oracle.setup import ForeignSetup
+from model_check.stepped.protocol.cluster import Adapter, OptionsRefused
+from model_check.stepped.protocol.declarations import HAS_EQUAL_TIMEOUTS, REPEAT, WIDE_LIMITS
+from model_check.stepped.protocol.process import AdapterFailed
+from model_check.stepped.protocol.replies import InitOk
+from model_check.stepped.self_test.checks import self_test
+from model_check.stepped.servers.against import BaseDifferences, comparison_with
+from model_check.stepped.setup import ForeignSetup
+from model_check.targets.base import choose_base, with_adapters
+from model_check.targets.catalogue import LibraryChoice, LibraryError
+from model_check.targets.known_bugs import known_bugs_of
+from model_check.targets.projects.base import built_base, choose_project_base
+from model_check.targets.projects.file import Project
+from model_check.targets.projects.trees import Tree
 from raft_ref.features import MEMBERSHIP
 from raft_ref.files.text import listed
 

@@ -20,9 +20,9 @@ from model_check.findings.baseline_file import (
 )
 from model_check.findings.signature import Baseline
 from model_check.kernel.deadline import Deadline
-from model_check.libraries.catalogue import LibraryChoice, choice_of, harness_conditions
-from model_check.libraries.known_bugs import known_bugs_of
-from model_check.oracle.setup import ForeignSetup
+from model_check.stepped.setup import ForeignSetup
+from model_check.targets.catalogue import LibraryChoice, choice_of, harness_conditions
+from model_check.targets.known_bugs import known_bugs_of
 from raft_ref.files.errors import InputError
 
 _R = TypeVar("_R")

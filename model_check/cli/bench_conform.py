@@ -39,9 +39,9 @@ from model_check.cli.output import (
     usable,
     write_json,
 )
-from model_check.ladder.rungs import DEPTHS, Depth
-from model_check.libraries.catalogue import LibraryError, choose
+from model_check.plan.rungs import DEPTHS, Depth
 from model_check.present.text.tables import show_table
+from model_check.targets.catalogue import LibraryError, choose
 from raft_ref.entry.systems import require
 
 

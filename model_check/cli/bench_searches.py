@@ -26,17 +26,17 @@ from model_check.cli.exit_codes import EXIT_INCONCLUSIVE
 from model_check.cli.options.library import first_profile, library_adapter, library_command
 from model_check.cli.output import STARTING, live_status, write_json
 from model_check.kernel.deadline import Deadline
-from model_check.ladder.foreign import ForeignSubject, foreign_subject
-from model_check.libraries.catalogue import LibraryError, choose
-from model_check.libraries.checkout import mirror
-from model_check.oracle.adapter.cluster import Adapter
-from model_check.oracle.adapter.process import STEP_TIMEOUT, AdapterFailed
-from model_check.oracle.adapter.reuse import end_idle_processes
-from model_check.oracle.setup import ForeignSetup
+from model_check.plan.foreign import ForeignSubject, foreign_subject
 from model_check.present.text.paragraph import WIDTH
 from model_check.present.text.tables import show_table
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
+from model_check.stepped.protocol.cluster import Adapter
+from model_check.stepped.protocol.process import STEP_TIMEOUT, AdapterFailed
+from model_check.stepped.protocol.reuse import end_idle_processes
+from model_check.stepped.setup import ForeignSetup
+from model_check.targets.catalogue import LibraryError, choose
+from model_check.targets.checkout import mirror
 
 
 def bench_searches(

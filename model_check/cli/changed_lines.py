@@ -12,24 +12,24 @@ import click
 from model_check.cli.against import BuiltBase
 from model_check.cli.coverage import CoverageRecorder
 from model_check.cli.probes import scratch_directory, with_probes
-from model_check.libraries.cache import cache_directory
-from model_check.libraries.catalogue import Library, LibraryError, choice_of
-from model_check.libraries.coverage.changes import (
+from model_check.present.text.against import unmeasured_note, unreached_note
+from model_check.present.text.notes import Note
+from model_check.stepped.protocol.cluster import Adapter
+from model_check.targets.cache import cache_directory
+from model_check.targets.catalogue import Library, LibraryError, choice_of
+from model_check.targets.coverage.changes import (
     SourceLines,
     unreached_in_library,
     unreached_in_project,
     with_import_hook,
 )
-from model_check.libraries.coverage.meter import launcher_of, recording_hits
-from model_check.libraries.locating.changes import changed_lines
-from model_check.libraries.locating.locator import probe_table_of
-from model_check.libraries.probes.table import ProbeTable
-from model_check.libraries.projects.adapter_files import project_tree
-from model_check.libraries.projects.file import project_of
-from model_check.libraries.projects.probed import language_of, sources_in
-from model_check.oracle.adapter.cluster import Adapter
-from model_check.present.text.against import unmeasured_note, unreached_note
-from model_check.present.text.notes import Note
+from model_check.targets.coverage.meter import launcher_of, recording_hits
+from model_check.targets.locating.changes import changed_lines
+from model_check.targets.locating.locator import probe_table_of
+from model_check.targets.probes.table import ProbeTable
+from model_check.targets.projects.adapter_files import project_tree
+from model_check.targets.projects.file import project_of
+from model_check.targets.projects.probed import language_of, sources_in
 
 
 class ChangeRecorder:

@@ -52,18 +52,17 @@ from model_check.kernel.explore import AsymmetryError, Budget, UnsoundReductionE
 from model_check.kernel.means import Means
 from model_check.kernel.option import options_of
 from model_check.kernel.state_graph import GRAPH_LIMIT, GraphTooLarge
-from model_check.ladder.core import CoreSubject
-from model_check.ladder.features import ALL_FEATURES
-from model_check.ladder.junit import as_junit
-from model_check.ladder.report import core_ladder_report
-from model_check.ladder.text import (
+from model_check.plan.core import CoreSubject
+from model_check.plan.features import ALL_FEATURES
+from model_check.plan.junit import as_junit
+from model_check.plan.report import core_ladder_report
+from model_check.plan.text import (
     answer_of_core_ladder,
     describe_core_finding,
     summary_of_core_ladder,
 )
-from model_check.ladder.verdict import PlanResult
-from model_check.ladder.watchdog import watchdog
-from model_check.oracle.schedules.writer import core_schedule_text
+from model_check.plan.verdict import PlanResult
+from model_check.plan.watchdog import watchdog
 from model_check.present.graph import WRITERS, write_graph
 from model_check.present.json.check import report
 from model_check.present.text.check_answer import check_answer, core_name
@@ -79,6 +78,7 @@ from model_check.raft.fallbacks import check_with_fallbacks
 from model_check.raft.mutant_run import means_of
 from model_check.raft.mutants.catalogue import ALL_MUTANTS, breaking
 from model_check.raft.own_core import CALLED, never_called
+from model_check.stepped.schedules.writer import core_schedule_text
 from raft_ref.features import NEEDS
 from spec.monitor.fallbacks import fallbacks_for
 from spec.monitor.profiles import PAPER, Profile

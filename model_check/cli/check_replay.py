@@ -15,7 +15,6 @@ from model_check.cli.output import (
     write_json,
 )
 from model_check.cli.verbose import verbose_option
-from model_check.drive.healing.replay import replay_healed
 from model_check.kernel.counterexample import replay
 from model_check.present.json.check import parse_report, replay_report
 from model_check.present.json.healing import StallPart
@@ -30,6 +29,7 @@ from model_check.present.text.tables import show_table
 from model_check.raft.check import RaftReplay, Setup
 from model_check.raft.json_actions import ReportError
 from model_check.raft.system import AnyDiskAction
+from model_check.runs.healing.replay import replay_healed
 from raft_ref.files.documents import read_json, require_json
 from raft_ref.files.sources import InputFile
 

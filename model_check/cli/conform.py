@@ -40,15 +40,12 @@ from model_check.cli.options.project import chosen
 from model_check.cli.output import live_status, require_writable
 from model_check.cli.saving import run_files, save_findings, save_limits
 from model_check.cli.verbose import verbose_option
-from model_check.ladder.baseline import entries_of_ladder
-from model_check.ladder.foreign import ForeignSubject, foreign_subject
-from model_check.ladder.junit import as_junit, error_as_junit
-from model_check.ladder.report import foreign_ladder_report
-from model_check.ladder.text import text_of_foreign_ladder
-from model_check.ladder.verdict import PlanResult
-from model_check.oracle.adapter.process import AdapterFailed
-from model_check.oracle.foreign.finding import Finding
-from model_check.oracle.setup import ForeignSetup
+from model_check.plan.baseline import entries_of_ladder
+from model_check.plan.foreign import ForeignSubject, foreign_subject
+from model_check.plan.junit import as_junit, error_as_junit
+from model_check.plan.report import foreign_ladder_report
+from model_check.plan.text import text_of_foreign_ladder
+from model_check.plan.verdict import PlanResult
 from model_check.present.json.against import against_part
 from model_check.present.text.against import with_base
 from model_check.present.text.annotations import annotate
@@ -58,6 +55,9 @@ from model_check.present.text.verdict_text import (
     describe_failure,
     text_of_failure,
 )
+from model_check.stepped.confirming.finding import Finding
+from model_check.stepped.protocol.process import AdapterFailed
+from model_check.stepped.setup import ForeignSetup
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -31,14 +31,14 @@ from model_check.cli.verbose import verbose_option
 from model_check.kernel.deadline import enforced
 from model_check.kernel.means import Means
 from model_check.kernel.option import options_of
-from model_check.oracle.learn.exploration import Conformance, conform
-from model_check.oracle.learn.table_file import TableError
-from model_check.oracle.setup import ForeignSetup
 from model_check.present.json.conform import (
     conform_report,
 )
 from model_check.present.text.conformance import text_of_conformance
 from model_check.raft.bounds import OF_THE_CORE, Bounds
+from model_check.stepped.exploring.exploration import Conformance, conform
+from model_check.stepped.exploring.table_file import TableError
+from model_check.stepped.setup import ForeignSetup
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -32,10 +32,7 @@ from model_check.cli.output import live_status
 from model_check.cli.verbose import verbose_option
 from model_check.findings.signature import Baseline
 from model_check.kernel.deadline import enforced
-from model_check.ladder.baseline import entries_of_runs
-from model_check.oracle.play.campaign import Campaign, run_campaign
-from model_check.oracle.play.plan import DEFAULT_KINDS, SCHEDULE_KINDS, Plan, ScheduleKind
-from model_check.oracle.setup import ForeignSetup
+from model_check.plan.baseline import entries_of_runs
 from model_check.present.json.conform import (
     campaign_report,
     known_parts,
@@ -46,6 +43,9 @@ from model_check.present.text.campaign import describe_progress, text_of_campaig
 from model_check.present.text.verdict_text import (
     VerdictText,
 )
+from model_check.stepped.play.campaign import Campaign, run_campaign
+from model_check.stepped.play.plan import DEFAULT_KINDS, SCHEDULE_KINDS, Plan, ScheduleKind
+from model_check.stepped.setup import ForeignSetup
 
 
 @dataclass(frozen=True, kw_only=True)

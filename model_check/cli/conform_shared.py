@@ -26,15 +26,6 @@ from model_check.cli.options.settings import (
 )
 from model_check.cli.saving import prepare_saving, run_files, save_findings
 from model_check.cli.sinks import Sinks
-from model_check.oracle.adapter.process import AdapterFailed
-from model_check.oracle.foreign.determinism import (
-    NotDeterministic,
-    diagnosed,
-)
-from model_check.oracle.foreign.fallbacks import with_fallbacks
-from model_check.oracle.learn.exploration import Conformance
-from model_check.oracle.play.campaign import Campaign
-from model_check.oracle.setup import ForeignSetup
 from model_check.present.json.conform import (
     failure_report,
 )
@@ -47,6 +38,15 @@ from model_check.present.text.verdict_text import (
 )
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
+from model_check.stepped.confirming.determinism import (
+    NotDeterministic,
+    diagnosed,
+)
+from model_check.stepped.confirming.fallbacks import with_fallbacks
+from model_check.stepped.exploring.exploration import Conformance
+from model_check.stepped.play.campaign import Campaign
+from model_check.stepped.protocol.process import AdapterFailed
+from model_check.stepped.setup import ForeignSetup
 from spec.monitor.fallbacks import fallbacks_for
 from spec.monitor.profiles import Profile
 

@@ -37,32 +37,32 @@ from model_check.findings.signature import Signature
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.machine import cores
 from model_check.kernel.monitor import TOTALITY
-from model_check.ladder.junit import causes_as_junit
-from model_check.libraries.catalogue import LibraryChoice, LibraryError
-from model_check.libraries.known_bugs import known_bugs_of
-from model_check.libraries.locating.location import CauseLocation
-from model_check.libraries.locating.locator import probe_table_of
-from model_check.libraries.locating.stacks import library_stack
-from model_check.oracle.play.plan import Plan
+from model_check.plan.junit import causes_as_junit
 from model_check.present.text.locations import location_annotations
-from model_check.wiretap.runner.process import printed_text
-from model_check.wiretap.threaded.against import ThreadedBase
-from model_check.wiretap.threaded.answer import (
+from model_check.recorded.runner.process import printed_text
+from model_check.recorded.threaded.against import ThreadedBase
+from model_check.recorded.threaded.answer import (
     cause_texts,
     threaded_answer,
     threaded_headline,
     threaded_lines,
 )
-from model_check.wiretap.threaded.causes import FoundCause
-from model_check.wiretap.threaded.functions import unshared_functions
-from model_check.wiretap.threaded.plan import (
+from model_check.recorded.threaded.causes import FoundCause
+from model_check.recorded.threaded.functions import unshared_functions
+from model_check.recorded.threaded.plan import (
     RUNS,
     ThreadedOutcome,
     ThreadedPlan,
     carry_out,
     findings_of_seed,
 )
-from model_check.wiretap.threaded.report import ThreadedReport, threaded_report
+from model_check.recorded.threaded.report import ThreadedReport, threaded_report
+from model_check.stepped.play.plan import Plan
+from model_check.targets.catalogue import LibraryChoice, LibraryError
+from model_check.targets.known_bugs import known_bugs_of
+from model_check.targets.locating.location import CauseLocation
+from model_check.targets.locating.locator import probe_table_of
+from model_check.targets.locating.stacks import library_stack
 from raft_ref.entry.github import annotation
 
 _APPLICABLE = frozenset(

@@ -10,17 +10,17 @@ import click
 from model_check.cli.options.library import library_command
 from model_check.cli.output import require_writable, usable
 from model_check.cli.probes import scratch_directory, with_probes
-from model_check.libraries.cache import cache_directory
-from model_check.libraries.catalogue import LibraryChoice, LibraryError
-from model_check.libraries.coverage.go import GoMeter
-from model_check.libraries.coverage.jacoco import JacocoMeter
-from model_check.libraries.coverage.llvm import LlvmMeter
-from model_check.libraries.coverage.meter import CodeCoverage, CoverageMeter
-from model_check.libraries.coverage.project import ProjectMeter
-from model_check.libraries.projects.file import PROJECT_FILE
-from model_check.libraries.projects.probed import has_sources
-from model_check.oracle.adapter.cluster import Adapter
 from model_check.present.text.notes import Note
+from model_check.stepped.protocol.cluster import Adapter
+from model_check.targets.cache import cache_directory
+from model_check.targets.catalogue import LibraryChoice, LibraryError
+from model_check.targets.coverage.go import GoMeter
+from model_check.targets.coverage.jacoco import JacocoMeter
+from model_check.targets.coverage.llvm import LlvmMeter
+from model_check.targets.coverage.meter import CodeCoverage, CoverageMeter
+from model_check.targets.coverage.project import ProjectMeter
+from model_check.targets.projects.file import PROJECT_FILE
+from model_check.targets.projects.probed import has_sources
 from raft_ref.files.text import listed
 
 _METERS: Mapping[str, type[CoverageMeter]] = {"go": GoMeter, "rust": LlvmMeter, "java": JacocoMeter}

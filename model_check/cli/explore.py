@@ -32,30 +32,30 @@ from model_check.cli.output import readable
 from model_check.cli.schedule import read_schedule, schedule_in
 from model_check.cli.trace import PROFILE_OF
 from model_check.cli.wire import corrections_in
-from model_check.explorer.address import (
+from model_check.raft.mutants.catalogue import ALL_MUTANTS
+from model_check.raft.setup import NETWORK_NAMES, NetworkName
+from model_check.recorded.traces.files import TraceFormat, read_trace
+from model_check.recorded.traces.steps import TraceError
+from model_check.recorded.wire.files import read_and_check_wire
+from model_check.stepped.exploring.learner import Learner
+from model_check.stepped.protocol.process import AdapterFailed
+from model_check.stepped.protocol.schedule import NetworkPart, Schedule
+from model_check.stepped.schedules.steps import TextSchedule
+from model_check.web.explorer.address import (
     MOST_SERVERS,
     ClusterAddress,
     RunAddress,
     cluster_of,
     parse_address,
 )
-from model_check.explorer.answers import ExplorerPages
-from model_check.explorer.moves import AddressError
-from model_check.explorer.recordings import setup_for
-from model_check.explorer.schedules import on_adapter, on_core
-from model_check.explorer.server import serve
-from model_check.explorer.subjects import adapter_subject
-from model_check.explorer.traces import traced_run
-from model_check.explorer.wires import wire_run
-from model_check.oracle.adapter.process import AdapterFailed
-from model_check.oracle.adapter.schedule import NetworkPart, Schedule
-from model_check.oracle.learn.learner import Learner
-from model_check.oracle.schedules.steps import TextSchedule
-from model_check.oracle.traces.files import TraceFormat, read_trace
-from model_check.oracle.traces.steps import TraceError
-from model_check.raft.mutants.catalogue import ALL_MUTANTS
-from model_check.raft.setup import NETWORK_NAMES, NetworkName
-from model_check.wiretap.files import read_and_check_wire
+from model_check.web.explorer.answers import ExplorerPages
+from model_check.web.explorer.moves import AddressError
+from model_check.web.explorer.recordings import setup_for
+from model_check.web.explorer.schedules import on_adapter, on_core
+from model_check.web.explorer.server import serve
+from model_check.web.explorer.subjects import adapter_subject
+from model_check.web.explorer.traces import traced_run
+from model_check.web.explorer.wires import wire_run
 from raft_ref.files.documents import read_json_or_text
 from raft_ref.files.finding import files_in
 from spec.monitor.fallbacks import fallbacks_for

@@ -27,7 +27,6 @@ from model_check.cli.against import answers_init
 from model_check.cli.ladder import LadderOptions
 from model_check.cli.options.building import building, tell
 from model_check.cli.options.library import library_command
-from model_check.drive.against.comparison import BaseComparison
 from model_check.findings.base import kind_of
 from model_check.findings.cost import CASCADING_VIOLATIONS, DATA_DAMAGE, Cost
 from model_check.findings.known import KnownMatch, unknown_first
@@ -35,25 +34,26 @@ from model_check.findings.races import accepts
 from model_check.findings.settings import SettingValue
 from model_check.findings.signature import Signature
 from model_check.kernel.deadline import Deadline
-from model_check.ladder.costs import CUT_SHORT
-from model_check.ladder.foreign import ForeignSubject
-from model_check.ladder.known import BugsOfRelease, signatures_to_explain
-from model_check.ladder.results import RungFinding
-from model_check.ladder.verdict import PlanResult
-from model_check.libraries.catalogue import LibraryChoice, LibraryError, choice_of
-from model_check.libraries.known_bugs import (
+from model_check.plan.costs import CUT_SHORT
+from model_check.plan.foreign import ForeignSubject
+from model_check.plan.known import BugsOfRelease, signatures_to_explain
+from model_check.plan.results import RungFinding
+from model_check.plan.verdict import PlanResult
+from model_check.runs.against.comparison import BaseComparison
+from model_check.stepped.confirming.finding import Finding
+from model_check.stepped.protocol.process import AdapterFailed
+from model_check.stepped.servers.against import comparison_with
+from model_check.stepped.setup import ForeignSetup
+from model_check.targets.catalogue import LibraryChoice, LibraryError, choice_of
+from model_check.targets.known_bugs import (
     KnownBug,
     known_bugs_of,
     matching_bugs,
     races_before,
     without_chance_races,
 )
-from model_check.libraries.projects.base import built_base, choose_project_base
-from model_check.libraries.projects.file import ProjectAdapter
-from model_check.oracle.adapter.process import AdapterFailed
-from model_check.oracle.foreign.finding import Finding
-from model_check.oracle.guided.against import comparison_with
-from model_check.oracle.setup import ForeignSetup
+from model_check.targets.projects.base import built_base, choose_project_base
+from model_check.targets.projects.file import ProjectAdapter
 
 _Cause: TypeAlias = tuple[Cost, list[RungFinding[Finding]]]
 

@@ -16,11 +16,11 @@ from model_check.cli.options.values import CountOption
 from model_check.cli.output import live_status, readable, require_writable, usable, write_json
 from model_check.cli.verbose import verbose_option
 from model_check.kernel.deadline import enforced
-from model_check.wiretap.corrections import read_corrections
-from model_check.wiretap.lab.answer import lab_answer
-from model_check.wiretap.lab.check import check_lab
-from model_check.wiretap.lab.plan import STEERED_RUNS, TEST_RUNS, LabOptions
-from model_check.wiretap.lab.text import lab_lines
+from model_check.recorded.lab.answer import lab_answer
+from model_check.recorded.lab.check import check_lab
+from model_check.recorded.lab.plan import STEERED_RUNS, TEST_RUNS, LabOptions
+from model_check.recorded.lab.text import lab_lines
+from model_check.recorded.wire.corrections import read_corrections
 from raft_ref.entry.systems import require
 
 
@@ -130,7 +130,7 @@ def lab_command(
         report = check_lab(directory, options, deadline, update)
     has_stdout = write_json(report, json_path)
     if html_path is not None:
-        from model_check.pages.lab import write_lab  # it takes long to import
+        from model_check.web.pages.lab import write_lab  # it takes long to import
 
         with usable(html_path):
             write_lab(report, html_path)

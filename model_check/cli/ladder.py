@@ -32,26 +32,26 @@ from model_check.kernel.distributed.pool import actor_pool
 from model_check.kernel.machine import cores
 from model_check.kernel.means import Means
 from model_check.kernel.worker_processes import collect_garbage_rarely, workers
-from model_check.ladder.costs import with_costs
-from model_check.ladder.detection import KNOWN_BUGS, MatrixCell
-from model_check.ladder.execution import Workers, run_plan
-from model_check.ladder.features import ALL_FEATURES
-from model_check.ladder.measure import CellKey, measure_cell, measure_matrix
-from model_check.ladder.plan import ladder, likeliest_first
-from model_check.ladder.plan_table import rungs_table
-from model_check.ladder.results import CounterexampleT
-from model_check.ladder.rungs import DEPTHS, Depth, Rung, SubjectKind
-from model_check.ladder.subject import Subject
-from model_check.ladder.text import (
+from model_check.plan.costs import with_costs
+from model_check.plan.detection import KNOWN_BUGS, MatrixCell
+from model_check.plan.execution import Workers, run_plan
+from model_check.plan.features import ALL_FEATURES
+from model_check.plan.measure import CellKey, measure_cell, measure_matrix
+from model_check.plan.plan import ladder, likeliest_first
+from model_check.plan.plan_table import rungs_table
+from model_check.plan.results import CounterexampleT
+from model_check.plan.rungs import DEPTHS, Depth, Rung, SubjectKind
+from model_check.plan.subject import Subject
+from model_check.plan.text import (
     CORE_VERDICTS,
     describe_last_rung,
     describe_progress,
 )
-from model_check.ladder.variants import with_further_causes
-from model_check.ladder.verdict import PlanResult
-from model_check.ladder.worse import with_worse_bugs
-from model_check.oracle.play.plan import Plan
+from model_check.plan.variants import with_further_causes
+from model_check.plan.verdict import PlanResult
+from model_check.plan.worse import with_worse_bugs
 from model_check.present.text.tables import show_table
+from model_check.stepped.play.plan import Plan
 from raft_ref.entry.systems import require
 from spec.monitor.fallbacks import fallbacks_for
 from spec.monitor.profiles import Profile
@@ -233,7 +233,7 @@ def detection_command(spreading: Spreading, /, *, kind: SubjectKind, path: Path)
     """Measure which search of the standard depth is the first to find each known bug.
 
     FILE gets a line for each search and mutant that was tried. Lines that it already has are not
-    measured again. The plans use the files in model_check/ladder/.
+    measured again. The plans use the files in model_check/plan/.
 
     Exit codes: 0 it was measured, 2 usage error, 4 interrupted: run it again to continue.
     """

@@ -167,7 +167,7 @@ def _present(
         with without_collection():
             write_json(outcomes_report(outcomes), json_path)
     if html_path is not None:
-        from model_check.pages.history import write_histories
+        from model_check.web.pages.history import write_histories
 
         with usable(html_path):
             write_histories(outcomes, html_path)

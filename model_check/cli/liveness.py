@@ -50,16 +50,16 @@ from model_check.liveness.table import (
 )
 from model_check.liveness.topology import MOST_ENUMERATED, Topology, chosen_topologies
 from model_check.liveness.variations import variation_cells
-from model_check.oracle.adapter.cluster import Adapter
-from model_check.oracle.adapter.process import AdapterFailed
-from model_check.oracle.learn.learner import Learner
-from model_check.oracle.setup import ForeignSetup
 from model_check.present.json.conform import failure_report
 from model_check.present.text.summary import as_rows
 from model_check.present.text.tables import show_table
 from model_check.present.text.verdict_text import show_failure, text_of_failure
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
+from model_check.stepped.exploring.learner import Learner
+from model_check.stepped.protocol.cluster import Adapter
+from model_check.stepped.protocol.process import AdapterFailed
+from model_check.stepped.setup import ForeignSetup
 
 mutant_option = click.option(
     "--mutant",
@@ -291,7 +291,7 @@ def _check(
         show_answer(partial(liveness_answer, table), partial(_show_table, table))
     if (directory := options.html_path) is not None:
         # Imported here, since templates take time to import.
-        from model_check.pages.liveness import write_liveness
+        from model_check.web.pages.liveness import write_liveness
 
         with usable(directory):
             write_liveness(table, directory)

@@ -12,18 +12,18 @@ from model_check.cli.options.building import tell
 from model_check.cli.output import live_status
 from model_check.cli.probes import with_probes
 from model_check.kernel.deadline import Deadline, OutOfTime, enforced
-from model_check.libraries.build import TOOLCHAINS
-from model_check.libraries.catalogue import LibraryChoice, LibraryError, choice_of
-from model_check.libraries.locating.location import CauseLocation
-from model_check.libraries.locating.locator import FindingLocator, SourceLocator
-from model_check.libraries.locating.project import ProjectLocator
-from model_check.libraries.projects.file import project_of
-from model_check.libraries.projects.probed import has_sources
-from model_check.libraries.projects.trees import Tree
-from model_check.oracle.adapter.process import AdapterFailed
 from model_check.present.text.conform_answer import explained_finding, worst_findings
 from model_check.present.text.notes import Note
 from model_check.present.text.verdict_text import VerdictText
+from model_check.stepped.protocol.process import AdapterFailed
+from model_check.targets.build import TOOLCHAINS
+from model_check.targets.catalogue import LibraryChoice, LibraryError, choice_of
+from model_check.targets.locating.location import CauseLocation
+from model_check.targets.locating.locator import FindingLocator, SourceLocator
+from model_check.targets.locating.project import ProjectLocator
+from model_check.targets.projects.file import project_of
+from model_check.targets.projects.probed import has_sources
+from model_check.targets.projects.trees import Tree
 from raft_ref.files.text import shortened
 
 LEAST_SECONDS = 10.0

@@ -16,9 +16,9 @@ from model_check.cli.options.values import CountOption, DurationOption
 from model_check.cli.output import live_status, require_writable, usable, write_json
 from model_check.cli.verbose import verbose_option
 from model_check.cli.wire import corrections_in, fields_option
-from model_check.wiretap.maelstrom.answer import maelstrom_answer
-from model_check.wiretap.maelstrom.runs import LEAST_RUNS, MOST_RUNS, MaelstromPlan, check_nodes
-from model_check.wiretap.maelstrom.text import maelstrom_lines
+from model_check.recorded.maelstrom.answer import maelstrom_answer
+from model_check.recorded.maelstrom.runs import LEAST_RUNS, MOST_RUNS, MaelstromPlan, check_nodes
+from model_check.recorded.maelstrom.text import maelstrom_lines
 from raft_ref.entry.systems import require
 
 
@@ -125,7 +125,7 @@ def maelstrom_command(
     report, history = result.report, result.history
     has_stdout = write_json(report, json_path)
     if html_path is not None:
-        from model_check.pages.maelstrom import write_maelstrom  # it takes long to import
+        from model_check.web.pages.maelstrom import write_maelstrom  # it takes long to import
 
         with usable(html_path):
             write_maelstrom(report, history, html_path)

@@ -84,7 +84,7 @@ def mutants_command(
             click.echo(f"stopped by {stopped_by}: {len(runs)} of {len(chosen)} mutants begun")
     if html_path is not None:
         # Imported here, since templates take time to import.
-        from model_check.pages.pages import write_mutants
+        from model_check.web.pages.pages import write_mutants
 
         with usable(html_path):
             write_mutants(runs, html_path)

@@ -8,8 +8,8 @@ from tempfile import TemporaryDirectory
 import click
 
 from model_check.cli.options.building import building, tell
-from model_check.libraries.projects.probed import ProbedProject, probed_project
-from model_check.oracle.adapter.cluster import Adapter
+from model_check.stepped.protocol.cluster import Adapter
+from model_check.targets.projects.probed import ProbedProject, probed_project
 
 
 def with_probes(adapter: Adapter) -> ProbedProject:

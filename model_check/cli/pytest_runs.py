@@ -29,16 +29,6 @@ from model_check.cli.options.groups import (
 )
 from model_check.compat.command_lines.plugin import parse_plugin_options
 from model_check.findings.baseline_file import read_baseline
-from model_check.libraries.catalogue import harness_conditions, libraries
-from model_check.oracle.adapter.process import AdapterFailed
-from model_check.oracle.coverage import Coverage, describe_shortfalls, shortfalls
-from model_check.oracle.foreign.fallbacks import clear
-from model_check.oracle.play.plan import DEFAULT_KINDS, PlannedRun, named_runs
-from model_check.oracle.play.player import Player
-from model_check.oracle.play.shortening import confirmed_finding
-from model_check.oracle.schedules.writer import schedule_text
-from model_check.oracle.setup import judged_vacuously, with_features
-from model_check.oracle.vectors.reading import NoSuite, read_traces
 from model_check.present.text.baseline import baseline_rows
 from model_check.present.text.campaign import coverage_rows
 from model_check.present.text.commands import profile_arguments
@@ -54,6 +44,16 @@ from model_check.present.text.verdict_text import (
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.system import RaftAction
+from model_check.stepped.confirming.fallbacks import clear
+from model_check.stepped.coverage import Coverage, describe_shortfalls, shortfalls
+from model_check.stepped.play.plan import DEFAULT_KINDS, PlannedRun, named_runs
+from model_check.stepped.play.player import Player
+from model_check.stepped.play.shortening import confirmed_finding
+from model_check.stepped.protocol.process import AdapterFailed
+from model_check.stepped.schedules.writer import schedule_text
+from model_check.stepped.setup import judged_vacuously, with_features
+from model_check.stepped.vectors.reading import NoSuite, read_traces
+from model_check.targets.catalogue import harness_conditions, libraries
 from raft_ref.files.errors import InputError
 from spec.milestones import reachable_milestones
 from spec.monitor.fallbacks import FallbackChoice, fallbacks_for

@@ -12,11 +12,11 @@ from pathlib import Path
 import click
 
 from model_check.cli.exit_codes import exit_code
-from model_check.wiretap.proxy.members import ProxiedMember
-from model_check.wiretap.proxy.output import RecordingFailed
-from model_check.wiretap.proxy.recorder import RecordedCounts
-from model_check.wiretap.proxy.relay import NO_TLS, record
-from model_check.wiretap.proxy.text import instructions, summary
+from model_check.recorded.proxy.members import ProxiedMember
+from model_check.recorded.proxy.output import RecordingFailed
+from model_check.recorded.proxy.recorder import RecordedCounts
+from model_check.recorded.proxy.relay import NO_TLS, record
+from model_check.recorded.proxy.text import instructions, summary
 from raft_ref.cluster.io.settings import Address, parse_address
 from raft_ref.entry.systems import require
 

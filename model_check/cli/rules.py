@@ -77,7 +77,7 @@ def rules_command(
             click.echo(line)
     if html_path is not None:
         # Imported here, since templates take time to import.
-        from model_check.pages.pages import write_rules
+        from model_check.web.pages.pages import write_rules
 
         with usable(html_path):
             write_rules(html_path)

@@ -13,12 +13,12 @@ from model_check.cli.adjustments import adjustments
 from model_check.cli.output import require_writable, usable
 from model_check.findings.availability import AvailabilityLimit
 from model_check.findings.cost import Cost
-from model_check.oracle.adapter.schedule import write_schedule
-from model_check.oracle.foreign.finding import Finding
-from model_check.oracle.schedules.writer import schedule_text
-from model_check.oracle.setup import ForeignSetup, schedule_of
 from model_check.present.text.commands import replay_command
 from model_check.present.text.conform_answer import findings_by_cause
+from model_check.stepped.confirming.finding import Finding
+from model_check.stepped.protocol.schedule import write_schedule
+from model_check.stepped.schedules.writer import schedule_text
+from model_check.stepped.setup import ForeignSetup, schedule_of
 
 
 def prepare_saving(target: str | None) -> None:

@@ -26,30 +26,10 @@ from model_check.cli.options.usage import given, refuse
 from model_check.cli.output import readable
 from model_check.cli.sinks import Sinks
 from model_check.cli.verbose import is_verbose, verbose_option
+from model_check.encoding.decoding import AdapterProtocolError
 from model_check.findings.promises import promise_label_in
 from model_check.findings.signature import Baseline
 from model_check.kernel.deadline import Deadline
-from model_check.libraries.catalogue import Library, LibraryChoice, choice_of, libraries
-from model_check.libraries.known_bugs import known_bugs_of, shipped_schedules
-from model_check.libraries.projects.file import Project
-from model_check.oracle.adapter import core as mutant_adapter
-from model_check.oracle.adapter.process import AdapterFailed
-from model_check.oracle.adapter.schedule import DETERMINISM, Schedule, parse_schedule
-from model_check.oracle.foreign.accepted import ReplayBaseline
-from model_check.oracle.foreign.determinism import (
-    RunInputs,
-    first_difference,
-)
-from model_check.oracle.foreign.fallbacks import with_fallbacks
-from model_check.oracle.foreign.result import ReplayResult
-from model_check.oracle.foreign.saved import at_last_breach, up_to_finding
-from model_check.oracle.guided.simplest import simplest_settings
-from model_check.oracle.schedules.healing import replay_healed_schedule
-from model_check.oracle.schedules.interpreter import PlayedSchedule, play_schedule
-from model_check.oracle.schedules.parser import ScheduleError, parse_text_schedule
-from model_check.oracle.schedules.steps import TextSchedule
-from model_check.oracle.setup import ForeignSetup
-from model_check.oracle.wire.decoding import AdapterProtocolError
 from model_check.present.json.conform import ScheduleReport, conform_replay_report, known_parts
 from model_check.present.json.report import Report
 from model_check.present.json.schedule import played_schedule_report
@@ -65,6 +45,26 @@ from model_check.present.text.verdict_text import (
     text_of_replay,
 )
 from model_check.raft.bounds import Bounds
+from model_check.stepped.confirming.accepted import ReplayBaseline
+from model_check.stepped.confirming.determinism import (
+    RunInputs,
+    first_difference,
+)
+from model_check.stepped.confirming.fallbacks import with_fallbacks
+from model_check.stepped.confirming.result import ReplayResult
+from model_check.stepped.confirming.saved import at_last_breach, up_to_finding
+from model_check.stepped.protocol import core as mutant_adapter
+from model_check.stepped.protocol.process import AdapterFailed
+from model_check.stepped.protocol.schedule import DETERMINISM, Schedule, parse_schedule
+from model_check.stepped.schedules.healing import replay_healed_schedule
+from model_check.stepped.schedules.interpreter import PlayedSchedule, play_schedule
+from model_check.stepped.schedules.parser import ScheduleError, parse_text_schedule
+from model_check.stepped.schedules.steps import TextSchedule
+from model_check.stepped.servers.simplest import simplest_settings
+from model_check.stepped.setup import ForeignSetup
+from model_check.targets.catalogue import Library, LibraryChoice, choice_of, libraries
+from model_check.targets.known_bugs import known_bugs_of, shipped_schedules
+from model_check.targets.projects.file import Project
 from raft_ref.files.documents import read_json_or_text, require_json
 from raft_ref.files.sources import InputFile
 from spec.monitor.fallbacks import fallbacks_for

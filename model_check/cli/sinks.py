@@ -71,7 +71,7 @@ class Sinks:
             write_json(report(), self.json_path)
         if self.html_path is not None:
             # Imported here, since templates take time to load and few runs need them.
-            from model_check.pages.verdict import write_verdict
+            from model_check.web.pages.verdict import write_verdict
 
             with usable(self.html_path):
                 write_verdict(text, self.html_path)

@@ -22,11 +22,11 @@ from model_check.cli.output import live_bar, require_writable, write_json
 from model_check.cli.verbose import verbose_option
 from model_check.compat.files.traces import with_note_on_claims
 from model_check.kernel.deadline import enforced
-from model_check.oracle.traces.fallbacks import judge_with_fallbacks
-from model_check.oracle.traces.files import TraceFormat, read_trace
-from model_check.oracle.traces.steps import TraceError
-from model_check.present.json.trace import malformed_report, trace_report
-from model_check.present.text.trace import trace_answer, trace_lines
+from model_check.recorded.traces.fallbacks import judge_with_fallbacks
+from model_check.recorded.traces.files import TraceFormat, read_trace
+from model_check.recorded.traces.report import malformed_report, trace_report
+from model_check.recorded.traces.steps import TraceError
+from model_check.recorded.traces.text import trace_answer, trace_lines
 from spec.monitor.fallbacks import fallbacks_for
 from spec.monitor.profiles import ETCD, PAPER, PROFILES, Profile
 

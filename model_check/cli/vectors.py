@@ -25,12 +25,12 @@ from model_check.cli.output import (
     write_json,
 )
 from model_check.cli.subcommands import subcommand_follows
-from model_check.oracle.vectors.format import MOST_SERVERS, README, BoundsPart
-from model_check.oracle.vectors.paths import read_path_file
-from model_check.oracle.vectors.reading import NoSuite, read_suite
 from model_check.present.json.vectors import VectorsReport, path_file_report, vectors_report
 from model_check.present.text.vectors import suite_lines
 from model_check.raft.bounds import Bounds
+from model_check.stepped.vectors.format import MOST_SERVERS, README, BoundsPart
+from model_check.stepped.vectors.paths import read_path_file
+from model_check.stepped.vectors.reading import NoSuite, read_suite
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -68,7 +68,7 @@ def vectors_command(
     if bounds.servers > MOST_SERVERS:
         raise click.UsageError(f"--servers: a suite has at most {MOST_SERVERS} servers")
     # Imported here, since it takes a second.
-    from model_check.oracle.vectors.suite import make_suite
+    from model_check.stepped.vectors.suite import make_suite
 
     require_writable(json_path)
     started = time.monotonic()
@@ -100,7 +100,7 @@ def check_command(*, directory: Path, json_path: Path | None) -> int:
     Exit codes: 0 it holds; 1 something differs; 2 usage or malformed input.
     """
     from model_check.compat.files.vectors import check_earlier_suite, release_of
-    from model_check.oracle.vectors.check import check_suite, wrong_answers
+    from model_check.stepped.vectors.check import check_suite, wrong_answers
 
     require_writable(json_path)
     started = time.monotonic()

@@ -15,11 +15,11 @@ from model_check.cli.options.common import files_argument, json_option
 from model_check.cli.output import live_status, readable, require_writable, usable, write_json
 from model_check.cli.verbose import verbose_option
 from model_check.kernel.deadline import enforced
-from model_check.wiretap.answer import wire_answer
-from model_check.wiretap.corrections import FieldCorrections, read_corrections
-from model_check.wiretap.files import check_wire_file
-from model_check.wiretap.report import WireVerdict, wire_report
-from model_check.wiretap.text import wire_lines
+from model_check.recorded.wire.answer import wire_answer
+from model_check.recorded.wire.corrections import FieldCorrections, read_corrections
+from model_check.recorded.wire.files import check_wire_file
+from model_check.recorded.wire.report import WireVerdict, wire_report
+from model_check.recorded.wire.text import wire_lines
 
 fields_option = click.option(
     "--fields",
@@ -85,7 +85,7 @@ def wire_command(
     report = wire_report(wires)
     has_stdout = write_json(report, json_path)
     if html_path is not None:
-        from model_check.pages.wires import write_wires  # it takes long to import
+        from model_check.web.pages.wires import write_wires  # it takes long to import
 
         with usable(html_path):
             write_wires(report, html_path)

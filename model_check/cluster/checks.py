@@ -18,9 +18,9 @@ from model_check.linearizability.check import (
 )
 from model_check.linearizability.explanation import explain, headline
 from model_check.linearizability.models import KeyValueStore
-from model_check.oracle.traces.judge import judge_trace
-from model_check.oracle.traces.steps import TraceError
-from model_check.oracle.traces.whole import Trace
+from model_check.recorded.traces.judge import judge_trace
+from model_check.recorded.traces.steps import TraceError
+from model_check.recorded.traces.whole import Trace
 from raft_ref.cluster.history import RecordedOperation
 from raft_ref.cluster.workload import COUNTING
 from raft_ref.types import NodeId

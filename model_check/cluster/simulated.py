@@ -19,9 +19,9 @@ from model_check.cluster.checks import (
 )
 from model_check.cluster.history import write_history
 from model_check.kernel.worker_processes import leaving_interrupts_to_the_parent, workers
-from model_check.oracle.traces.native import reader
-from model_check.oracle.traces.steps import Place, PlacedLines
-from model_check.oracle.traces.whole import Trace
+from model_check.recorded.traces.native import reader
+from model_check.recorded.traces.steps import Place, PlacedLines
+from model_check.recorded.traces.whole import Trace
 from raft_ref.cluster.history import RecordedOperation
 from raft_ref.cluster.server.operations import execute
 from raft_ref.cluster.simulation import SimulationOutcome, SimulationScale, simulate

@@ -132,126 +132,126 @@ MOVED: dict[str, Homes] = {
     "model_check.conformance": "model_check.oracle",
     "model_check.conformance.confirm": "model_check.oracle.learn.confirm",
     "model_check.conformance.consequence": (
-        "model_check.oracle.learn.escalation: * consequence=escalation"
+        "model_check.stepped.exploring.escalation: * consequence=escalation"
     ),
     "model_check.conformance.explore": (
-        "model_check.oracle.learn.exploration",
-        "model_check.oracle.setup",
+        "model_check.stepped.exploring.exploration",
+        "model_check.stepped.setup",
     ),
     "model_check.conformance.finding": (
         "model_check.oracle.learn.finding: * first_breach=first_rule_violation until=cut_after"
     ),
     "model_check.conformance.learner": (
-        "model_check.oracle.learn.learner",
-        "model_check.oracle.adapter.cluster",
+        "model_check.stepped.exploring.learner",
+        "model_check.stepped.protocol.cluster",
     ),
     "model_check.conformance.likeness": (
-        "model_check.oracle.play.similarity: * Likeness=Similarity closest=most_similar"
+        "model_check.stepped.play.similarity: * Likeness=Similarity closest=most_similar"
     ),
     "model_check.conformance.node": (
-        "model_check.oracle.learn.foreign_node: * ForeignWatch=ForeignMonitor",
-        "model_check.oracle.adapter.observed: ForeignReplay",
-        "model_check.oracle.setup: judgeable",
+        "model_check.stepped.exploring.foreign_node: * ForeignWatch=ForeignMonitor",
+        "model_check.stepped.protocol.observed: ForeignReplay",
+        "model_check.stepped.setup: judgeable",
     ),
     "model_check.conformance.observed": (
-        "model_check.oracle.adapter.observed: * Sent=ForeignSend observe=observed_state "
+        "model_check.stepped.protocol.observed: * Sent=ForeignSend observe=observed_state "
         "witnessed=observed_event"
     ),
-    "model_check.conformance.plan": "model_check.oracle.play.plan",
-    "model_check.conformance.play": "model_check.oracle.play.player",
-    "model_check.conformance.process": "model_check.oracle.adapter.process",
+    "model_check.conformance.plan": "model_check.stepped.play.plan",
+    "model_check.conformance.play": "model_check.stepped.play.player",
+    "model_check.conformance.process": "model_check.stepped.protocol.process",
     "model_check.conformance.protocol": (
         "model_check.oracle.adapter.protocol: * ProtocolError=AdapterProtocolError "
         "Part=ProtocolPart Reply=AdapterReply",
-        "model_check.oracle.adapter.requests",
+        "model_check.stepped.protocol.requests",
     ),
     "model_check.conformance.redo": (
-        "model_check.oracle.learn.replay: * Redone=ReplayResult redo=replay_schedule"
+        "model_check.stepped.exploring.replay: * Redone=ReplayResult redo=replay_schedule"
     ),
     "model_check.conformance.report": (
         "model_check.present.json.conform: * trial_report=campaign_report"
     ),
     "model_check.conformance.schedule": (
-        "model_check.oracle.adapter.schedule: * Part=ScheduleValue DeliverPart=ScheduledDelivery "
+        "model_check.stepped.protocol.schedule: * Part=ScheduleValue DeliverPart=ScheduledDelivery "
         "LosePart=ScheduledLoss ActionPart=ScheduledAction"
     ),
     "model_check.conformance.suspicion": (
-        "model_check.oracle.learn.potential_violations: * Suspicion=PotentialViolation "
+        "model_check.stepped.exploring.potential_violations: * Suspicion=PotentialViolation "
         "Hearing=RuleCheck JudgedForeignNode=MonitoredForeignNode judged_node=monitored_node "
         "hear=check_rules"
     ),
-    "model_check.conformance.table": "model_check.oracle.learn.table",
+    "model_check.conformance.table": "model_check.stepped.exploring.table",
     "model_check.conformance.trial": (
-        "model_check.oracle.play.campaign: * Progress=CampaignProgress Trial=Campaign "
+        "model_check.stepped.play.campaign: * Progress=CampaignProgress Trial=Campaign "
         "try_out=run_campaign accusation=confirmed_finding"
     ),
     "model_check.conformance.walks": "model_check.oracle.play.walks",
     "model_check.conformance.witness": (
-        "model_check.oracle.learn.witness: * Testimony=WitnessResult follow_up=find_witness"
+        "model_check.stepped.exploring.witness: * Testimony=WitnessResult follow_up=find_witness"
     ),
     "model_check.traces": "model_check.oracle.traces",
     "model_check.traces.court": (
-        "model_check.oracle.traces.estimator: * MOST_WAYS=MAX_BELIEFS Judged=CheckedStep "
+        "model_check.recorded.traces.estimator: * MOST_WAYS=MAX_BELIEFS Judged=CheckedStep "
         "WatchedServer=EstimatedServer allowed=allowed_changes",
-        "model_check.oracle.traces.describe: describe_belief",
+        "model_check.recorded.traces.describe: describe_belief",
     ),
-    "model_check.traces.doubts": "model_check.oracle.traces.inconclusive",
+    "model_check.traces.doubts": "model_check.recorded.traces.inconclusive",
     "model_check.traces.etcd": (
-        "model_check.oracle.traces.etcd.reader: read",
-        "model_check.oracle.traces.etcd.variants: Line=LoggedLine",
+        "model_check.recorded.traces.etcd.reader: read",
+        "model_check.recorded.traces.etcd.variants: Line=LoggedLine",
     ),
     "model_check.traces.etcd_lines": (
-        "model_check.oracle.traces.etcd.lines: * MOST_DIGITS=MAX_DIGITS MOST_ENTRIES=MAX_ENTRIES "
+        "model_check.recorded.traces.etcd.lines: * MOST_DIGITS=MAX_DIGITS MOST_ENTRIES=MAX_ENTRIES "
         "told_by=message_of"
     ),
-    "model_check.traces.etcd_steps": "model_check.oracle.traces.etcd.steps",
+    "model_check.traces.etcd_steps": "model_check.recorded.traces.etcd.steps",
     "model_check.traces.foresight": (
-        "model_check.oracle.traces.lookahead: * MOST_ENDS=MAX_ENDS Foresight=Lookahead "
+        "model_check.recorded.traces.lookahead: * MOST_ENDS=MAX_ENDS Foresight=Lookahead "
         "ends_of=log_ends hints_of=log_hints"
     ),
     "model_check.traces.happening": (
-        "model_check.oracle.traces.steps: * Counted=ElidedEntries Unreadable=OpaqueMessage "
+        "model_check.recorded.traces.steps: * Counted=ElidedEntries Unreadable=OpaqueMessage "
         "counted=elided Told=ObservedMessage from_whom=source_of Arrived=MessageArrival "
         "Beyond=UnmodelledEvent Spliced=LogChange Base=LogBase Seen=ObservedFields "
         "NOTHING_SEEN=NOTHING_OBSERVED Sending=MessageSent Applying=EntryApplied "
         "Happening=TraceStep",
-        "model_check.oracle.traces.whole: Trace",
+        "model_check.recorded.traces.whole: Trace",
     ),
     "model_check.traces.ledger": (
-        "model_check.oracle.traces.cluster_properties: * Violated=PropertyViolation "
+        "model_check.recorded.traces.cluster_properties: * Violated=PropertyViolation "
         "Standing=LogPosition Committed=FirstCommit Elected=LeaderOfTerm Ledger=ClusterProperties"
     ),
     "model_check.traces.lines": (
-        "model_check.oracle.traces.native.lines: * SeenPart=ObservedFieldsPart "
+        "model_check.recorded.traces.native.lines: * SeenPart=ObservedFieldsPart "
         "ToldPart=ObservedMessagePart Line=TraceLine BeyondLine=UnmodelledLine "
         "AnyLine=AnyTraceLine CountedFields=ElidedEntriesFields"
     ),
     "model_check.traces.outcomes": (
-        "model_check.oracle.traces.candidates: * MOST_PARTS=MAX_PREFIXES MOST_GROWTH=MAX_GROWTH "
+        "model_check.recorded.traces.candidates: * MOST_PARTS=MAX_PREFIXES MOST_GROWTH=MAX_GROWTH "
         "Situation=StepContext outcomes=candidates"
     ),
-    "model_check.traces.own": "model_check.oracle.traces.native.reader",
-    "model_check.traces.own_parts": "model_check.oracle.traces.native.parts",
+    "model_check.traces.own": "model_check.recorded.traces.native.reader",
+    "model_check.traces.own_parts": "model_check.recorded.traces.native.parts",
     "model_check.traces.post": (
-        "model_check.oracle.traces.delivery: * Key=MessageKey Post=Delivery",
-        "model_check.oracle.traces.order: in_order",
+        "model_check.recorded.traces.delivery: * Key=MessageKey Post=Delivery",
+        "model_check.recorded.traces.order: in_order",
     ),
-    "model_check.traces.report": "model_check.present.json.trace",
+    "model_check.traces.report": "model_check.recorded.traces.report",
     "model_check.traces.verdict": (
-        "model_check.oracle.traces.verdict: * Offence=TraceViolation Doubt=InconclusiveStep"
+        "model_check.recorded.traces.verdict: * Offence=TraceViolation Doubt=InconclusiveStep"
     ),
     "model_check.traces.words": (
-        "model_check.oracle.traces.describe: * describe_told=describe_observed_message "
+        "model_check.recorded.traces.describe: * describe_told=describe_observed_message "
         "describe_happening=describe_step describe_seen=describe_observed_fields"
     ),
     "model_check.vectors": "model_check.oracle.vectors",
-    "model_check.vectors.bugs": "model_check.oracle.vectors.bugs: * Suspects=BugAnswers",
+    "model_check.vectors.bugs": "model_check.stepped.vectors.bugs: * Suspects=BugAnswers",
     "model_check.vectors.format": (
-        "model_check.oracle.vectors.format: * RulePart=VectorRulePart ActionPart=TraceActionPart "
+        "model_check.stepped.vectors.format: * RulePart=VectorRulePart ActionPart=TraceActionPart "
         "StepFile=StepCaseFile TraceFile=TraceCaseFile"
     ),
     "model_check.vectors.taken": (
-        "model_check.oracle.vectors.taken_steps: * Taken=TakenStep happening=event_of"
+        "model_check.stepped.vectors.taken_steps: * Taken=TakenStep happening=event_of"
     ),
     # --- after d06e224: studies ---
     "model_check.bench": "model_check.studies.bench: * Configuration=BenchConfiguration",
@@ -283,8 +283,8 @@ MOVED: dict[str, Homes] = {
         "model_check.compat.graph: state_graph",
     ),
     "model_check.render": (
-        "model_check.oracle.describe",
-        "model_check.oracle.state_changes",
+        "model_check.stepped.describe",
+        "model_check.stepped.state_changes",
         "model_check.present.text.runs",
         "model_check.present.pytest_file",
     ),
@@ -296,7 +296,7 @@ MOVED: dict[str, Homes] = {
     "model_check.study": "model_check.present.html",
     "model_check.study.environment": (
         "model_check.present.html.environment",
-        "model_check.oracle.describe: describe_log",
+        "model_check.stepped.describe: describe_log",
     ),
     "model_check.study.judgement": (
         "model_check.present.html.verdict: * write_judgement=write_verdict"
@@ -318,9 +318,9 @@ MOVED: dict[str, Homes] = {
     ),
     "model_check.pytest_plugin": "raft_ref.entry.pytest_plugin",
     # --- after 2b9d725 ---
-    "model_check.ladder.rungs": (
-        "model_check.ladder.plan: RUNGS",
-        "model_check.ladder.rungs: PlayedRuns=SchedulesToPlay",
+    "model_check.plan.rungs": (
+        "model_check.plan.plan: RUNGS",
+        "model_check.plan.rungs: PlayedRuns=SchedulesToPlay",
     ),
     "model_check.raft.check": (
         "model_check.kernel.means: EngineName ENGINE_NAMES COMPILED_ENGINES ADDRESS_HELP",
@@ -329,19 +329,19 @@ MOVED: dict[str, Homes] = {
     ),
     "model_check.raft.option": "model_check.kernel.option",
     "model_check.oracle.adapter.protocol": (
-        "model_check.oracle.adapter.replies",
-        "model_check.oracle.adapter.declarations",
-        "model_check.oracle.adapter.states",
-        "model_check.oracle.adapter.requests: PROTOCOL_VERSION",
-        "model_check.oracle.wire.decoding",
-        "model_check.oracle.wire.messages",
-        "model_check.oracle.wire.values",
+        "model_check.stepped.protocol.replies",
+        "model_check.stepped.protocol.declarations",
+        "model_check.stepped.protocol.states",
+        "model_check.stepped.protocol.requests: PROTOCOL_VERSION",
+        "model_check.encoding.decoding",
+        "model_check.encoding.messages",
+        "model_check.encoding.values",
     ),
-    "model_check.raft.json_parts": "model_check.oracle.wire.parts",
+    "model_check.raft.json_parts": "model_check.encoding.parts",
     "model_check.studies.ladder": "model_check.ladder",
-    "model_check.present.json.ladder": "model_check.ladder.report",
-    "model_check.present.text.ladder": "model_check.ladder.text",
-    "model_check.present.junit": "model_check.ladder.junit",
+    "model_check.present.json.ladder": "model_check.plan.report",
+    "model_check.present.text.ladder": "model_check.plan.text",
+    "model_check.present.junit": "model_check.plan.junit",
     "model_check.raft.liveness": "model_check.liveness",
     "model_check.studies.liveness": "model_check.liveness",
     "model_check.oracle.learn.liveness": "model_check.liveness.foreign",
@@ -380,31 +380,31 @@ MOVED: dict[str, Homes] = {
     "model_check.cli.cluster_run": "model_check.cli.cluster.run",
     "model_check.cli.cluster_simulate": "model_check.cli.cluster.simulate",
     "model_check.cli.cluster_torture": "model_check.cli.cluster.torture",
-    "model_check.oracle.learn.confirm": "model_check.oracle.foreign.confirm",
-    "model_check.oracle.learn.finding": "model_check.oracle.foreign.finding",
-    "model_check.oracle.learn.difference": "model_check.oracle.foreign.difference",
-    "model_check.oracle.play.live_run": "model_check.oracle.play.recording",
-    "model_check.oracle.play.catch_up": "model_check.oracle.play.translation",
-    "model_check.oracle.play.goals": "model_check.drive.consequences.guides",
-    "model_check.oracle.play.survey": "model_check.ladder.played",
-    "model_check.oracle.play.live_servers": "model_check.oracle.foreign.live_servers",
+    "model_check.oracle.learn.confirm": "model_check.stepped.confirming.confirm",
+    "model_check.oracle.learn.finding": "model_check.stepped.confirming.finding",
+    "model_check.oracle.learn.difference": "model_check.stepped.confirming.difference",
+    "model_check.oracle.play.live_run": "model_check.stepped.play.recording",
+    "model_check.oracle.play.catch_up": "model_check.stepped.play.translation",
+    "model_check.oracle.play.goals": "model_check.runs.consequences.guides",
+    "model_check.oracle.play.survey": "model_check.plan.played",
+    "model_check.oracle.play.live_servers": "model_check.stepped.confirming.live_servers",
     "model_check.oracle.play.generators": "model_check.drive.choosers.phases",
-    "model_check.oracle.play.generators.batches": "model_check.drive.choosers.phases.kinds",
-    "model_check.oracle.schedules.episodes": "model_check.drive.choosers.phases.partitions",
+    "model_check.oracle.play.generators.batches": "model_check.runs.choosers.phases.kinds",
+    "model_check.oracle.schedules.episodes": "model_check.runs.choosers.phases.partitions",
     "model_check.oracle.play.walks": "model_check.oracle.play.generators.walks",
     "model_check.oracle.play.partitions": "model_check.oracle.play.generators.partitions",
     "model_check.oracle.play.elections": "model_check.oracle.play.generators.elections",
     "model_check.oracle.play.snapshots": "model_check.oracle.play.generators.snapshots",
     "model_check.oracle.play.reads": "model_check.oracle.play.generators.reads",
     "model_check.oracle.play.membership": "model_check.oracle.play.generators.membership",
-    "model_check.oracle.learn.foreign_node": (
-        "model_check.oracle.foreign.servers: ForeignMilestone ForeignMonitor ForeignSystem "
+    "model_check.stepped.exploring.foreign_node": (
+        "model_check.stepped.confirming.servers: ForeignMilestone ForeignMonitor ForeignSystem "
         "foreign_system",
-        "model_check.oracle.foreign.step: in_core_terms",
+        "model_check.stepped.confirming.step: in_core_terms",
     ),
-    "model_check.oracle.learn.table": (
-        "model_check.oracle.learn.table_file: TABLE_VERSION",
-        "model_check.oracle.foreign.step: LearntStep=ForeignStep learnt_from=step_in_outcome "
+    "model_check.stepped.exploring.table": (
+        "model_check.stepped.exploring.table_file: TABLE_VERSION",
+        "model_check.stepped.confirming.step: LearntStep=ForeignStep learnt_from=step_in_outcome "
         "kind_of_failure",
     ),
     "model_check.raft.mutants.election": "model_check.raft.mutants.voters",
@@ -414,195 +414,195 @@ MOVED: dict[str, Homes] = {
     ),
     "model_check.raft.mutants.controls": "model_check.raft.mutants.log_controls",
     # --- after fe6c759 ---
-    "model_check.oracle.guided.servers": "model_check.drive.servers",
-    "model_check.oracle.guided.core": "model_check.drive.core",
-    "model_check.oracle.guided.run": "model_check.drive.run",
+    "model_check.oracle.guided.servers": "model_check.runs.servers",
+    "model_check.oracle.guided.core": "model_check.runs.core",
+    "model_check.oracle.guided.run": "model_check.runs.run",
     "model_check.oracle.guided.judge": "model_check.drive.judge",
-    "model_check.oracle.guided.details": "model_check.drive.details",
-    "model_check.oracle.guided.rarity": "model_check.drive.rarity",
-    "model_check.oracle.guided.shortening": "model_check.drive.shorten",
+    "model_check.oracle.guided.details": "model_check.runs.details",
+    "model_check.oracle.guided.rarity": "model_check.runs.rarity",
+    "model_check.oracle.guided.shortening": "model_check.runs.shorten",
     "model_check.oracle.guided.retaking": "model_check.drive.retaking",
     "model_check.oracle.guided.goals": (
-        "model_check.drive.healing.goals",
-        "model_check.drive.healing.exemptions",
+        "model_check.runs.healing.goals",
+        "model_check.runs.healing.exemptions",
         "model_check.drive.healing.lack: Lack",
-        "model_check.drive.healing.reads: MOST_READS",
+        "model_check.runs.healing.reads: MOST_READS",
     ),
-    "model_check.oracle.guided.healing": "model_check.drive.healing.phase",
-    "model_check.oracle.guided.healed": "model_check.drive.healing.healed",
-    "model_check.oracle.guided.environment": "model_check.drive.choosers.environment",
-    "model_check.oracle.guided.rates": "model_check.drive.choosers.rates",
-    "model_check.oracle.guided.requests": "model_check.drive.choosers.requests",
-    "model_check.oracle.guided.search": "model_check.drive.guided.search",
+    "model_check.oracle.guided.healing": "model_check.runs.healing.phase",
+    "model_check.oracle.guided.healed": "model_check.runs.healing.healed",
+    "model_check.oracle.guided.environment": "model_check.runs.choosers.environment",
+    "model_check.oracle.guided.rates": "model_check.runs.choosers.rates",
+    "model_check.oracle.guided.requests": "model_check.runs.choosers.requests",
+    "model_check.oracle.guided.search": "model_check.runs.guided.search",
     "model_check.oracle.guided.survey": "model_check.drive.guided.survey",
     "model_check.oracle.guided.precursors": "model_check.drive.guided.precursors",
     "model_check.oracle.stall": "model_check.drive.stall",
     "model_check.oracle.cost": "model_check.drive.cost",
-    "model_check.raft.strategies.machines": "model_check.oracle.stateful.rules",
+    "model_check.raft.strategies.machines": "model_check.stepped.stateful.rules",
     "model_check.raft.strategies.cluster": (
-        "model_check.oracle.stateful.cluster",
-        "model_check.oracle.stateful.rules: Implementation",
+        "model_check.stepped.stateful.cluster",
+        "model_check.stepped.stateful.rules: Implementation",
     ),
-    "model_check.oracle.consequences.driver": "model_check.drive.goals",
+    "model_check.oracle.consequences.driver": "model_check.runs.goals",
     "model_check.oracle.consequences": "model_check.drive.consequences",
-    "model_check.oracle.adapter.configurations": (
-        "model_check.drive.configurations: last_members is_requestable change_towards"
+    "model_check.stepped.protocol.configurations": (
+        "model_check.runs.configurations: last_members is_requestable change_towards"
     ),
     "model_check.oracle.guided.situations": "model_check.drive.situations",
     "model_check.oracle.guided.replay": (
-        "model_check.oracle.schedules.healing",
-        "model_check.drive.healing.replay: replay_healed",
+        "model_check.stepped.schedules.healing",
+        "model_check.runs.healing.replay: replay_healed",
     ),
-    "model_check.oracle.foreign.failures": (
-        "model_check.drive.failures: MOST_KINDS MOST_WASTE TOO_MANY is_failure is_known"
+    "model_check.stepped.confirming.failures": (
+        "model_check.runs.failures: MOST_KINDS MOST_WASTE TOO_MANY is_failure is_known"
     ),
-    "model_check.oracle.setup": "model_check.drive.configurations: voters_at_start",
+    "model_check.stepped.setup": "model_check.runs.configurations: voters_at_start",
     "model_check.wiretap.lab.repeatable": "model_check.oracle.libraries.go_runtime",
     # --- after e4ae29f ---
     "model_check.drive.baseline": "model_check.findings",
     "model_check.drive.baseline.signature": "model_check.findings.signature: * ENOUGH=MIN_SAMPLES",
-    "model_check.drive.bursts": (
-        "model_check.drive.bursts: FEWEST_LAPS=MIN_REPETITIONS LONGEST_LAP=MAX_PERIOD"
+    "model_check.runs.bursts": (
+        "model_check.runs.bursts: FEWEST_LAPS=MIN_REPETITIONS LONGEST_LAP=MAX_PERIOD"
     ),
-    "model_check.drive.choosers.backlogs": (
-        "model_check.drive.choosers.backlogs: SKIPPED=SKIP_CHANCE PATIENCE=SETTLING_MOVES"
+    "model_check.runs.choosers.backlogs": (
+        "model_check.runs.choosers.backlogs: SKIPPED=SKIP_CHANCE PATIENCE=SETTLING_MOVES"
     ),
-    "model_check.drive.choosers.environment": (
-        "model_check.drive.choosers.environment: RESENT=RESEND_CHANCE"
+    "model_check.runs.choosers.environment": (
+        "model_check.runs.choosers.environment: RESENT=RESEND_CHANCE"
     ),
-    "model_check.drive.choosers.phases.partitions": (
-        "model_check.drive.choosers.phases.partitions: LATE=LATE_CHANCE REORDERED=REORDER_CHANCE "
+    "model_check.runs.choosers.phases.partitions": (
+        "model_check.runs.choosers.phases.partitions: LATE=LATE_CHANCE REORDERED=REORDER_CHANCE "
         "CRASH=CRASH_CHANCE IMPATIENT=EARLY_HEARTBEAT TORN=EARLY_CRASH PATIENCE=MAX_EXCHANGE"
     ),
-    "model_check.drive.choosers.rates": (
-        "model_check.drive.choosers.rates: Happening=EnvironmentActivity"
+    "model_check.runs.choosers.rates": (
+        "model_check.runs.choosers.rates: Happening=EnvironmentActivity"
     ),
-    "model_check.drive.choosers.scripted": (
-        "model_check.drive.chooser: ScriptMoves=ChosenMoves",
-        "model_check.drive.choosers.scripted: PATIENCE=MAX_MOVES_PER_SERVER "
+    "model_check.runs.choosers.scripted": (
+        "model_check.runs.chooser: ScriptMoves=ChosenMoves",
+        "model_check.runs.choosers.scripted: PATIENCE=MAX_MOVES_PER_SERVER "
         "KEPT_BACK=MAX_OLD_MESSAGES",
     ),
     "model_check.drive.consequences.attacks": (
-        "model_check.drive.consequences.violation_strategies: * Attacks=ViolationStrategies"
+        "model_check.runs.consequences.violation_strategies: * Attacks=ViolationStrategies"
     ),
-    "model_check.drive.consequences.causes": (
-        "model_check.drive.consequences.causes: serve_liveness=are_liveness_rules"
+    "model_check.runs.consequences.causes": (
+        "model_check.runs.consequences.causes: serve_liveness=are_liveness_rules"
     ),
     "model_check.drive.consequences.culprits": (
-        "model_check.drive.consequences.cause_names: * Culprits=CauseNames"
+        "model_check.runs.consequences.cause_names: * Culprits=CauseNames"
     ),
-    "model_check.drive.consequences.guides": (
-        "model_check.drive.consequences.guides: Cue=GuideStep Following=GuideFollower"
+    "model_check.runs.consequences.guides": (
+        "model_check.runs.consequences.guides: Cue=GuideStep Following=GuideFollower"
     ),
     "model_check.drive.consequences.hazards": (
-        "model_check.drive.consequences.risk: * FAR=MAX_MISSING_VOTES Hazards=RiskScores "
+        "model_check.runs.consequences.risk: * FAR=MAX_MISSING_VOTES Hazards=RiskScores "
         "Outlook=RiskEstimator"
     ),
-    "model_check.drive.consequences.monitor": (
-        "model_check.drive.consequences.monitor: HarmJudge=ConsequenceChecker"
+    "model_check.runs.consequences.monitor": (
+        "model_check.runs.consequences.monitor: HarmJudge=ConsequenceChecker"
     ),
-    "model_check.drive.consequences.search": (
-        "model_check.drive.consequences.search: GUIDED=GUIDED_SHARE LONGEST=MAX_MOVES_PER_SERVER "
+    "model_check.runs.consequences.search": (
+        "model_check.runs.consequences.search: GUIDED=GUIDED_SHARE LONGEST=MAX_MOVES_PER_SERVER "
         "KEPT=RUNS_PER_BUCKET GREED=CLOSENESS_FACTOR HEALING=FAULT_FREE_SHARE"
     ),
     "model_check.drive.consequences.tactics": (
-        "model_check.drive.consequences.strategies: * Tactics=Strategies"
+        "model_check.runs.consequences.strategies: * Tactics=Strategies"
     ),
     "model_check.drive.cost": (
         "model_check.findings.cost: * ANSWERS=CLIENT_ANSWERS DAMAGE=DATA_DAMAGE "
         "SAFETY=SAFETY_VIOLATIONS HARM=CASCADING_VIOLATIONS"
     ),
-    "model_check.drive.failures": (
-        "model_check.drive.failures: RESTART=RESTART_COST HANG=HANG_COST",
+    "model_check.runs.failures": (
+        "model_check.runs.failures: RESTART=RESTART_COST HANG=HANG_COST",
         "model_check.findings.crashes: NO_ANSWER",
     ),
-    "model_check.drive.goals": (
-        "model_check.drive.goals: OF_ELECTIONS=ELECTION_MESSAGES OF_LOGS=LOG_MESSAGES"
+    "model_check.runs.goals": (
+        "model_check.runs.goals: OF_ELECTIONS=ELECTION_MESSAGES OF_LOGS=LOG_MESSAGES"
     ),
-    "model_check.drive.guided.large": "model_check.drive.guided.large: FOR_LAPS=LOAD_SHARE",
+    "model_check.runs.guided.large": "model_check.runs.guided.large: FOR_LAPS=LOAD_SHARE",
     "model_check.drive.guided.precursors": (
-        "model_check.drive.guided.earlier_violations: * Precursors=EarlierViolations"
+        "model_check.runs.guided.earlier_violations: * Precursors=EarlierViolations"
     ),
-    "model_check.drive.guided.search": (
-        "model_check.drive.guided.search: EXTENSION=EXTENSION_SHARE FRESH=FRESH_SHARE "
+    "model_check.runs.guided.search": (
+        "model_check.runs.guided.search: EXTENSION=EXTENSION_SHARE FRESH=FRESH_SHARE "
         "LONGEST=MAX_LENGTH_FACTOR WITH_BURST=BURST_SHARE TOURNAMENT=TOURNAMENT_SIZE "
         "IN_VAIN=TIMEOUT_PENALTY Reach=SearchCoverage"
     ),
     "model_check.drive.guided.survey": (
-        "model_check.drive.guided.continuing: * SurveyJudge=ContinuingChecker "
+        "model_check.runs.guided.continuing: * SurveyJudge=ContinuingChecker "
         "Survey=ContinuingSearch"
     ),
-    "model_check.drive.healing.healed": (
-        "model_check.drive.healing.healed: SHARE=HEALING_SHARE AGAIN=HEAL_AGAIN_SHARE"
+    "model_check.runs.healing.healed": (
+        "model_check.runs.healing.healed: SHARE=HEALING_SHARE AGAIN=HEAL_AGAIN_SHARE"
     ),
-    "model_check.drive.healing.phase": (
-        "model_check.drive.healing.healer: LOGS_GROW LONGEST_CIRCLE MOST_LUCKY_ELECTIONS"
+    "model_check.runs.healing.phase": (
+        "model_check.runs.healing.healer: LOGS_GROW LONGEST_CIRCLE MOST_LUCKY_ELECTIONS"
     ),
-    "model_check.drive.healing.lack": "model_check.drive.healing.unmet: * Lack=UnmetGoal",
+    "model_check.drive.healing.lack": "model_check.runs.healing.unmet: * Lack=UnmetGoal",
     "model_check.drive.healing.patience": (
-        "model_check.drive.healing.limits: * Patience=RecoveryLimits"
+        "model_check.runs.healing.limits: * Patience=RecoveryLimits"
     ),
     "model_check.drive.judge": (
-        "model_check.drive.run_checker: * Judge=RunChecker PropertyJudge=PropertyChecker"
+        "model_check.runs.run_checker: * Judge=RunChecker PropertyJudge=PropertyChecker"
     ),
-    "model_check.drive.links": "model_check.drive.links: Sending=SentMessage",
+    "model_check.runs.links": "model_check.runs.links: Sending=SentMessage",
     "model_check.drive.rejuvenation": (
-        "model_check.drive.age_reduction: * Rejuvenation=AgeReduction"
+        "model_check.runs.age_reduction: * Rejuvenation=AgeReduction"
     ),
     "model_check.drive.retaking": (
-        "model_check.drive.move_removal: * DENSE=CHECKPOINTED_TAIL Retaking=MoveRemoval"
+        "model_check.runs.move_removal: * DENSE=CHECKPOINTED_TAIL Retaking=MoveRemoval"
     ),
-    "model_check.drive.servers": "model_check.drive.servers: M=MessageT",
-    "model_check.drive.shorten": (
-        "model_check.drive.shorten: LONG=COSTLY_LENGTH FOR_ELECTIONS=ELECTION_REMOVAL_BUDGET "
+    "model_check.runs.servers": "model_check.runs.servers: M=MessageT",
+    "model_check.runs.shorten": (
+        "model_check.runs.shorten: LONG=COSTLY_LENGTH FOR_ELECTIONS=ELECTION_REMOVAL_BUDGET "
         "LARGE=LARGE_RUN_MOVES FOR_LARGE=LARGE_RUN_BUDGET"
     ),
-    "model_check.drive.situation_observer": (
-        "model_check.drive.situation_observer: stance_at=state_class_at"
+    "model_check.runs.situation_observer": (
+        "model_check.runs.situation_observer: stance_at=state_class_at"
     ),
     "model_check.drive.situations": (
         "model_check.raft.situations: * Stance=ServerStateClass stance_of=state_class_of"
     ),
     "model_check.drive.stall": "model_check.findings.stall",
-    "model_check.ladder.aged": "model_check.ladder.aged: AgedSurvey=OldClusterSearch",
+    "model_check.plan.aged": "model_check.plan.aged: AgedSurvey=OldClusterSearch",
     "model_check.ladder.climb": (
-        "model_check.ladder.execution: * AFTER_SAFE=RUNGS_AFTER_HARMLESS "
+        "model_check.plan.execution: * AFTER_SAFE=RUNGS_AFTER_HARMLESS "
         "FOR_COSTS=CONSEQUENCE_SHARE climb=run_plan"
     ),
-    "model_check.ladder.costs": (
-        "model_check.ladder.costs: OF_LIVENESS=LIVENESS_DIVISOR SHORTENING=SHORTENING_STEPS "
+    "model_check.plan.costs": (
+        "model_check.plan.costs: OF_LIVENESS=LIVENESS_DIVISOR SHORTENING=SHORTENING_STEPS "
         "LOSS=LOST_COMMIT AFTER_DIVERGENCE=DIVERGENCE_DIVISOR"
     ),
-    "model_check.ladder.foreign_results": (
-        "model_check.ladder.foreign_results: rung_fault=rung_finding"
+    "model_check.plan.foreign_results": (
+        "model_check.plan.foreign_results: rung_fault=rung_finding"
     ),
-    "model_check.ladder.guided": (
-        "model_check.ladder.guided: RESERVE=RESERVED_SECONDS HURRY=SHORTEN_AT_ONCE_SHARE"
+    "model_check.plan.guided": (
+        "model_check.plan.guided: RESERVE=RESERVED_SECONDS HURRY=SHORTEN_AT_ONCE_SHARE"
     ),
-    "model_check.ladder.large": "model_check.ladder.large: MOST_ADDED=MOST_ADDED_STEPS",
-    "model_check.ladder.measure": "model_check.ladder.measure: LIMIT=SECONDS_PER_CELL",
-    "model_check.ladder.plan": (
-        "model_check.ladder.plan: UNMEASURED=UNMEASURED_SECONDS cost=estimated_seconds"
+    "model_check.plan.large": "model_check.plan.large: MOST_ADDED=MOST_ADDED_STEPS",
+    "model_check.plan.measure": "model_check.plan.measure: LIMIT=SECONDS_PER_CELL",
+    "model_check.plan.plan": (
+        "model_check.plan.plan: UNMEASURED=UNMEASURED_SECONDS cost=estimated_seconds"
     ),
-    "model_check.ladder.played": "model_check.ladder.played: PlayedSurvey=PlayedSearch",
-    "model_check.ladder.reference": (
-        "model_check.ladder.reference: SHARE=STEP_SHARE OFTEN=MIN_OCCURRENCES"
+    "model_check.plan.played": "model_check.plan.played: PlayedSurvey=PlayedSearch",
+    "model_check.plan.reference": (
+        "model_check.plan.reference: SHARE=STEP_SHARE OFTEN=MIN_OCCURRENCES"
     ),
-    "model_check.ladder.searches": "model_check.ladder.searches: Scouts=SpeculativeSearches",
-    "model_check.ladder.subject": (
-        "model_check.ladder.results: F=CounterexampleT RungFault=RungFinding"
+    "model_check.plan.searches": "model_check.plan.searches: Scouts=SpeculativeSearches",
+    "model_check.plan.subject": (
+        "model_check.plan.results: F=CounterexampleT RungFault=RungFinding"
     ),
-    "model_check.ladder.text": (
-        "model_check.ladder.notes: notes_on_uncombined",
-        "model_check.ladder.plan_table: rungs_table",
+    "model_check.plan.text": (
+        "model_check.plan.notes: notes_on_uncombined",
+        "model_check.plan.plan_table: rungs_table",
     ),
-    "model_check.ladder.verdict": (
-        "model_check.ladder.verdict: Climb=PlanResult MARGIN=ESTIMATE_MARGIN START=STARTUP_SECONDS"
+    "model_check.plan.verdict": (
+        "model_check.plan.verdict: Climb=PlanResult MARGIN=ESTIMATE_MARGIN START=STARTUP_SECONDS"
     ),
     "model_check.oracle.baseline_file": "model_check.findings.baseline_file",
     "model_check.oracle.libraries": "model_check.libraries",
     "model_check.oracle.play.recalling": (
-        "model_check.oracle.play.caching: * RecallingServers=CachingServers"
+        "model_check.stepped.play.caching: * RecallingServers=CachingServers"
     ),
     "model_check.present.json.report": "model_check.present.json.report: P=StructT",
     "model_check.present.text.answer": "model_check.findings.severity: Severity",
@@ -611,67 +611,100 @@ MOVED: dict[str, Homes] = {
     ),
     "model_check.present.text.wording": "model_check.present.text.notes: note_rows",
     "model_check.raft.most_general": "model_check.raft.most_general: SentMessage=MessageOrForged",
-    "model_check.wiretap.calls": (
-        "model_check.wiretap.calls: OF_LEADERS=LEADER_REQUESTS EntryPlace=EntryIndexTerm"
+    "model_check.recorded.wire.calls": (
+        "model_check.recorded.wire.calls: OF_LEADERS=LEADER_REQUESTS EntryPlace=EntryIndexTerm"
     ),
-    "model_check.wiretap.checks": "model_check.wiretap.checks: WireBreach=WireViolation",
-    "model_check.wiretap.files": (
-        "model_check.wiretap.files: judge_file=check_wire_file read_and_judge=read_and_check_wire"
+    "model_check.recorded.wire.checks": (
+        "model_check.recorded.wire.checks: WireBreach=WireViolation"
     ),
-    "model_check.wiretap.hints": (
-        "model_check.wiretap.hints: RECENT=HASTY_ELECTION_MS MANY=MIN_REPEATS OF_STALLS=STALL_HINTS"
+    "model_check.recorded.wire.files": (
+        "model_check.recorded.wire.files: judge_file=check_wire_file "
+        "read_and_judge=read_and_check_wire"
+    ),
+    "model_check.recorded.wire.hints": (
+        "model_check.recorded.wire.hints: RECENT=HASTY_ELECTION_MS MANY=MIN_REPEATS "
+        "OF_STALLS=STALL_HINTS"
     ),
     "model_check.wiretap.judge": (
-        "model_check.wiretap.verdict: * judge_wire=check_wire judge_recording=check_recording"
+        "model_check.recorded.wire.verdict: * judge_wire=check_wire judge_recording=check_recording"
     ),
-    "model_check.wiretap.lab.edits": "model_check.wiretap.lab.edits: RENAMED=RENAMED_PREFIX",
-    "model_check.wiretap.lab.plan": (
-        "model_check.wiretap.lab.plan: SLEEPERS=REAL_TIME_RUNS_PER_JOB JudgedRun=CheckedLabRun",
-        "model_check.wiretap.lab.check: judge_lab=check_lab",
+    "model_check.recorded.lab.edits": "model_check.recorded.lab.edits: RENAMED=RENAMED_PREFIX",
+    "model_check.recorded.lab.plan": (
+        "model_check.recorded.lab.plan: SLEEPERS=REAL_TIME_RUNS_PER_JOB JudgedRun=CheckedLabRun",
+        "model_check.recorded.lab.check: judge_lab=check_lab",
     ),
-    "model_check.oracle.guided.adapter": "model_check.oracle.guided.confirmation: confirmed",
-    "model_check.wiretap.lab.process": "model_check.wiretap.runner.process: * RunOrder=RunSpec",
-    "model_check.wiretap.lab.report": "model_check.wiretap.lab.report: LabWord=LabVerdictName",
+    "model_check.stepped.servers.adapter": "model_check.stepped.servers.confirmation: confirmed",
+    "model_check.wiretap.lab.process": "model_check.recorded.runner.process: * RunOrder=RunSpec",
+    "model_check.recorded.lab.report": "model_check.recorded.lab.report: LabWord=LabVerdictName",
     "model_check.wiretap.lab.toolchain": (
-        "model_check.libraries.go: * OLDEST=OLDEST_MINOR GoToolchain=GoInstallation"
+        "model_check.targets.go: * OLDEST=OLDEST_MINOR GoToolchain=GoInstallation"
     ),
-    "model_check.wiretap.maelstrom.dialect": (
-        "model_check.wiretap.maelstrom.dialect: OF_LEADERS=LEADER_REQUESTS "
+    "model_check.recorded.maelstrom.dialect": (
+        "model_check.recorded.maelstrom.dialect: OF_LEADERS=LEADER_REQUESTS "
         "MessageGist=MessageMeaning"
     ),
-    "model_check.wiretap.maelstrom.network": (
-        "model_check.wiretap.maelstrom.network: NodeFlight=MessageInFlight"
+    "model_check.recorded.maelstrom.network": (
+        "model_check.recorded.maelstrom.network: NodeFlight=MessageInFlight"
     ),
-    "model_check.wiretap.maelstrom.report": (
-        "model_check.wiretap.maelstrom.report: NodesWord=MaelstromVerdictName"
+    "model_check.recorded.maelstrom.report": (
+        "model_check.recorded.maelstrom.report: NodesWord=MaelstromVerdictName"
     ),
-    "model_check.wiretap.maelstrom.runs": (
-        "model_check.wiretap.maelstrom.runs: JudgedNodes=MaelstromResult judge_nodes=check_nodes"
+    "model_check.recorded.maelstrom.runs": (
+        "model_check.recorded.maelstrom.runs: JudgedNodes=MaelstromResult judge_nodes=check_nodes"
     ),
-    "model_check.wiretap.maelstrom.steering": (
-        "model_check.wiretap.maelstrom.steering: PATIENCE=MIN_ELECTION_WAIT MOMENT=REACTION_SECONDS"
+    "model_check.recorded.maelstrom.steering": (
+        "model_check.recorded.maelstrom.steering: PATIENCE=MIN_ELECTION_WAIT "
+        "MOMENT=REACTION_SECONDS"
     ),
-    "model_check.wiretap.names": (
-        "model_check.wiretap.names: OF_RAFT=RAFT_FIELD OF_MEMBERSHIP=MEMBERSHIP_FIELD "
+    "model_check.recorded.wire.names": (
+        "model_check.recorded.wire.names: OF_RAFT=RAFT_FIELD OF_MEMBERSHIP=MEMBERSHIP_FIELD "
         "OF_CHANGE=CHANGE_FIELD HARMLESS_FLAG=TRANSFER_FLAG"
     ),
-    "model_check.wiretap.origins": "model_check.wiretap.origins: OriginSurvey=OriginEvidence",
+    "model_check.recorded.wire.origins": (
+        "model_check.recorded.wire.origins: OriginSurvey=OriginEvidence"
+    ),
     "model_check.wiretap.promises": (
-        "model_check.wiretap.acknowledgements: * PromisedEntry=RequiredEntry "
+        "model_check.recorded.wire.acknowledgements: * PromisedEntry=RequiredEntry "
         "TermPledges=TermActivity ServerPledges=ServerActivity "
         "PromiseChecks=AcknowledgementChecks"
     ),
-    "model_check.wiretap.report": "model_check.wiretap.report: WireWord=WireVerdictName",
-    "model_check.wiretap.storage": "model_check.wiretap.storage: V=ValueT",
-    "model_check.wiretap.threaded.causes": "model_check.findings.severity: gravity=severity_class",
+    "model_check.recorded.wire.report": (
+        "model_check.recorded.wire.report: WireWord=WireVerdictName"
+    ),
+    "model_check.recorded.wire.storage": "model_check.recorded.wire.storage: V=ValueT",
+    "model_check.recorded.threaded.causes": "model_check.findings.severity: gravity=severity_class",
     "model_check.wiretap.threaded.rates": "model_check.findings.rates",
-    "model_check.wiretap.threaded.runs": (
-        "model_check.wiretap.threaded.runs: judged_run=run_and_check"
+    "model_check.recorded.threaded.runs": (
+        "model_check.recorded.threaded.runs: judged_run=run_and_check"
     ),
     # --- after ed56409 ---
-    "model_check.oracle.adapter.observed": (
-        "model_check.oracle.adapter.reported_state: observed_state",
-        "model_check.oracle.adapter.reported_outputs: reported_outputs lost_reads "
+    "model_check.stepped.protocol.observed": (
+        "model_check.stepped.protocol.reported_state: observed_state",
+        "model_check.stepped.protocol.reported_outputs: reported_outputs lost_reads "
         "require_begun_rounds",
     ),
+    # --- after babb078 ---
+    "model_check.drive": "model_check.runs",
+    "model_check.explorer": "model_check.web.explorer",
+    "model_check.ladder": "model_check.plan",
+    "model_check.libraries": "model_check.targets",
+    "model_check.oracle": "model_check.stepped",
+    "model_check.oracle.adapter": "model_check.stepped.protocol",
+    "model_check.oracle.foreign": "model_check.stepped.confirming",
+    "model_check.oracle.guided": "model_check.stepped.servers",
+    "model_check.oracle.kits": "model_check.adapters.kits",
+    "model_check.oracle.learn": "model_check.stepped.exploring",
+    "model_check.oracle.skeletons": "model_check.adapters.skeletons",
+    "model_check.oracle.traces": "model_check.recorded.traces",
+    "model_check.oracle.wire": "model_check.encoding",
+    "model_check.pages": "model_check.web.pages",
+    "model_check.present.json.trace": "model_check.recorded.traces.report",
+    "model_check.present.text.trace": "model_check.recorded.traces.text",
+    "model_check.symbolic": "model_check.proof.interpreter",
+    "model_check.wiretap": "model_check.recorded.wire",
+    "model_check.wiretap.lab": "model_check.recorded.lab",
+    "model_check.wiretap.maelstrom": "model_check.recorded.maelstrom",
+    "model_check.wiretap.proxy": "model_check.recorded.proxy",
+    "model_check.wiretap.runner": "model_check.recorded.runner",
+    "model_check.wiretap.threaded": "model_check.recorded.threaded",
 }

@@ -28,7 +28,7 @@ def kind_of(signature: Signature) -> Signature:
 
 
 class BaseOfRun(Protocol):
-    """Tells whether the violations of one run are old; see `model_check.drive.against`."""
+    """Tells whether the violations of one run are old; see `model_check.runs.against`."""
 
     is_thorough: bool
     """Whether variations of the run are tried on the base before a violation is called new."""

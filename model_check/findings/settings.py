@@ -1,6 +1,6 @@
 """The settings of a library in the run of a finding, and their description in a report.
 
-The description says how the run was configured. `model_check.drive.settings_reduction` resets the
+The description says how the run was configured. `model_check.runs.settings_reduction` resets the
 settings that this run does not need. The bug itself may need even fewer: another run may show it
 with more settings at their defaults.
 """

@@ -1,7 +1,7 @@
 """A stall: the finding that a cluster makes no progress although all faults have ended.
 
 Some runs end with a *healing phase*, in which no fault occurs and the cluster must reach a list of
-goals, such as electing a leader (`model_check.drive.healing`). This module has the record of a
+goals, such as electing a leader (`model_check.runs.healing`). This module has the record of a
 phase that misses a goal, for reports, saved schedules and baselines.
 """
 
@@ -62,7 +62,7 @@ the candidate."""
 
 HealingWorkload: TypeAlias = Literal["none", "command", "change", "transfer", "wait", "all"]
 """The requests of a healing phase to a cluster that has caught up; see
-`model_check.drive.healing.goals`."""
+`model_check.runs.healing.goals`."""
 
 
 class StuckRead(NamedTuple):

@@ -9,11 +9,15 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Hashable, Iterable
 
+from model_check.encoding.messages import ForeignMessage, understood
 from model_check.kernel.actions import Deliver, Occur
 from model_check.kernel.node import Outcome
 from model_check.liveness.assumptions import Assumptions
 from model_check.liveness.servers import TIMERS, ExtensionTimer, OutsideModel, TimedServers
-from model_check.oracle.adapter.observed import (
+from model_check.stepped.confirming.servers import ForeignServers
+from model_check.stepped.confirming.step import outcome_of
+from model_check.stepped.exploring.learner import Learner
+from model_check.stepped.protocol.observed import (
     ForeignEvent,
     ForeignMoment,
     ForeignOutcome,
@@ -21,10 +25,6 @@ from model_check.oracle.adapter.observed import (
     ForeignSend,
     ObservedState,
 )
-from model_check.oracle.foreign.servers import ForeignServers
-from model_check.oracle.foreign.step import outcome_of
-from model_check.oracle.learn.learner import Learner
-from model_check.oracle.wire.messages import ForeignMessage, understood
 from raft_ref import (
     ElectionTimeout,
     Leader,

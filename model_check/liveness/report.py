@@ -17,7 +17,6 @@ from model_check.liveness.step_bugs import StepBugRun
 from model_check.liveness.table import LivenessCell, LivenessTable
 from model_check.liveness.text import assumption_rows
 from model_check.liveness.timing import StimulusKind
-from model_check.oracle.describe import describe_action
 from model_check.present.json.report import (
     BoundsPart,
     Count,
@@ -28,6 +27,7 @@ from model_check.present.json.report import (
     part_from,
 )
 from model_check.raft.setup import NetworkName
+from model_check.stepped.describe import describe_action
 from raft_ref.types import RoleName, role_name
 
 

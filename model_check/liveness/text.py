@@ -18,9 +18,9 @@ from model_check.liveness.mutants import LivenessBugRun
 from model_check.liveness.search import LivenessFailure, LivenessResult
 from model_check.liveness.step_bugs import StepBugRun
 from model_check.liveness.table import LivenessCell, LivenessTable
-from model_check.oracle.describe import describe_action
 from model_check.present.text.summary import as_rows, count, describe_bounds
 from model_check.raft.check import Setup
+from model_check.stepped.describe import describe_action
 from raft_ref import NodeState, role_name
 from raft_ref.files.text import shortened
 

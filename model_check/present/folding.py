@@ -13,11 +13,11 @@ from dataclasses import replace
 from itertools import pairwise
 from typing import Any, NamedTuple
 
-from model_check.drive.bursts import Burst, bursts_in, units
 from model_check.findings.stall import Stall
 from model_check.kernel.actions import Occur
 from model_check.kernel.counterexample import Moment
-from model_check.oracle.describe import AnyMoment, AnyReplay, describe_action, event_predicate
+from model_check.runs.bursts import Burst, bursts_in, units
+from model_check.stepped.describe import AnyMoment, AnyReplay, describe_action, event_predicate
 from raft_ref import ClientRequest, ReadRequest
 from raft_ref.files.text import abridged
 

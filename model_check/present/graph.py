@@ -14,8 +14,13 @@ from typing import TYPE_CHECKING, TypeAlias
 
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.state_graph import GRAPH_LIMIT, state_graph
-from model_check.oracle.describe import describe_action, describe_entries, describe_way, server_name
 from model_check.raft.system import RaftSystem
+from model_check.stepped.describe import (
+    describe_action,
+    describe_entries,
+    describe_way,
+    server_name,
+)
 from raft_ref import NodeState, role_name
 
 if TYPE_CHECKING:

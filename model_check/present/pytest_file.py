@@ -14,11 +14,11 @@ from textwrap import fill
 from typing import Any, NamedTuple
 
 import raft_ref
-from model_check.drive.bursts import counted_texts, counter_in
 from model_check.findings.stall import Stall
 from model_check.kernel.actions import Action, Occur
 from model_check.kernel.monitor import Violation
 from model_check.raft.check import RaftReplay, Setup
+from model_check.runs.bursts import counted_texts, counter_in
 from raft_ref.disk import WriteCompleted
 from raft_ref.files.text import printable
 
@@ -38,7 +38,7 @@ def as_pytest(setup: Setup, run: RaftReplay) -> str:
         imports.insert(0, "from model_check.raft.age import ClusterAge")
     function, call = "kernel.counterexample import replay", "replay(setup.system(), actions)"
     if stall is not None:
-        function = "drive.healing.replay import replay_healed"
+        function = "runs.healing.replay import replay_healed"
         call = (
             f"replay_healed(setup, actions, down={sorted(stall.down)}, workload={stall.workload!r})"
         )

@@ -6,7 +6,7 @@ needs a row in `model_check.kernel.means`. To add a network:
 1. Subclass ``Network`` in `model_check.kernel.network`. Reductions rely on
    ``has_independent_links`` and ``is_monotonic``.
 2. Name it in this module.
-3. Add the name where no test asks: ``model_check/oracle/adapter/schedule.py``,
+3. Add the name where no test asks: ``model_check/stepped/protocol/schedule.py``,
    ``raft_ref/entry/pytest_plugin.py``, ``spec/tla/raft.tla`` and ``docs/reference/bounds.md``.
 """
 

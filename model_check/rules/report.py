@@ -10,12 +10,12 @@ from msgspec import Meta
 from model_check.kernel.explore import Verdict
 from model_check.liveness.mutants import NEEDED_FOR_LIVENESS, LivenessBugRun
 from model_check.liveness.report import LivenessBugPart, bug_part
-from model_check.oracle.describe import describe_action
 from model_check.present.json.report import Count, Duration, Positive, Report, ReportPart, part_from
 from model_check.raft.mutants.catalogue import breaking, name_of
 from model_check.rules.departures import DepartureVerdict, ExploredProfile
 from model_check.rules.membership import VariantCase
 from model_check.rules.necessity import NECESSITY, Explored, Need, RuleRun, SearchScope
+from model_check.stepped.describe import describe_action
 from spec.milestones import DESCRIPTIONS
 from spec.monitor.profiles import Profile
 from spec.proof.guards import WITHOUT_GUARD

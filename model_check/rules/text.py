@@ -8,12 +8,12 @@ from rich.table import Table
 
 from model_check.liveness.mutants import NEEDED_FOR_LIVENESS, LivenessBugRun
 from model_check.liveness.text import compared_with_core
-from model_check.oracle.describe import describe_action, describe_output
-from model_check.oracle.state_changes import changes
 from model_check.present.text.summary import describe_exercised
 from model_check.raft.mutants.catalogue import breaking, name_of
 from model_check.rules.membership import CASES, VARIANTS, VariantCase
 from model_check.rules.necessity import NECESSITY, Explored, RuleRun
+from model_check.stepped.describe import describe_action, describe_output
+from model_check.stepped.state_changes import changes
 from spec.monitor.profiles import PROFILES
 from spec.most_general.reads import is_chosen
 from spec.rule_forms import Rule

@@ -1,6 +1,6 @@
-"""``python -m model_check.studies.mutant_adapter``: see `model_check.oracle.adapter.core`."""
+"""``python -m model_check.studies.mutant_adapter``: see `model_check.stepped.protocol.core`."""
 
-from model_check.oracle.adapter.core import main
+from model_check.stepped.protocol.core import main
 
 __all__ = ["main"]
 

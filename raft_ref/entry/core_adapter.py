@@ -4,6 +4,6 @@ from raft_ref.entry import find_ours_first
 
 if __name__ == "__main__":
     find_ours_first()
-    from model_check.oracle.adapter.core import main
+    from model_check.stepped.protocol.core import main
 
     main()

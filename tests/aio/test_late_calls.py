@@ -6,10 +6,10 @@ from contextlib import closing
 import pytest
 
 from model_check import Bounds, Setup
-from model_check.drive.guided import search
-from model_check.oracle.adapter.cluster import Adapter
-from model_check.oracle.guided.adapter import AdapterServers
-from model_check.oracle.setup import ForeignSetup
+from model_check.runs.guided import search
+from model_check.stepped.protocol.cluster import Adapter
+from model_check.stepped.servers.adapter import AdapterServers
+from model_check.stepped.setup import ForeignSetup
 from tests.aio.driver import PEER
 
 

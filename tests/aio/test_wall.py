@@ -10,8 +10,8 @@ from contextlib import closing
 
 import pytest
 
-from model_check.oracle.adapter.cluster import Adapter
-from model_check.oracle.adapter.process import AdapterFailed
+from model_check.stepped.protocol.cluster import Adapter
+from model_check.stepped.protocol.process import AdapterFailed
 from raft_ref.files import landlock
 from tests.aio.driver import PEER, ROOT, AdapterError, driving
 
@@ -114,7 +114,7 @@ class Project:
 @pytest.fixture
 def project(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr("model_check.oracle.adapter.process.EXIT_TIMEOUT", 60)
+    monkeypatch.setattr("model_check.stepped.protocol.process.EXIT_TIMEOUT", 60)
     with (
         socket.create_server(("127.0.0.1", 0)) as tcp,
         socket.socket(type=socket.SOCK_DGRAM) as udp,

@@ -2,13 +2,13 @@
 
 from types import SimpleNamespace
 
+from model_check.encoding.messages import ForeignMessage
 from model_check.kernel.actions import Deliver, Occur
-from model_check.ladder.notes import notes_on_uncombined
-from model_check.oracle.adapter.observed import ForeignSend
-from model_check.oracle.describe import describe_outputs
-from model_check.oracle.wire.messages import ForeignMessage
+from model_check.plan.notes import notes_on_uncombined
 from model_check.present.text.against import against_caveats, unmeasured_note
 from model_check.present.text.clauses import StepClause, step_clauses
+from model_check.stepped.describe import describe_outputs
+from model_check.stepped.protocol.observed import ForeignSend
 from raft_ref import AppendEntries, Entry, HeartbeatTimeout, NotLeader, Restart
 from spec.monitor.profiles import profile_named
 from tests.support.observed_steps import server

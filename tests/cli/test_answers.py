@@ -17,17 +17,17 @@ from model_check.cli import answers, maelstrom, output
 from model_check.cli.main import run
 from model_check.kernel.deadline import COMPILING
 from model_check.kernel.stop_reason import StopReason
-from model_check.ladder.plan import RUNGS
-from model_check.ladder.verdict import PlanResult
-from model_check.oracle.adapter.cluster import Adapter
+from model_check.plan.plan import RUNGS
+from model_check.plan.verdict import PlanResult
 from model_check.raft.bounds import Bounds
 from model_check.raft.runs.stored import recorded_runs
-from model_check.wiretap.answer import wire_causes
-from model_check.wiretap.files import read_and_check_wire
-from model_check.wiretap.maelstrom.runs import check_nodes
+from model_check.recorded.maelstrom.runs import check_nodes
+from model_check.recorded.wire.answer import wire_causes
+from model_check.recorded.wire.files import read_and_check_wire
+from model_check.stepped.protocol.cluster import Adapter
 from spec import formats
-from tests.ladder.test_baseline import KNOWN
-from tests.ladder.test_ladder import TOY as TOY_FILE
+from tests.plan.test_baseline import KNOWN
+from tests.plan.test_ladder import TOY as TOY_FILE
 from tests.support import in_process
 from tests.support.answers import details_in, flat, replay_in
 from tests.support.maelstrom_runs import virtual_start
@@ -93,7 +93,7 @@ def test_the_advice_follows_the_limit_and_not_its_words(
 @pytest.mark.expensive
 def test_an_unfinished_plan_gives_its_reason(answer, monkeypatch):
     first = replace(next(each for each in RUNGS["core"] if each.steps), steps=20)
-    monkeypatch.setattr("model_check.ladder.subject.Subject.plan", lambda *_: (first,))
+    monkeypatch.setattr("model_check.plan.subject.Subject.plan", lambda *_: (first,))
     text = flat(answer(4, "check --workers 1"))
     assert text.startswith("inconclusive: ")
     assert "limits not a proof" in text
@@ -101,7 +101,7 @@ def test_an_unfinished_plan_gives_its_reason(answer, monkeypatch):
 
 def test_a_pass_of_the_plan_begins_with_the_work_that_was_done(answer, monkeypatch):
     first = replace(next(rung for rung in RUNGS["core"] if rung.steps), steps=20)
-    monkeypatch.setattr("model_check.ladder.subject.Subject.plan", lambda *_: (first,))
+    monkeypatch.setattr("model_check.plan.subject.Subject.plan", lambda *_: (first,))
     monkeypatch.setattr(PlanResult, "inconclusive_reason", None)
     text = answer(0, "check --workers 1")
     assert re.match(r"holds: no violation found in [1-9]\d* random runs\n", text)
@@ -112,7 +112,7 @@ def test_a_pass_of_the_plan_counts_the_states_of_its_exhaustive_searches(answer,
     plain = next(rung for rung in RUNGS["core"] if rung.stage == "plain")
     rung = replace(plain, bounds=Bounds(servers=2))
     plan = rung, replace(rung, name="again")
-    monkeypatch.setattr("model_check.ladder.subject.Subject.plan", lambda *_: plan)
+    monkeypatch.setattr("model_check.plan.subject.Subject.plan", lambda *_: plan)
     monkeypatch.setattr(PlanResult, "inconclusive_reason", None)
     alone = answer(0, "check --servers 2 --rules --engine reference")
     states = re.search(r"in (\d+) states", alone)[1]
@@ -159,7 +159,7 @@ def test_a_pass_of_conform_names_the_allowed_deviations(answer):
 def test_known_findings_are_a_pass(answer, tmp_path, monkeypatch):
     bugs = "vote-not-persisted", "truncate-without-conflict"
     runs = {each: recorded_runs()[each] for each in bugs}
-    monkeypatch.setattr("model_check.oracle.play.plan.recorded_runs", lambda: runs)
+    monkeypatch.setattr("model_check.stepped.play.plan.recorded_runs", lambda: runs)
     (tmp_path / "known.toml").write_text(KNOWN)
     words = "conform --schedules mutants --workers 1 --option bug=votes-twice --baseline"
     text = answer(0, words, tmp_path / "known.toml", *TOY)

@@ -19,8 +19,8 @@ from model_check.bench.conform import SLIPS, OracleSpeed
 from model_check.bench.installations import timed
 from model_check.cli.main import run
 from model_check.cli.options import bench
-from model_check.oracle.adapter.core import CoreHost
 from model_check.raft.own_core import mutant_named
+from model_check.stepped.protocol.core import CoreHost
 from spec import formats
 
 RELEASE = """

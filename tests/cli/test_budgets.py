@@ -18,14 +18,14 @@ from model_check.kernel.engine import compiling, explorer, prepared
 from model_check.kernel.engine.compiled import FUNCTIONS, compiled
 from model_check.kernel.engine.symmetry import RenamingGroup
 from model_check.kernel.explore import COMPILING, Budget
-from model_check.oracle.adapter.cluster import Adapter
-from model_check.oracle.play.campaign import Campaign, run_campaign
-from model_check.oracle.play.plan import Plan, ScheduleKind
-from model_check.oracle.setup import ForeignSetup
 from model_check.present.text.campaign import text_of_campaign
 from model_check.present.text.summary import warnings
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Means, Setup, check
+from model_check.stepped.play.campaign import Campaign, run_campaign
+from model_check.stepped.play.plan import Plan, ScheduleKind
+from model_check.stepped.protocol.cluster import Adapter
+from model_check.stepped.setup import ForeignSetup
 from spec.property_forms import Renaming
 from tests.support import in_process
 from tests.support.deadlines import interrupted_when, out_of_time_when

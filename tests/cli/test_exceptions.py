@@ -14,12 +14,12 @@ import pytest
 import model_check
 import raft_ref
 import spec
-from model_check.drive.healing.goals import NO_LEADER
-from model_check.oracle.adapter.cluster import Adapter
-from model_check.oracle.foreign.determinism import (
+from model_check.recorded.traces.steps import Place
+from model_check.runs.healing.goals import NO_LEADER
+from model_check.stepped.confirming.determinism import (
     RunInputs,
 )
-from model_check.oracle.traces.steps import Place
+from model_check.stepped.protocol.cluster import Adapter
 
 SAMPLES: dict[str, object] = {
     "str": "a reason",

@@ -10,15 +10,15 @@ from pathlib import Path
 import pytest
 
 from model_check.cli.main import run
-from model_check.ladder.notes import notes_on_uncombined
-from model_check.ladder.results import RungFinding, RungResult
-from model_check.oracle.adapter.cluster import Adapter
+from model_check.plan.notes import notes_on_uncombined
+from model_check.plan.results import RungFinding, RungResult
 from model_check.raft.monitored import core_steps
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.runs.replays import run_of_mutant
+from model_check.stepped.protocol.cluster import Adapter
 from spec.monitor.profiles import profile_named
 from spec.monitor.run import rule_violations
-from tests.ladder.test_ladder import PLAIN, Prepared
+from tests.plan.test_ladder import PLAIN, Prepared
 from tests.support import in_process
 from tests.support.paths import TESTS
 

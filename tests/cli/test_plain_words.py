@@ -10,9 +10,9 @@ from model_check.cli.table_verdict import TableVerdict
 from model_check.cluster.checks import ClusterJudgement
 from model_check.cluster.text import torture_headline
 from model_check.kernel.monitor import TOTALITY, Violation
-from model_check.oracle.describe import describe_message
 from model_check.present.text.allowed import allowed_by_rule
 from model_check.present.text.causes import ExplainedRun
+from model_check.stepped.describe import describe_message
 from raft_ref import Members, Receive, Send
 from raft_ref.messages import ReadIndex, ReadIndexReply
 from spec.describe import members_text
@@ -22,7 +22,7 @@ from spec.monitor.profiles import DEPARTURES, Profile
 from spec.observation.evidence import Evidence
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import observe
-from tests.oracle.test_legal_habits import sent
+from tests.stepped.test_legal_habits import sent
 from tests.support.observed_steps import LED
 
 

@@ -10,19 +10,19 @@ import pytest
 
 from model_check.cli import ladder as cli_ladder
 from model_check.cli.main import run
-from model_check.ladder import foreign
-from model_check.ladder.features import ALL_FEATURES
-from model_check.ladder.foreign_searches import AdapterSearches
-from model_check.ladder.plan import ladder, with_servers
-from model_check.ladder.verdict import PlanResult
-from model_check.oracle.adapter.cluster import Adapter
-from model_check.oracle.adapter.process import AdapterFailed
-from model_check.oracle.self_test.checks import self_test
+from model_check.plan import foreign
+from model_check.plan.features import ALL_FEATURES
+from model_check.plan.foreign_searches import AdapterSearches
+from model_check.plan.plan import ladder, with_servers
+from model_check.plan.verdict import PlanResult
 from model_check.raft.bounds import Bounds
+from model_check.stepped.protocol.cluster import Adapter
+from model_check.stepped.protocol.process import AdapterFailed
+from model_check.stepped.self_test.checks import self_test
 from raft_ref.adapter import AdapterServer
-from tests.ladder.test_baseline import KNOWN
-from tests.ladder.test_ladder import TOY as TOY_FILE
-from tests.ladder.test_surveys import guided
+from tests.plan.test_baseline import KNOWN
+from tests.plan.test_ladder import TOY as TOY_FILE
+from tests.plan.test_surveys import guided
 from tests.support import in_process
 from tests.support.answers import details_in, flat
 from tests.support.paths import ROOT
@@ -46,16 +46,16 @@ def started(monkeypatch, shared_self_tests):
         replace(guided("adapter", 50), bounds=Bounds(servers=2)),
     )
     monkeypatch.setattr(Adapter, "start", start)
-    monkeypatch.setattr("model_check.ladder.subject.ladder", lambda *_, **__: rungs)
-    monkeypatch.setattr("model_check.ladder.costs.STEPS", {"quick": 50})
-    monkeypatch.setattr("model_check.ladder.execution.missed_situations", lambda *_: ())
+    monkeypatch.setattr("model_check.plan.subject.ladder", lambda *_, **__: rungs)
+    monkeypatch.setattr("model_check.plan.costs.STEPS", {"quick": 50})
+    monkeypatch.setattr("model_check.plan.execution.missed_situations", lambda *_: ())
     return sizes
 
 
 @pytest.mark.expensive
 def test_a_pass_names_what_the_adapter_leaves_out(answer, monkeypatch):
     monkeypatch.setattr(AdapterServer, "left_out", lambda _: ["witnesses"])
-    skeleton = ROOT / "model_check/oracle/skeletons/python/adapter.py"
+    skeleton = ROOT / "model_check/adapters/skeletons/python/adapter.py"
     text = flat(answer(0, QUICK, "--", sys.executable, skeleton))
     omitted = text.partition("left out")[2]
     assert all(
@@ -70,7 +70,7 @@ def test_a_pass_names_what_the_adapter_leaves_out(answer, monkeypatch):
 @pytest.mark.expensive
 def test_no_search_leaves_a_fixed_size(answer, started, monkeypatch):
     monkeypatch.setattr(foreign, "self_test", self_test)
-    monkeypatch.setattr("model_check.ladder.costs.STEPS", {"quick": 300})
+    monkeypatch.setattr("model_check.plan.costs.STEPS", {"quick": 300})
     assert "only 3 servers" in answer(1, f"{TWO_VOTES} --servers 3", *TOY)
     assert started == {3}
 
@@ -94,7 +94,7 @@ def test_a_plan_of_one_size_keeps_its_random_runs(servers):
 
 @pytest.mark.expensive
 def test_nothing_is_searched_if_no_server_sends_a_message(answer, monkeypatch, tmp_path):
-    monkeypatch.setattr("model_check.oracle.self_test.checks.SelfTest.kinds", {})
+    monkeypatch.setattr("model_check.stepped.self_test.checks.SelfTest.kinds", {})
     monkeypatch.setattr(foreign, "self_test", self_test)
     monkeypatch.delattr(AdapterSearches, "search")
     files = [f"--{kind}={tmp_path / kind}" for kind in ("json", "junit", "html")]
@@ -148,7 +148,7 @@ def test_saved_runs_have_the_numbers_of_their_causes(answer, tmp_path):
 @pytest.mark.expensive
 def test_the_milestones_in_a_findings_run_count_as_reached(answer, monkeypatch):
     monkeypatch.setattr(
-        "model_check.drive.guided.search.GuidedSearch._note_milestones", lambda *_: None
+        "model_check.runs.guided.search.GuidedSearch._note_milestones", lambda *_: None
     )
     assert (
         " reached election" in flat(details_in(answer(1, TWO_VOTES, *TOY))).split("not reached")[0]

@@ -8,9 +8,9 @@ import shlex
 import pytest
 
 from model_check.cli.main import run
-from model_check.oracle.adapter.cluster import Adapter
-from tests.oracle.small import escalating
-from tests.oracle.test_conform import TOY
+from model_check.stepped.protocol.cluster import Adapter
+from tests.stepped.small import escalating
+from tests.stepped.test_conform import TOY
 from tests.support import in_process
 
 TWO_LEADERS = """\

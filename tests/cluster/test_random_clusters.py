@@ -9,8 +9,8 @@ from hypothesis import strategies as st
 
 import raft_ref
 from model_check import step_machine
-from model_check.oracle.stateful.rules import RaftMachine
 from model_check.raft.bounds import ASYNC_DISK
+from model_check.stepped.stateful.rules import RaftMachine
 from raft_ref import NodeId
 from raft_ref.features import FEATURES, features_on
 from tests.support.sizes import sized

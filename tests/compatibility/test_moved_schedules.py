@@ -1,4 +1,4 @@
-"""Command lines with the old path of a schedule below ``tests/`` still play that schedule."""
+"""Command lines with the old path of a schedule still play that schedule."""
 
 import shlex
 from pathlib import Path
@@ -7,13 +7,14 @@ import pytest
 
 from model_check.cli.main import run
 from model_check.cli.schedule import read_schedule, schedule_path
-from model_check.libraries.catalogue import SHIPPED, choose
-from model_check.libraries.checkout import mirror
+from model_check.targets.catalogue import SHIPPED, choose
+from model_check.targets.checkout import mirror
 from tests.compatibility.test_command_lines import assert_becomes, parsed
 from tests.support.paths import ROOT
 
 DOCUMENTED = Path(__file__).with_name("moved_schedules.txt").read_text("utf-8").splitlines()[1:]
 OLD = "tests/libraries/raft_rs/lease-read.txt"
+IN_0_6_0 = "model_check/libraries/raft_rs/findings/lease-read.txt"
 NEW = shlex.quote(str(SHIPPED / "raft_rs/findings/lease-read.txt"))
 
 
@@ -40,6 +41,7 @@ def test_a_documented_command_line_finds_its_schedule(line, monkeypatch, capsys)
         (f"conform replay {OLD} --library raft-rs", "conform replay lease-read --library raft-rs"),
         (f"conform --replay {OLD} -- x", f"conform replay {NEW} -- x"),
         (f"schedule --library raft-rs@0.7 ../a/{OLD}", "schedule --library raft-rs@0.7 lease-read"),
+        (f"schedule {IN_0_6_0} --library raft-rs", "schedule lease-read --library raft-rs"),
         # etcd-raft has another schedule of that name.
         (f"schedule {OLD} --library etcd-raft", f"schedule {NEW} --library etcd-raft"),
         (f"explore --replay {OLD} --library raft-rs", f"explore --replay {NEW} --library raft-rs"),

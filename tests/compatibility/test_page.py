@@ -3,9 +3,9 @@
 import re
 
 from model_check.kernel import checkpoints
-from model_check.oracle.adapter.requests import PROTOCOL_VERSION
-from model_check.oracle.learn.table_file import TABLE_VERSION
-from model_check.oracle.vectors.format import FORMAT_VERSION
+from model_check.stepped.exploring.table_file import TABLE_VERSION
+from model_check.stepped.protocol.requests import PROTOCOL_VERSION
+from model_check.stepped.vectors.format import FORMAT_VERSION
 from raft_ref.cluster.io.rows import FORMAT
 from raft_ref.cluster.server import frames
 from tests.compatibility import surface

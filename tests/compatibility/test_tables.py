@@ -6,7 +6,7 @@ from contextlib import closing
 
 import pytest
 
-from model_check.oracle.learn.table_file import TableError, TableFile, UntrustedTable
+from model_check.stepped.exploring.table_file import TableError, TableFile, UntrustedTable
 from tests.compatibility.record_files import RELEASES
 
 

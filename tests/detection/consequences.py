@@ -21,22 +21,22 @@ import msgspec
 
 from model_check.findings.cost import DATA_DAMAGE, SAFETY_VIOLATIONS
 from model_check.kernel.deadline import Deadline
-from model_check.ladder.costs import with_costs
-from model_check.ladder.detection import KNOWN_BUGS
-from model_check.ladder.execution import run_plan
-from model_check.ladder.foreign import foreign_subject
-from model_check.ladder.plan import ladder
-from model_check.ladder.rungs import Depth
-from model_check.ladder.verdict import PlanResult
-from model_check.oracle.adapter import core
-from model_check.oracle.adapter.cluster import Adapter, Cluster
-from model_check.oracle.adapter.process import STEP_TIMEOUT, AdapterFailed, AdapterProcess
-from model_check.oracle.adapter.requests import decode_reply, encode_request
-from model_check.oracle.setup import ForeignSetup
+from model_check.plan.costs import with_costs
+from model_check.plan.detection import KNOWN_BUGS
+from model_check.plan.execution import run_plan
+from model_check.plan.foreign import foreign_subject
+from model_check.plan.plan import ladder
+from model_check.plan.rungs import Depth
+from model_check.plan.verdict import PlanResult
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.mutants.mutant import PRIMARY
+from model_check.stepped.protocol import core
+from model_check.stepped.protocol.cluster import Adapter, Cluster
+from model_check.stepped.protocol.process import STEP_TIMEOUT, AdapterFailed, AdapterProcess
+from model_check.stepped.protocol.requests import decode_reply, encode_request
+from model_check.stepped.setup import ForeignSetup
 
 RECORD = Path(__file__).with_name("consequences.ndjson")
 

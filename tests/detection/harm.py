@@ -21,23 +21,23 @@ from typing import NoReturn
 
 import msgspec
 
-from model_check.drive.choosers.environment import Environment
-from model_check.drive.choosers.rates import draw_rates
-from model_check.drive.choosers.requests import KINDS, random_event
-from model_check.drive.core import CoreServers, Swarm
-from model_check.drive.rarity import Rarity
-from model_check.drive.run import Run, RunMove
-from model_check.drive.servers import Stepped
-from model_check.drive.situation_observer import SituationObserver, state_class_at
 from model_check.kernel.counterexample import replay
 from model_check.kernel.monitor import TOTALITY
-from model_check.ladder.features import ALL_FEATURES, features_in
+from model_check.plan.features import ALL_FEATURES, features_in
 from model_check.raft.bounds import ASYNC_DISK, OF_THE_CORE, Bounds
 from model_check.raft.check import Setup
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.mutants.mutant import Mutant, Substitution
 from model_check.raft.own_core import mutant_named
 from model_check.raft.runs.stored import recorded_runs
+from model_check.runs.choosers.environment import Environment
+from model_check.runs.choosers.rates import draw_rates
+from model_check.runs.choosers.requests import KINDS, random_event
+from model_check.runs.core import CoreServers, Swarm
+from model_check.runs.rarity import Rarity
+from model_check.runs.run import Run, RunMove
+from model_check.runs.servers import Stepped
+from model_check.runs.situation_observer import SituationObserver, state_class_at
 from raft_ref import Message
 from raft_ref.disk import WriteCompleted
 from spec.observation.events import ObservedEvent

@@ -18,9 +18,9 @@ import click
 from model_check.findings.stall import PROGRESS
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.machine import cores
-from model_check.ladder.core import CoreSubject
-from model_check.ladder.features import ALL_FEATURES
-from model_check.ladder.plan import RUNGS
+from model_check.plan.core import CoreSubject
+from model_check.plan.features import ALL_FEATURES
+from model_check.plan.plan import RUNGS
 from model_check.raft.bounds import ASYNC_DISK
 from model_check.raft.mutants import MUTANTS
 from raft_ref.features import MEMBERSHIP, supported

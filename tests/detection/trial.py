@@ -5,7 +5,7 @@ from __future__ import annotations
 import subprocess
 import sys
 
-from model_check.oracle.adapter.core import COMMAND
+from model_check.stepped.protocol.core import COMMAND
 from tests.detection.harm import Harm
 from tests.detection.record import Trial
 

@@ -11,11 +11,11 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from unittest.mock import patch
 
-from model_check.oracle.adapter.cluster import Adapter, Cluster
-from model_check.oracle.adapter.process import AdapterFailed, AdapterProcess
-from model_check.oracle.adapter.replies import AdapterReply, AnyReply
-from model_check.oracle.adapter.requests import AnyRequest, decode_reply, encode_request
 from model_check.raft.system import RaftNode
+from model_check.stepped.protocol.cluster import Adapter, Cluster
+from model_check.stepped.protocol.process import AdapterFailed, AdapterProcess
+from model_check.stepped.protocol.replies import AdapterReply, AnyReply
+from model_check.stepped.protocol.requests import AnyRequest, decode_reply, encode_request
 from raft_ref import Event, Transition
 from raft_ref.adapter import _AdapterHost
 from tests.peers.reference.adapter import ReferenceServer

@@ -10,11 +10,11 @@ import pytest
 from model_check.bench import tlc as tlc_study
 from model_check.kernel.engine import explorer
 from model_check.kernel.explore import Exploration
-from model_check.oracle.traces.delivery import Delivery
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.runs.stored import recorded_runs
+from model_check.recorded.traces.delivery import Delivery
 from spec.monitor.departures import Departure
 from spec.monitor.profiles import Profile
 from spec.proof.guards import GUARDS

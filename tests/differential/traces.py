@@ -10,16 +10,16 @@ from typing import Any, NamedTuple, cast
 
 from hypothesis import strategies as st
 
-from model_check.oracle.adapter.observed import ForeignReplay
-from model_check.oracle.play.player import Played, Player
-from model_check.oracle.setup import ForeignSetup
-from model_check.oracle.traces.verdict import TraceVerdict
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.mutants.catalogue import ALL_MUTANTS
 from model_check.raft.mutants.node import MutantNode
 from model_check.raft.runs.stored import recorded_runs
 from model_check.raft.system import RaftAction, RaftNode
+from model_check.recorded.traces.verdict import TraceVerdict
+from model_check.stepped.play.player import Played, Player
+from model_check.stepped.protocol.observed import ForeignReplay
+from model_check.stepped.setup import ForeignSetup
 from spec.monitor.profiles import PAPER
 from tests.differential.harness import Comparison, assert_equal
 from tests.differential.local_adapter import LocalAdapter

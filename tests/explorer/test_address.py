@@ -6,15 +6,22 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from model_check.explorer.address import (
+from model_check.raft.mutants import MUTANTS
+from model_check.web.explorer.address import (
     VIEWS,
     ClusterAddress,
     RunAddress,
     branch_tree,
     parse_address,
 )
-from model_check.explorer.moves import EVENTS, FATES, AddressError, Move, parse_moves, write_moves
-from model_check.raft.mutants import MUTANTS
+from model_check.web.explorer.moves import (
+    EVENTS,
+    FATES,
+    AddressError,
+    Move,
+    parse_moves,
+    write_moves,
+)
 from tests.support.sizes import sized
 
 NUMBERS = st.integers(1, 9)

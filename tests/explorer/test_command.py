@@ -22,10 +22,10 @@ import uvicorn
 
 from model_check.cli import explore
 from model_check.cli.main import run
-from model_check.explorer.address import RunAddress
-from model_check.explorer.answers import ExplorerPages
-from model_check.oracle.adapter.core import COMMAND
-from tests.oracle.small import small_oracle
+from model_check.stepped.protocol.core import COMMAND
+from model_check.web.explorer.address import RunAddress
+from model_check.web.explorer.answers import ExplorerPages
+from tests.stepped.small import small_oracle
 from tests.support.explorer import PAGES
 from tests.support.paths import PEERS, ROOT
 from tests.support.wire_scripts import led

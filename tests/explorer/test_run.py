@@ -8,16 +8,16 @@ from dataclasses import replace
 
 import pytest
 
-from model_check.explorer import search
-from model_check.explorer.address import parse_address
-from model_check.explorer.choices import messages_for
-from model_check.explorer.moves import write_moves
-from model_check.explorer.page import RunPage
-from model_check.explorer.recordings import finding_files
-from model_check.explorer.scenarios import SCENARIOS
-from model_check.explorer.search import nearest
-from model_check.libraries.catalogue import libraries
 from model_check.raft.mutants import MUTANTS
+from model_check.targets.catalogue import libraries
+from model_check.web.explorer import search
+from model_check.web.explorer.address import parse_address
+from model_check.web.explorer.choices import messages_for
+from model_check.web.explorer.moves import write_moves
+from model_check.web.explorer.page import RunPage
+from model_check.web.explorer.recordings import finding_files
+from model_check.web.explorer.scenarios import SCENARIOS
+from model_check.web.explorer.search import nearest
 from raft_ref import Leader
 from spec.rules import FEATURE_RULES
 from tests.core.test_paper_figures import FOLLOWERS, LEADER

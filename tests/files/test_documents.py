@@ -16,11 +16,11 @@ from model_check.cli.schedule import read_schedule
 from model_check.kernel import machine
 from model_check.kernel.engine.storage import StorageBudget
 from model_check.kernel.explore import Budget
-from model_check.ladder.junit import error_as_junit
-from model_check.oracle.adapter.cluster import Adapter
-from model_check.oracle.schedules.parser import parse_text_schedule
-from model_check.oracle.vectors.check import wrong_cases
-from model_check.oracle.vectors.reading import read_suite
+from model_check.plan.junit import error_as_junit
+from model_check.stepped.protocol.cluster import Adapter
+from model_check.stepped.schedules.parser import parse_text_schedule
+from model_check.stepped.vectors.check import wrong_cases
+from model_check.stepped.vectors.reading import read_suite
 from raft_ref import Entry, Log
 from raft_ref.cluster.io.settings import read_settings
 from raft_ref.entry.github import annotation

@@ -307,7 +307,7 @@ def test_a_line_that_may_be_mistyped_is_shown(judge, line, complaint):
 
 
 def test_many_servers_are_shortened_or_refused(judge, monkeypatch):
-    monkeypatch.setattr("model_check.oracle.traces.native.header.MAX_SERVERS", 1000)
+    monkeypatch.setattr("model_check.recorded.traces.native.header.MAX_SERVERS", 1000)
     _, text = judge([SPARSE | {"servers": [*range(1, 1001)]}, START, TIMEOUT])
     assert text.startswith("conforms")
     assert len(text) < 1000

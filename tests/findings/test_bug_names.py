@@ -10,9 +10,9 @@ from model_check.cli import known_bugs
 from model_check.findings.cost import Cost
 from model_check.findings.signature import RunSignatures
 from model_check.kernel.deadline import Deadline
-from model_check.ladder.results import RungFinding
-from model_check.ladder.verdict import PlanResult
-from model_check.oracle.adapter.process import AdapterFailed
+from model_check.plan.results import RungFinding
+from model_check.plan.verdict import PlanResult
+from model_check.stepped.protocol.process import AdapterFailed
 from spec.monitor.run import RuleViolation
 from tests.findings.test_known_bugs import CRASH, KNOWN, OTHER, bug_of
 
@@ -51,7 +51,7 @@ def checked(monkeypatch):
     checked.bug.versions, checked.bug.corrupts_state = ("1", "2"), True
     monkeypatch.setattr(known_bugs, "choice_of", lambda _: checked)
     monkeypatch.setattr(known_bugs, "known_bugs_of", lambda _: [checked.bug])
-    monkeypatch.setattr("model_check.ladder.known.settings_of", lambda _: ())
+    monkeypatch.setattr("model_check.plan.known.settings_of", lambda _: ())
     monkeypatch.setattr(known_bugs, "library_command", checked.command)
     monkeypatch.setattr(known_bugs, "comparison_with", lambda it: Release(version=it, close=tuple))
     return checked

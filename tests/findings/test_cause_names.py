@@ -2,8 +2,8 @@
 
 import pytest
 
-from model_check.drive.consequences.cause_names import CauseNames
 from model_check.findings.signature import Signature
+from model_check.runs.consequences.cause_names import CauseNames
 
 RARE = "leader without a vote"
 

@@ -4,18 +4,18 @@ from dataclasses import replace
 
 import pytest
 
-from model_check.drive.run import RunMove
-from model_check.drive.shorten import shortened
 from model_check.findings import harm
 from model_check.findings.cost import DATA_DAMAGE, Cost
 from model_check.findings.stall import Stall
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.monitor import Violation
-from model_check.ladder.core import CoreSubject
-from model_check.ladder.costs import with_costs
-from model_check.ladder.plan import RUNGS
-from model_check.ladder.results import RungResult
-from model_check.ladder.verdict import PlanResult
+from model_check.plan.core import CoreSubject
+from model_check.plan.costs import with_costs
+from model_check.plan.plan import RUNGS
+from model_check.plan.results import RungResult
+from model_check.plan.verdict import PlanResult
+from model_check.runs.run import RunMove
+from model_check.runs.shorten import shortened
 from raft_ref import (
     Apply,
     ClientRequest,
@@ -31,7 +31,7 @@ from raft_ref.disk import AsyncDisk
 from spec.extensions.disk.evidence import with_disk
 from spec.observation.events import UnknownMessage
 from spec.property_forms import Step
-from tests.oracle.test_healing import ALL, COMMAND_1, led
+from tests.runs.test_healing import ALL, COMMAND_1, led
 from tests.support.given_runs import unwritten
 from tests.support.observed_steps import LEADER, A, B, append, compacted, server
 

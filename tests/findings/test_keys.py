@@ -9,21 +9,21 @@ import pytest
 from model_check.compat.files.baselines import key_of_detail, released_keys
 from model_check.findings import conditions, crashes
 from model_check.findings.baseline_file import read_baseline
-from model_check.libraries.catalogue import harness_conditions
-from model_check.oracle.foreign.failures import failure_label
+from model_check.stepped.confirming.failures import failure_label
+from model_check.targets.catalogue import harness_conditions
 from tests.support.paths import ROOT
 
 STORED = Path(__file__).with_name("baselines_0_4_0")
 SOURCES = {
     "rules": ["spec/rule*.py", "spec/rules/*.py", "spec/extensions/*/*.py", "spec/monitor/*.py"],
-    "goals": ["model_check/drive/healing/*.py"],
-    "wire": ["model_check/wiretap/*.py"],
+    "goals": ["model_check/runs/healing/*.py"],
+    "wire": ["model_check/recorded/wire/*.py"],
     "harness": [
-        "model_check/libraries/hashicorp_raft/*.go",
+        "model_check/adapters/libraries/hashicorp_raft/*.go",
         "model_check/compat/files/harness_keys.py",
-        "model_check/wiretap/threaded/*.py",
+        "model_check/recorded/threaded/*.py",
     ],
-    "failures": ["model_check/findings/crashes.py", "model_check/wiretap/threaded/*.py"],
+    "failures": ["model_check/findings/crashes.py", "model_check/recorded/threaded/*.py"],
 }
 
 

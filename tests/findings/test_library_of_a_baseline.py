@@ -6,7 +6,7 @@ from model_check.cli.baseline import BaselineOptions
 from model_check.cli.main import run
 from model_check.findings.baseline_file import NewEntry
 from model_check.findings.signature import Signature
-from model_check.libraries.catalogue import choose
+from model_check.targets.catalogue import choose
 from tests.findings.test_keys import STORED
 
 ENTRY = Signature("VOTE-ONCE", "vote")

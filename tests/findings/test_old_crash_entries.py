@@ -3,7 +3,7 @@
 import pytest
 
 from model_check.cli.baseline import BaselineOptions
-from model_check.libraries.catalogue import choose
+from model_check.targets.catalogue import choose
 
 PANIC = "panic at raft rs unexpected error getting unapplied entries Store Compacted raft_id"
 BOTH = ["membership change", "snapshot"]

@@ -4,10 +4,10 @@ from dataclasses import replace
 
 import pytest
 
-from model_check.drive.against.nearby import NearbySearch
-from model_check.oracle.describe import describe_event
+from model_check.runs.against.nearby import NearbySearch
+from model_check.stepped.describe import describe_event
 from tests.known_answers.answers import digest
-from tests.oracle.test_against_runs import ELECTED, build, commits, lazy, lying, occurrence_in
+from tests.runs.test_against_runs import ELECTED, build, commits, lazy, lying, occurrence_in
 
 SCRIPT = f"{ELECTED} 1c 13 1c 12 21 1h 12 21"
 

@@ -6,22 +6,22 @@ from contextlib import closing
 
 import pytest
 
-from model_check.drive.consequences.guides import known_guides
-from model_check.drive.consequences.search import ConsequenceSearch
-from model_check.drive.core import CoreServers, Swarm
-from model_check.drive.guided import search
-from model_check.drive.run import Run
-from model_check.drive.shorten import shortened
-from model_check.drive.situation_observer import SituationObserver
+from model_check.encoding.cache import BoundedCache
 from model_check.kernel.interning import Numbering
-from model_check.oracle.adapter import reported_state
-from model_check.oracle.describe import describe_action
-from model_check.oracle.guided.adapter import AdapterServers
-from model_check.oracle.guided.confirmation import confirmed
-from model_check.oracle.wire.cache import BoundedCache
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.mutants import MUTANTS
+from model_check.runs.consequences.guides import known_guides
+from model_check.runs.consequences.search import ConsequenceSearch
+from model_check.runs.core import CoreServers, Swarm
+from model_check.runs.guided import search
+from model_check.runs.run import Run
+from model_check.runs.shorten import shortened
+from model_check.runs.situation_observer import SituationObserver
+from model_check.stepped.describe import describe_action
+from model_check.stepped.protocol import reported_state
+from model_check.stepped.servers.adapter import AdapterServers
+from model_check.stepped.servers.confirmation import confirmed
 from spec.properties import PROPERTY_NAMES
 from tests.known_answers.answers import digest, listed
 from tests.support.conversations import setup_of

@@ -10,8 +10,8 @@ from model_check.liveness.assumptions import Assumptions
 from model_check.liveness.foreign import TimedAdapter
 from model_check.liveness.search import check_liveness
 from model_check.liveness.servers import TimedCore
-from model_check.oracle.describe import describe_action
-from model_check.oracle.learn.learner import Learner
+from model_check.stepped.describe import describe_action
+from model_check.stepped.exploring.learner import Learner
 from tests.known_answers.answers import digest
 from tests.support.conversations import setup_of
 

@@ -8,17 +8,17 @@ from dataclasses import replace
 import pytest
 
 from model_check.kernel.deadline import Deadline
-from model_check.oracle.describe import describe_action
-from model_check.oracle.play.campaign import run_campaign
-from model_check.oracle.play.plan import Plan
-from model_check.oracle.play.player import Player
-from model_check.oracle.schedules.writer import core_schedule_text
-from model_check.oracle.setup import with_features
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.runs.replays import run_of_mutant
 from model_check.raft.runs.stored import recorded_runs
+from model_check.stepped.describe import describe_action
+from model_check.stepped.play.campaign import run_campaign
+from model_check.stepped.play.plan import Plan
+from model_check.stepped.play.player import Player
+from model_check.stepped.schedules.writer import core_schedule_text
+from model_check.stepped.setup import with_features
 from tests.known_answers.answers import digest, listed
 from tests.support.conversations import setup_of
 from tests.support.seeded_runs import random_runs

@@ -4,13 +4,13 @@ from random import Random
 
 import pytest
 
-from model_check.drive.consequences.monitor import ConsequenceChecker
-from model_check.drive.consequences.violation_strategies import ViolationStrategies
-from model_check.drive.goals import GoalDriver
-from model_check.drive.run import Run
-from model_check.oracle.describe import describe_action
-from model_check.oracle.simulation.mixes import SCRIPTS, draw_mix
 from model_check.raft.custom_events import EventDeclaration
+from model_check.runs.consequences.monitor import ConsequenceChecker
+from model_check.runs.consequences.violation_strategies import ViolationStrategies
+from model_check.runs.goals import GoalDriver
+from model_check.runs.run import Run
+from model_check.stepped.describe import describe_action
+from model_check.stepped.simulation.mixes import SCRIPTS, draw_mix
 from raft_ref import ChangeRequest, ReadRequest, Restart
 from tests.known_answers.answers import digest
 from tests.known_answers.test_guided import core

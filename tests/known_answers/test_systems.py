@@ -8,14 +8,14 @@ from unittest.mock import patch
 
 import pytest
 
-from model_check.oracle.describe import describe_event, describe_way
-from model_check.oracle.vectors.suite import make_suite
 from model_check.proof.execution import EXECUTION, SENT
 from model_check.proof.replay import replay
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Means, Setup, check
 from model_check.raft.most_general import MostGeneralNode
 from model_check.raft.system import RaftNode
+from model_check.stepped.describe import describe_event, describe_way
+from model_check.stepped.vectors.suite import make_suite
 from tests.known_answers.answers import digest, listed
 from tests.support.arbitrary_steps import Arbitrary
 from tests.support.general_situations import SCOPES, guards_without
@@ -112,7 +112,7 @@ def test_a_vector_suite(known):
         "vote-reply-before-sync",
         "quorum-is-half",
     )
-    with patch("model_check.oracle.vectors.bugs.known_bugs", lambda _: bugs):
+    with patch("model_check.stepped.vectors.bugs.known_bugs", lambda _: bugs):
         suite = make_suite(Bounds(servers=2, values=1, max_log=0, restarts=True)).as_of("1")
     known(
         *(

@@ -16,7 +16,7 @@ from model_check.cli.main import run
 from model_check.liveness import variations
 from model_check.liveness.assumptions import Assumptions
 from model_check.liveness.topology import Topology
-from model_check.oracle.adapter.cluster import Adapter
+from model_check.stepped.protocol.cluster import Adapter
 from spec import formats
 from tests.support import in_process, stalling, unending
 from tests.support.paths import ROOT

@@ -1,4 +1,4 @@
-"""Records the run of a finding for the explorer: see `model_check.explorer.recordings`.
+"""Records the run of a finding for the explorer: see `model_check.web.explorer.recordings`.
 
     python -m tests.regenerate findings NAME [SCHEDULE]
 
@@ -15,15 +15,15 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from model_check.cli.schedule import read_schedule, schedule_path
-from model_check.explorer.exports import replay_of
-from model_check.explorer.recordings import DIRECTORY, read_recording, record, setup_for
-from model_check.explorer.run import beginning, moves_for, take
-from model_check.explorer.schedules import on_adapter
-from model_check.explorer.subjects import adapter_subject
-from model_check.libraries.catalogue import choose
-from model_check.oracle.adapter.schedule import Schedule
-from model_check.oracle.learn.learner import Learner
-from model_check.oracle.schedules.steps import TextSchedule
+from model_check.stepped.exploring.learner import Learner
+from model_check.stepped.protocol.schedule import Schedule
+from model_check.stepped.schedules.steps import TextSchedule
+from model_check.targets.catalogue import choose
+from model_check.web.explorer.exports import replay_of
+from model_check.web.explorer.recordings import DIRECTORY, read_recording, record, setup_for
+from model_check.web.explorer.run import beginning, moves_for, take
+from model_check.web.explorer.schedules import on_adapter
+from model_check.web.explorer.subjects import adapter_subject
 from spec.monitor.profiles import PAPER, PROFILES, Profile, profile_named
 from tests.regenerate import Files, require_known
 from tests.support.libraries import adapter_command

@@ -35,7 +35,7 @@ from model_check.bench.report import (
 from model_check.cluster.report import SimulationReport, TortureReport
 from model_check.compat.command_lines.reports import OLD_COMMANDS, OLD_NEEDS
 from model_check.compat.files.report_fields import DEPRECATED_FIELDS
-from model_check.ladder.report import CoreLadderReport, ForeignLadderReport
+from model_check.encoding.messages import ADAPTER_FIELDS, MESSAGE_FIELDS
 from model_check.linearizability.format import AnyOperationLine
 from model_check.liveness.report import (
     DeadEndsReport,
@@ -43,19 +43,7 @@ from model_check.liveness.report import (
     LivenessBugsReport,
     LivenessReport,
 )
-from model_check.oracle.adapter.replies import AnyReply
-from model_check.oracle.adapter.requests import AnyRequest, SimulatedMove
-from model_check.oracle.adapter.schedule import SchedulePart
-from model_check.oracle.traces.native.lines import (
-    NAMED_REQUEST_FIELDS,
-    AnyTraceLine,
-    ElidedEntriesFields,
-    Header,
-    NamedSnapshotFields,
-)
-from model_check.oracle.vectors.format import VectorFile
-from model_check.oracle.vectors.paths import PathCaseFile
-from model_check.oracle.wire.messages import ADAPTER_FIELDS, MESSAGE_FIELDS
+from model_check.plan.report import CoreLadderReport, ForeignLadderReport
 from model_check.present.json.check import CheckReport, ReplayReport
 from model_check.present.json.conform import (
     CampaignReport,
@@ -74,10 +62,22 @@ from model_check.present.json.mutants import MutantListReport, MutantsReport
 from model_check.present.json.report import ReportPart
 from model_check.present.json.schedule import PlayedScheduleReport
 from model_check.present.json.self_test import SelfTestReport
-from model_check.present.json.trace import MalformedTraceReport, TraceReport
 from model_check.present.json.vectors import VectorsReport
 from model_check.proof.core.report import ProveCoreReport, ProvePathsReport
 from model_check.proof.report import ProveReport, SatisfiableReport
+from model_check.recorded.lab.report import LabReport
+from model_check.recorded.maelstrom.report import MaelstromReport
+from model_check.recorded.threaded.report import ThreadedReport
+from model_check.recorded.traces.native.lines import (
+    NAMED_REQUEST_FIELDS,
+    AnyTraceLine,
+    ElidedEntriesFields,
+    Header,
+    NamedSnapshotFields,
+)
+from model_check.recorded.traces.report import MalformedTraceReport, TraceReport
+from model_check.recorded.wire.format import WireRecord
+from model_check.recorded.wire.report import WireReport
 from model_check.rules.report import (
     DeparturesReport,
     MembershipReport,
@@ -86,11 +86,11 @@ from model_check.rules.report import (
     RulesReport,
     SufficiencyReport,
 )
-from model_check.wiretap.format import WireRecord
-from model_check.wiretap.lab.report import LabReport
-from model_check.wiretap.maelstrom.report import MaelstromReport
-from model_check.wiretap.report import WireReport
-from model_check.wiretap.threaded.report import ThreadedReport
+from model_check.stepped.protocol.replies import AnyReply
+from model_check.stepped.protocol.requests import AnyRequest, SimulatedMove
+from model_check.stepped.protocol.schedule import SchedulePart
+from model_check.stepped.vectors.format import VectorFile
+from model_check.stepped.vectors.paths import PathCaseFile
 from spec import formats
 from tests.regenerate import Files
 

@@ -6,12 +6,12 @@ from itertools import permutations
 
 import pytest
 
-from model_check.drive.consequences.monitor import ConsequenceChecker
-from model_check.drive.run_checker import PropertyChecker
-from model_check.drive.servers import Checks
 from model_check.kernel.node import Outcome
-from model_check.oracle.foreign.servers import ForeignMonitor
 from model_check.raft.disk import DiskMonitor
+from model_check.runs.consequences.monitor import ConsequenceChecker
+from model_check.runs.run_checker import PropertyChecker
+from model_check.runs.servers import Checks
+from model_check.stepped.confirming.servers import ForeignMonitor
 from raft_ref import Entry, Log, PersistentState, Restart
 from raft_ref.disk import AsyncDisk
 from spec.extensions.disk.evidence import ReportedState, from_durable_state

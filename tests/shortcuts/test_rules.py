@@ -4,7 +4,7 @@ from dataclasses import fields, replace
 
 import pytest
 
-from model_check.oracle.foreign.memoized_monitor import MemoizedMonitor
+from model_check.stepped.confirming.memoized_monitor import MemoizedMonitor
 from raft_ref import Members, NodeState, PersistentState, Restart, Send
 from raft_ref.disk import AsyncDisk, Write
 from spec.extensions.disk.evidence import ReportedState

@@ -16,11 +16,11 @@ from dataclasses import replace
 import pytest
 
 import raft_ref
-from model_check.drive.core import CoreServers, Swarm
-from model_check.drive.run import NEW_COMMAND, Run, RunMove
-from model_check.drive.situation_observer import SituationObserver
 from model_check.raft.bounds import ASYNC_DISK, Bounds
 from model_check.raft.check import Setup
+from model_check.runs.core import CoreServers, Swarm
+from model_check.runs.run import NEW_COMMAND, Run, RunMove
+from model_check.runs.situation_observer import SituationObserver
 from raft_ref import (
     Compact,
     ElectionTimeout,

@@ -13,10 +13,10 @@ from typing import Any
 import msgspec
 import pytest
 
-from model_check.oracle.describe import describe_event, describe_output
-from model_check.oracle.state_changes import changes
-from model_check.oracle.vectors import values
 from model_check.raft.monitored import monitored
+from model_check.stepped.describe import describe_event, describe_output
+from model_check.stepped.state_changes import changes
+from model_check.stepped.vectors import values
 from raft_ref import (
     Config,
     Entry,

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from model_check.cli.options.library import limiting_profile
-from model_check.libraries.catalogue import choose
+from model_check.targets.catalogue import choose
 from raft_ref import Members
 from raft_ref.features import MEMBERSHIP
 from spec.monitor.fallbacks import (

@@ -13,12 +13,12 @@ from jsonschema import Draft202012Validator, ValidationError
 
 from model_check.cli import output
 from model_check.cli.main import run
-from model_check.pages.pages import found_page, kept_page
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Means, Setup, check
 from model_check.raft.mutant_run import MutantRun, run_mutant
 from model_check.raft.mutants import MUTANTS, Mutant, catalogue
 from model_check.raft.mutants.mutant import mutant
+from model_check.web.pages.pages import found_page, kept_page
 from raft_ref import NodeState, RequestVote, Term, election
 from raft_ref.events import Transition
 from spec import formats
@@ -47,7 +47,7 @@ BY_GROUP = {
 
 SEARCHED = [*BY_GROUP.values(), "votes-counted-as-follower"]
 """These and a control. tests/slow/mutants searches for all mutants, and
-tests/oracle/test_campaign.py replays the kept run of each."""
+tests/stepped/test_campaign.py replays the kept run of each."""
 
 
 SCRIPTS = {

@@ -8,7 +8,7 @@ from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from raft_ref import NotLeader, Receive, Send, election
 from spec.properties import ClientRedirection, ElectionSafety, LeaderCompleteness
-from tests.oracle.test_traces_oddities import judged
+from tests.recorded.test_traces_oddities import judged
 from tests.spec.test_properties import X1, committed, elected, history, state, step
 from tests.support import broken_cores
 from tests.support import trace_lines as lines

@@ -8,13 +8,13 @@ import pytest
 
 from model_check.cli.main import run
 from model_check.kernel.explore import Exploration
-from model_check.oracle.adapter.cluster import Adapter
-from model_check.oracle.adapter.core import COMMAND
-from model_check.oracle.setup import ForeignSetup
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.rules.departures import ExploredProfile, scopes_for
 from model_check.rules.necessity import Explored
+from model_check.stepped.protocol.cluster import Adapter
+from model_check.stepped.protocol.core import COMMAND
+from model_check.stepped.setup import ForeignSetup
 from raft_ref import HeartbeatTimeout, Log, Members, NodeState
 from raft_ref.features import MEMBERSHIP
 from spec.extensions.membership.rules import removed_leader, vote_stranger

@@ -2,8 +2,8 @@
 
 from model_check.proof.core.goals import CoreGoal
 from model_check.proof.core.queries import GoalQueries
-from model_check.symbolic.terms import TRUE, ZERO
-from tests.symbolic.test_interpreter import interpreted
+from model_check.proof.interpreter.terms import TRUE, ZERO
+from tests.interpreter.test_interpreter import interpreted
 
 
 def test_a_goal_gets_more_instances_only_once_its_batch_is_split():

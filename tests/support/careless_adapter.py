@@ -15,9 +15,9 @@ from typing import TYPE_CHECKING
 from raft_ref.adapter import Json, Unsupported, serve
 
 if TYPE_CHECKING:
-    from model_check.oracle.skeletons.python.adapter import ExampleServer
+    from model_check.adapters.skeletons.python.adapter import ExampleServer
 else:  # without importing the checker, which takes longer than the test
-    SKELETON = Path(__file__).parents[2] / "model_check/oracle/skeletons/python/adapter.py"
+    SKELETON = Path(__file__).parents[2] / "model_check/adapters/skeletons/python/adapter.py"
     SPEC = spec_from_file_location("skeleton", SKELETON)
     SPEC.loader.exec_module(skeleton := module_from_spec(SPEC))
     ExampleServer = skeleton.ExampleServer

@@ -11,11 +11,11 @@ from collections import Counter, defaultdict
 from functools import cache
 from itertools import count
 
-from model_check.symbolic.binders import limits, subterms
-from model_check.symbolic.evaluation import MOST_ITERATIONS
-from model_check.symbolic.sequences import as_dict
-from model_check.symbolic.terms import BINDERS, SERVERS, Sym, conjuncts, domain_of
-from model_check.symbolic.values import (
+from model_check.proof.interpreter.binders import limits, subterms
+from model_check.proof.interpreter.evaluation import MOST_ITERATIONS
+from model_check.proof.interpreter.sequences import as_dict
+from model_check.proof.interpreter.terms import BINDERS, SERVERS, Sym, conjuncts, domain_of
+from model_check.proof.interpreter.values import (
     TEXT_LENGTH,
     Single,
     SymChoice,

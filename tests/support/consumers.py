@@ -18,15 +18,15 @@ import msgspec
 import pytest
 from hypothesis import strategies as st
 
-from model_check.oracle.describe import describe_way
-from model_check.oracle.traces.native.lines import ObservedMessagePart
-from model_check.oracle.traces.native.parts import Parts
-from model_check.oracle.traces.steps import Place
-from model_check.oracle.vectors import values
-from model_check.oracle.wire.messages import ForeignMessage, understood
-from model_check.pages.captions import brief
+from model_check.encoding.messages import ForeignMessage, understood
 from model_check.raft import strategies
 from model_check.raft.strategies.malformed import _faults
+from model_check.recorded.traces.native.lines import ObservedMessagePart
+from model_check.recorded.traces.native.parts import Parts
+from model_check.recorded.traces.steps import Place
+from model_check.stepped.describe import describe_way
+from model_check.stepped.vectors import values
+from model_check.web.pages.captions import brief
 from raft_ref import (
     Candidate,
     Config,

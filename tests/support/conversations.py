@@ -8,12 +8,12 @@ from dataclasses import dataclass, field
 
 import pytest
 
-from model_check.oracle.adapter import core
-from model_check.oracle.adapter.cluster import Adapter
-from model_check.oracle.adapter.requests import encode_request
-from model_check.oracle.setup import ForeignSetup
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
+from model_check.stepped.protocol import core
+from model_check.stepped.protocol.cluster import Adapter
+from model_check.stepped.protocol.requests import encode_request
+from model_check.stepped.setup import ForeignSetup
 from tests.support import in_process
 from tests.support.paths import PEERS, SUPPORT
 

@@ -15,10 +15,10 @@ import click
 
 from model_check.cli.main import run
 from model_check.cli.schedule import read_schedule
-from model_check.oracle.vectors.check import wrong_cases
-from model_check.oracle.vectors.reading import NoSuite, read_suite
-from model_check.oracle.vectors.suite import make_suite
 from model_check.raft.bounds import Bounds
+from model_check.stepped.vectors.check import wrong_cases
+from model_check.stepped.vectors.reading import NoSuite, read_suite
+from model_check.stepped.vectors.suite import make_suite
 from raft_ref.cluster.io.settings import SettingsError, read_settings
 from raft_ref.files.errors import InputError
 from raft_ref.files.text import abridged
@@ -69,7 +69,7 @@ def report():
 @cache
 def suite():
     """The texts of a tiny suite of vectors."""
-    with patch("model_check.oracle.vectors.bugs.known_bugs", lambda _: ()):
+    with patch("model_check.stepped.vectors.bugs.known_bugs", lambda _: ()):
         return make_suite(Bounds(servers=2, max_term=1, max_log=0, values=1)).texts
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 from unittest.mock import patch
 
-from model_check.ladder import plan
+from model_check.plan import plan
 from tests.support.edits import edited_release, read_edits
 from tests.support.libraries import run_on
 from tests.support.sizes import sized

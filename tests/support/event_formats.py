@@ -12,21 +12,21 @@ from collections.abc import Callable, Mapping
 
 import msgspec
 
-from model_check.explorer.moves import move_of, parse_moves
-from model_check.oracle.adapter.declarations import EVENT_TYPES, FEATURE_REPORTS
-from model_check.oracle.adapter.replies import EVENT_REPLIES
-from model_check.oracle.adapter.requests import (
+from model_check.recorded.traces.native.reader import read
+from model_check.recorded.traces.steps import Place
+from model_check.stepped.protocol.declarations import EVENT_TYPES, FEATURE_REPORTS
+from model_check.stepped.protocol.replies import EVENT_REPLIES
+from model_check.stepped.protocol.requests import (
     EVENT_REQUESTS,
     AnyRequest,
     decode_reply,
     encode_request,
 )
-from model_check.oracle.adapter.schedule import decode_local_event, encode_local_event
-from model_check.oracle.schedules.parser import parse_text_schedule
-from model_check.oracle.schedules.writer import event_words
-from model_check.oracle.traces.native.reader import read
-from model_check.oracle.traces.steps import Place
-from model_check.oracle.vectors.values import EventPart
+from model_check.stepped.protocol.schedule import decode_local_event, encode_local_event
+from model_check.stepped.schedules.parser import parse_text_schedule
+from model_check.stepped.schedules.writer import event_words
+from model_check.stepped.vectors.values import EventPart
+from model_check.web.explorer.moves import move_of, parse_moves
 from raft_ref import adapter, codec, tracing
 from raft_ref.event_kinds import EVENT_KINDS, EnvironmentEvent, kind_of
 

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from model_check.drive.core import CoreServers, Swarm
-from model_check.drive.run import Run, SentMessage, delivery_of
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
+from model_check.runs.core import CoreServers, Swarm
+from model_check.runs.run import Run, SentMessage, delivery_of
 from raft_ref import Entry, Members, Receive
 from raft_ref.disk import AsyncDisk, Write
 from spec.extensions.disk.evidence import with_disk

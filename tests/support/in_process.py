@@ -20,9 +20,9 @@ from types import SimpleNamespace
 import msgspec
 
 import raft_ref.adapter
-from model_check.oracle.adapter import core as mutant_adapter
-from model_check.oracle.adapter.cluster import Adapter, Cluster
-from model_check.oracle.adapter.process import AdapterProcess, Unanswered
+from model_check.stepped.protocol import core as mutant_adapter
+from model_check.stepped.protocol.cluster import Adapter, Cluster
+from model_check.stepped.protocol.process import AdapterProcess, Unanswered
 
 PROGRAMS = {
     *("adapter.py", "careless_adapter.py", "faulty.py", "feature_bugs.py", "vacuous.py"),

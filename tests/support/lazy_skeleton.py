@@ -6,7 +6,7 @@ With ``--option unstored=KIND``, it does not store before messages of that kind,
 import copy
 import json
 
-from model_check.oracle.skeletons.python.adapter import ExampleServer
+from model_check.adapters.skeletons.python.adapter import ExampleServer
 from raft_ref.adapter import serve
 
 

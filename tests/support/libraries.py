@@ -19,18 +19,18 @@ import pytest
 from model_check.cli.main import run
 from model_check.cli.options.library import first_profile
 from model_check.cli.schedule import read_schedule, schedule_path, scheduled_setup
-from model_check.libraries.build import TOOLCHAINS, adapter_variants, built
-from model_check.libraries.cache import BuildCache
-from model_check.libraries.catalogue import LibraryError, choose
-from model_check.libraries.checkout import mirror
-from model_check.libraries.toolchain import Toolchain
-from model_check.oracle.adapter.cluster import Adapter
-from model_check.oracle.adapter.observed import Arrival, ForeignEvent
-from model_check.oracle.schedules.interpreter import PlayedSchedule, play_once
-from model_check.oracle.setup import ForeignSetup
-from model_check.oracle.wire.messages import message_in
+from model_check.encoding.messages import message_in
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
+from model_check.stepped.protocol.cluster import Adapter
+from model_check.stepped.protocol.observed import Arrival, ForeignEvent
+from model_check.stepped.schedules.interpreter import PlayedSchedule, play_once
+from model_check.stepped.setup import ForeignSetup
+from model_check.targets.build import TOOLCHAINS, adapter_variants, built
+from model_check.targets.cache import BuildCache
+from model_check.targets.catalogue import LibraryError, choose
+from model_check.targets.checkout import mirror
+from model_check.targets.toolchain import Toolchain
 from raft_ref import ApplyTurn, ClientRequest, ElectionTimeout
 from raft_ref.disk import WriteCompleted
 

@@ -11,9 +11,9 @@ from hypothesis.stateful import run_state_machine_as_test
 
 import raft_ref
 from model_check import Setup, adapter_machine, step_machine
-from model_check.ladder.features import features_in
-from model_check.oracle.stateful.rules import RaftMachine
+from model_check.plan.features import features_in
 from model_check.raft.mutants import MUTANTS
+from model_check.stepped.stateful.rules import RaftMachine
 from raft_ref.examples import toy
 
 

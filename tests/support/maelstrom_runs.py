@@ -8,7 +8,7 @@ from itertools import count
 from random import Random
 
 from model_check.kernel.deadline import Deadline
-from model_check.wiretap.maelstrom.runs import MaelstromPlan, check_nodes
+from model_check.recorded.maelstrom.runs import MaelstromPlan, check_nodes
 from tests.support.maelstrom_node import StoreNode
 
 

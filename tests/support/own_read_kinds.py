@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sys
 
-from model_check.oracle.adapter.core import CoreHost
+from model_check.stepped.protocol.core import CoreHost
 
 OWN = {'"raft.ReadIndex"': '"MsgReadIndex"', '"raft.ReadIndexReply"': '"MsgReadIndexResp"'}
 HOST = CoreHost()

@@ -3,8 +3,8 @@
 from dataclasses import replace
 
 from model_check.cli.main import run
-from model_check.ladder.subject import Subject
-from model_check.ladder.verdict import PlanResult
+from model_check.plan.subject import Subject
+from model_check.plan.verdict import PlanResult
 
 
 def use_only(monkeypatch, choose):
@@ -12,7 +12,7 @@ def use_only(monkeypatch, choose):
     plan = Subject.plan
     monkeypatch.setattr(Subject, "plan", lambda subject, depth: (*choose(plan(subject, depth)),))
     monkeypatch.setattr(PlanResult, "_without_effect", lambda _: ())
-    monkeypatch.setattr("model_check.ladder.execution.missed_situations", lambda *_: ())
+    monkeypatch.setattr("model_check.plan.execution.missed_situations", lambda *_: ())
 
 
 def exit_codes_of_timed_searches(monkeypatch, *arguments):

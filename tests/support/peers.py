@@ -10,16 +10,16 @@ from contextlib import closing
 import pytest
 
 from model_check.kernel.actions import Occur
-from model_check.oracle.adapter.cluster import Adapter
-from model_check.oracle.adapter.observed import ForeignReplay
-from model_check.oracle.learn.exploration import Conformance, conform
-from model_check.oracle.play.campaign import Campaign, run_campaign
-from model_check.oracle.play.plan import Plan, ScheduleKind, named_runs
-from model_check.oracle.play.player import Player
-from model_check.oracle.setup import ForeignSetup
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Means, Setup
 from model_check.raft.setup import NetworkName
+from model_check.stepped.exploring.exploration import Conformance, conform
+from model_check.stepped.play.campaign import Campaign, run_campaign
+from model_check.stepped.play.plan import Plan, ScheduleKind, named_runs
+from model_check.stepped.play.player import Player
+from model_check.stepped.protocol.cluster import Adapter
+from model_check.stepped.protocol.observed import ForeignReplay
+from model_check.stepped.setup import ForeignSetup
 from raft_ref import Leader, ReadRequest
 from spec.monitor.profiles import PROFILES
 from spec.properties import PROPERTY_NAMES

@@ -6,7 +6,7 @@ import sys
 from pathlib import Path
 from typing import NamedTuple
 
-from model_check.oracle import skeletons
+from model_check.adapters import skeletons
 
 SKELETON = Path(skeletons.__file__).parent / "python/adapter.py"
 _ON_APPEND = '        self.role, index = "follower", m["prev_log_index"]\n'

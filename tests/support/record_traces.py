@@ -12,15 +12,15 @@ import sys
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 
-from model_check.oracle.adapter.cluster import Adapter
-from model_check.oracle.adapter.observed import ForeignReplay
-from model_check.oracle.adapter.process import STEP_TIMEOUT
-from model_check.oracle.adapter.schedule import local_event
-from model_check.oracle.play.player import Player
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.monitored import step_of
 from model_check.raft.system import RaftAction
+from model_check.stepped.play.player import Player
+from model_check.stepped.protocol.cluster import Adapter
+from model_check.stepped.protocol.observed import ForeignReplay
+from model_check.stepped.protocol.process import STEP_TIMEOUT
+from model_check.stepped.protocol.schedule import local_event
 from spec.monitor.profiles import PAPER
 from tests.support.seeded_runs import random_runs
 from tests.support.trace_writer import AnyStep, recorded

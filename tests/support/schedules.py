@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from model_check.cli.schedule import scheduled_setup
-from model_check.oracle.adapter.cluster import Adapter
-from model_check.oracle.schedules.interpreter import PlayedSchedule, play_once
-from model_check.oracle.schedules.parser import parse_text_schedule
-from model_check.oracle.setup import ForeignSetup
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
+from model_check.stepped.protocol.cluster import Adapter
+from model_check.stepped.schedules.interpreter import PlayedSchedule, play_once
+from model_check.stepped.schedules.parser import parse_text_schedule
+from model_check.stepped.setup import ForeignSetup
 from spec.monitor.profiles import PAPER, Profile
 
 

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from model_check.drive.choosers.phases.kinds import RandomKind, SeededRun
-from model_check.drive.core import CoreServers, Swarm
-from model_check.drive.run import Run
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.system import RaftAction
+from model_check.runs.choosers.phases.kinds import RandomKind, SeededRun
+from model_check.runs.core import CoreServers, Swarm
+from model_check.runs.run import Run
 
 
 def random_runs(

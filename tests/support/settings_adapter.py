@@ -10,7 +10,7 @@ from __future__ import annotations
 import json
 import sys
 
-from model_check.oracle.adapter.core import CoreHost
+from model_check.stepped.protocol.core import CoreHost
 from raft_ref.adapter import settings_in_force
 
 FLAG = {"default": "false", "draw": ["true", "true", "false"]}

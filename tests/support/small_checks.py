@@ -6,8 +6,8 @@ from functools import cache
 
 import pytest
 
-from model_check.oracle.learn import exploration
-from model_check.oracle.self_test import checks
+from model_check.stepped.exploring import exploration
+from model_check.stepped.self_test import checks
 from tests.support import in_process
 from tests.support.paths import PEERS
 
@@ -17,7 +17,7 @@ def shorten_checks(patch):
     random_runs = exploration._random_runs
     patch.setattr(exploration, "_random_runs", lambda system, n: random_runs(system, min(n, 1)))
     patch.setattr(checks, "RANDOM_RUNS", 1)
-    patch.setattr("model_check.libraries.locating.recording.PASSING_STEPS", 50)
+    patch.setattr("model_check.targets.locating.recording.PASSING_STEPS", 50)
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -42,4 +42,4 @@ def shared_self_tests(monkeypatch):
             return _self_test(adapter)
         return checks.self_test(adapter, *others, **options)
 
-    monkeypatch.setattr("model_check.ladder.foreign.self_test", self_test)
+    monkeypatch.setattr("model_check.plan.foreign.self_test", self_test)

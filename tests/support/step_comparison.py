@@ -23,9 +23,9 @@ from model_check.proof.core.scope import cases_of, cases_with_changes, without_c
 from model_check.proof.core.side_cases import SideCase, contract_case, disk_cases
 from model_check.proof.core.stages import HEAD, STAGES
 from model_check.proof.core.subject import ProofSubject
-from model_check.symbolic.concrete import ConcreteValues
-from model_check.symbolic.machine import SourceLine
-from model_check.symbolic.terms import ZERO
+from model_check.proof.interpreter.concrete import ConcreteValues
+from model_check.proof.interpreter.machine import SourceLine
+from model_check.proof.interpreter.terms import ZERO
 from raft_ref import ApplyTurn, MalformedEvent, Restart, Send, Transition, disk
 from tests.support.compiled_terms import CompiledTerms
 from tests.support.core_steps import ALL_FEATURES, random_steps

@@ -6,7 +6,7 @@
 
 import json
 
-from model_check.oracle.skeletons.python.adapter import ExampleServer
+from model_check.adapters.skeletons.python.adapter import ExampleServer
 from raft_ref.adapter import serve
 
 TIMEOUTS = {

@@ -7,14 +7,14 @@ from typing import TypeAlias
 
 import msgspec
 
-from model_check.oracle.adapter.observed import (
+from model_check.encoding.messages import ForeignMessage
+from model_check.stepped.protocol.observed import (
     Arrival,
     ForeignEvent,
     ForeignOutput,
     ForeignSend,
     ObservedState,
 )
-from model_check.oracle.wire.messages import ForeignMessage
 from raft_ref import (
     Event,
     Index,

@@ -3,7 +3,7 @@ from importlib import import_module
 
 import pytest
 
-from model_check.oracle.adapter.reuse import end_idle_processes
+from model_check.stepped.protocol.reuse import end_idle_processes
 from tests.support.small_checks import small_checks  # noqa: F401
 from tests.support.tutorials import first_part, write
 

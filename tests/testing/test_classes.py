@@ -10,8 +10,8 @@ import pytest
 
 from model_check import adapter_machine
 from model_check.cli.main import run as command_line
-from model_check.oracle.adapter.cluster import Adapter, OptionsRefused
-from model_check.oracle.self_test.fixed_size import undeclared_size
+from model_check.stepped.protocol.cluster import Adapter, OptionsRefused
+from model_check.stepped.self_test.fixed_size import undeclared_size
 from raft_ref.adapter import AdapterServer
 from raft_ref.testing import assert_conforms
 from raft_ref.testing.classes import class_command
@@ -48,7 +48,7 @@ def conform_in_process(monkeypatch, capsys):
         return CompletedProcess(words, command_line([*words]), *capsys.readouterr())
 
     monkeypatch.setattr("raft_ref.testing.conformance.run_command", run_command)
-    monkeypatch.setattr("model_check.oracle.stateful.failure.run_command", run_command)
+    monkeypatch.setattr("model_check.stepped.stateful.failure.run_command", run_command)
 
 
 @pytest.mark.expensive

@@ -17,9 +17,9 @@ from typing import Annotated, Literal
 
 import msgspec
 
-from model_check.libraries.catalogue import Library, LibraryError, libraries
-from model_check.libraries.checkout import Files
-from model_check.libraries.release import release_files
+from model_check.targets.catalogue import Library, LibraryError, libraries
+from model_check.targets.checkout import Files
+from model_check.targets.release import release_files
 
 
 class LineEdit(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):

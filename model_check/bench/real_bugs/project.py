@@ -12,21 +12,21 @@ import psutil
 
 from model_check.bench.installations import BenchFailed
 from model_check.bench.real_bugs.corpus import RealBug
-from model_check.libraries.build import built
-from model_check.libraries.catalogue import LibraryError, choose
-from model_check.libraries.checkout import Files, read_files
-from model_check.libraries.projects.build import build_project
-from model_check.libraries.projects.file import PROJECT_FILE, Project, read_project
-from model_check.libraries.release import release_files
-from model_check.oracle.adapter.cluster import Adapter
-from model_check.oracle.adapter.process import STEP_TIMEOUT, AdapterFailed
-from model_check.oracle.guided.adapter import AdapterServers
-from model_check.oracle.setup import ForeignSetup
-from model_check.oracle.simulation.requests import SimulationRequests
-from model_check.oracle.simulation.search import REQUEST_STEPS, SUSPECT, drawn_request
 from model_check.present.json.report import ReportPart
 from model_check.raft.bounds import Bounds
 from model_check.raft.setup import Setup
+from model_check.stepped.protocol.cluster import Adapter
+from model_check.stepped.protocol.process import STEP_TIMEOUT, AdapterFailed
+from model_check.stepped.servers.adapter import AdapterServers
+from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.simulation.requests import SimulationRequests
+from model_check.stepped.simulation.search import REQUEST_STEPS, SUSPECT, drawn_request
+from model_check.targets.build import built
+from model_check.targets.catalogue import LibraryError, choose
+from model_check.targets.checkout import Files, read_files
+from model_check.targets.projects.build import build_project
+from model_check.targets.projects.file import PROJECT_FILE, Project, read_project
+from model_check.targets.release import release_files
 
 ROUNDS = 50
 """The number of requests to each adapter, each with newly drawn settings."""

@@ -9,9 +9,9 @@ from model_check.bench.real_bugs.corpus import RealBug, select_bugs
 from model_check.findings.conditions import AFTER
 from model_check.findings.settings import SettingValue
 from model_check.findings.signature import Signature, covering
-from model_check.libraries.catalogue import LibraryChoice, LibraryError, choose, libraries
-from model_check.libraries.known_bugs import KnownBug, known_bugs_of
-from model_check.oracle.adapter.settings import SettingPart
+from model_check.stepped.protocol.settings import SettingPart
+from model_check.targets.catalogue import LibraryChoice, LibraryError, choose, libraries
+from model_check.targets.known_bugs import KnownBug, known_bugs_of
 
 
 class BenchTarget(NamedTuple):

@@ -11,9 +11,9 @@ from pathlib import Path
 
 import click
 
-from model_check.oracle.traces.files import read_trace
-from model_check.oracle.traces.judge import judge_trace
-from model_check.oracle.traces.verdict import TraceVerdict
+from model_check.recorded.traces.files import read_trace
+from model_check.recorded.traces.judge import judge_trace
+from model_check.recorded.traces.verdict import TraceVerdict
 from raft_ref.cluster.io.client import ClientError, ReplyValue
 from raft_ref.cluster.io.local_cluster import LocalCluster, Member, wait_for
 from raft_ref.cluster.io.session import SessionClient

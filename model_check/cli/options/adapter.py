@@ -13,9 +13,9 @@ from model_check.cli.options.groups import (
 from model_check.cli.options.library import LibraryOptions, library_adapter
 from model_check.cli.options.project import project_command, project_use
 from model_check.cli.options.values import POSITIVE
-from model_check.libraries.projects.file import PROJECT_FILE, Project, ProjectAdapter
-from model_check.oracle.adapter.cluster import Adapter, OptionsRefused
-from model_check.oracle.adapter.process import STEP_TIMEOUT, AdapterFailed
+from model_check.stepped.protocol.cluster import Adapter, OptionsRefused
+from model_check.stepped.protocol.process import STEP_TIMEOUT, AdapterFailed
+from model_check.targets.projects.file import PROJECT_FILE, Project, ProjectAdapter
 from raft_ref.entry.systems import require
 
 

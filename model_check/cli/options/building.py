@@ -11,8 +11,8 @@ import click
 
 from model_check.cli.exit_codes import BuildStopped
 from model_check.cli.output import live_status, periodic_lines
-from model_check.libraries.catalogue import LibraryError
-from model_check.libraries.confinement import WriteDenied
+from model_check.targets.catalogue import LibraryError
+from model_check.targets.confinement import WriteDenied
 from raft_ref.entry.systems import require
 
 

@@ -18,8 +18,13 @@ from model_check.cli.options.groups import option_field, parameter_field
 from model_check.cli.options.project import use_project_file
 from model_check.cli.verbose import is_verbose
 from model_check.kernel.distributed.pool import sent_to_actors
-from model_check.libraries.build import TOOLCHAINS, built
-from model_check.libraries.catalogue import (
+from model_check.present.text.paragraph import WIDTH
+from model_check.present.text.summary import as_rows, count
+from model_check.stepped.protocol.cluster import Adapter
+from model_check.stepped.protocol.process import AdapterFailed
+from model_check.stepped.protocol.settings import BASE
+from model_check.targets.build import TOOLCHAINS, built
+from model_check.targets.catalogue import (
     Library,
     LibraryAdapter,
     LibraryChoice,
@@ -27,14 +32,9 @@ from model_check.libraries.catalogue import (
     choose,
     libraries,
 )
-from model_check.libraries.known_bugs import known_bugs_of
-from model_check.libraries.toolchain import Instrumentation
-from model_check.libraries.transfer import installer_of
-from model_check.oracle.adapter.cluster import Adapter
-from model_check.oracle.adapter.process import AdapterFailed
-from model_check.oracle.adapter.settings import BASE
-from model_check.present.text.paragraph import WIDTH
-from model_check.present.text.summary import as_rows, count
+from model_check.targets.known_bugs import known_bugs_of
+from model_check.targets.toolchain import Instrumentation
+from model_check.targets.transfer import installer_of
 from spec.monitor.profiles import PAPER, Profile, profile_named
 
 

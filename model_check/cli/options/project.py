@@ -15,10 +15,10 @@ from msgspec import structs
 from model_check.cli.options.building import building, tell
 from model_check.cli.options.profile import has_profile
 from model_check.cli.options.usage import given
-from model_check.libraries.catalogue import LibraryError, as_folder, choose
-from model_check.libraries.known_bugs import known_bugs_of
-from model_check.libraries.projects.build import build_project
-from model_check.libraries.projects.file import Project, find_project
+from model_check.targets.catalogue import LibraryError, as_folder, choose
+from model_check.targets.known_bugs import known_bugs_of
+from model_check.targets.projects.build import build_project
+from model_check.targets.projects.file import Project, find_project
 from raft_ref.files.text import abridged
 from spec.monitor.profiles import PROFILES
 

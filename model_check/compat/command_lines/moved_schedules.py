@@ -1,4 +1,4 @@
-"""The paths of schedules that earlier releases documented below ``tests/``."""
+"""The paths of schedules that earlier releases had below ``tests/`` and ``model_check/``."""
 
 from __future__ import annotations
 
@@ -53,15 +53,19 @@ def _present_form(argument: str, chosen_library: str | None = None) -> str | Non
         if path.match(f"tests/{old}"):
             moved = path.parents[len(Path(old).parts)] / "docs" / new
             return str(moved) if os.path.exists(moved) else None
-    if not path.match("tests/libraries/*/*.txt"):
+    if path.match("tests/libraries/*/*.txt"):
+        folder = path.parent
+    elif path.match("model_check/libraries/*/findings/*.txt"):
+        folder = path.parents[1]
+    else:
         return None
     # Imported here: every command imports this module, and most need no library.
-    from model_check.libraries.catalogue import libraries
-    from model_check.libraries.known_bugs import shipped_schedules
+    from model_check.targets.catalogue import libraries
+    from model_check.targets.known_bugs import shipped_schedules
 
     for library in libraries().values():
         schedules = shipped_schedules(library)
-        if library.directory.name == path.parent.name and path.stem in schedules:
+        if library.directory.name == folder.name and path.stem in schedules:
             is_chosen = (chosen_library or "").partition("@")[0] == library.name
             is_found_by_name = is_chosen and not os.path.exists(path.stem)
             return path.stem if is_found_by_name else str(schedules[path.stem])

@@ -19,15 +19,15 @@ from typing import Any
 from msgspec import UnsetType, structs
 
 from model_check.kernel.deadline import Deadline
-from model_check.oracle.traces.claims import STEP_NAMES, Claims
-from model_check.oracle.traces.judge import judge_trace
-from model_check.oracle.traces.native.header import with_all_joining
-from model_check.oracle.traces.native.lines import AnyTraceLine, ObservedFieldsPart, StartLine
-from model_check.oracle.traces.native.reader import PlacedRecords, read_records
-from model_check.oracle.traces.native.variants import Variants, is_header
-from model_check.oracle.traces.steps import Place, TraceError
-from model_check.oracle.traces.verdict import TraceVerdict
-from model_check.oracle.traces.whole import Trace
+from model_check.recorded.traces.claims import STEP_NAMES, Claims
+from model_check.recorded.traces.judge import judge_trace
+from model_check.recorded.traces.native.header import with_all_joining
+from model_check.recorded.traces.native.lines import AnyTraceLine, ObservedFieldsPart, StartLine
+from model_check.recorded.traces.native.reader import PlacedRecords, read_records
+from model_check.recorded.traces.native.variants import Variants, is_header
+from model_check.recorded.traces.steps import Place, TraceError
+from model_check.recorded.traces.verdict import TraceVerdict
+from model_check.recorded.traces.whole import Trace
 from raft_ref.files.records import Loose
 
 _IMPLIED = STEP_NAMES | {"send"}

@@ -17,10 +17,11 @@ import msgspec
 from model_check.compat.renamed_ids import RENAMED_MUTANTS
 from model_check.kernel.explore import Figures, ignore
 from model_check.kernel.interning import Memo
-from model_check.oracle.vectors.bugs import BUGS, bugs_within
-from model_check.oracle.vectors.cases import CaseMaker, cluster_of
-from model_check.oracle.vectors.check import wrong_cases
-from model_check.oracle.vectors.format import (
+from model_check.raft.cover import cover
+from model_check.stepped.vectors.bugs import BUGS, bugs_within
+from model_check.stepped.vectors.cases import CaseMaker, cluster_of
+from model_check.stepped.vectors.check import wrong_cases
+from model_check.stepped.vectors.format import (
     README,
     SCHEMA,
     STEP_FILE,
@@ -30,9 +31,8 @@ from model_check.oracle.vectors.format import (
     TraceCase,
     VectorFile,
 )
-from model_check.oracle.vectors.reading import Problem, Written, run_of
-from model_check.oracle.vectors.taken_steps import TakenStep
-from model_check.raft.cover import cover
+from model_check.stepped.vectors.reading import Problem, Written, run_of
+from model_check.stepped.vectors.taken_steps import TakenStep
 
 
 class SuiteRelease(NamedTuple):

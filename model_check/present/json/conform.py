@@ -27,26 +27,6 @@ from model_check.findings.availability import AvailabilityLimit
 from model_check.findings.promises import LibraryPromise, promise_of
 from model_check.findings.settings import SettingValue, changed_settings
 from model_check.findings.signature import Baseline
-from model_check.libraries.catalogue import LibraryChoice, choice_of
-from model_check.libraries.locating.location import CauseLocation
-from model_check.oracle.adapter.observed import settings_of
-from model_check.oracle.adapter.process import AdapterFailed
-from model_check.oracle.adapter.schedule import (
-    ScheduledAction,
-    SchedulePart,
-    encode_action,
-    schedule_part,
-)
-from model_check.oracle.coverage import Shortfall
-from model_check.oracle.foreign.determinism import (
-    NotDeterministic,
-)
-from model_check.oracle.foreign.finding import Finding
-from model_check.oracle.foreign.result import ReplayResult
-from model_check.oracle.learn.exploration import Conformance
-from model_check.oracle.play.campaign import Campaign
-from model_check.oracle.play.plan import ScheduleKind
-from model_check.oracle.setup import ForeignSetup, schedule_of
 from model_check.present.json.healing import StallPart, stall_part
 from model_check.present.json.report import (
     BreachPart,
@@ -65,6 +45,26 @@ from model_check.present.json.report import (
 )
 from model_check.raft.bounds import OF_THE_CORE
 from model_check.raft.setup import NetworkName
+from model_check.stepped.confirming.determinism import (
+    NotDeterministic,
+)
+from model_check.stepped.confirming.finding import Finding
+from model_check.stepped.confirming.result import ReplayResult
+from model_check.stepped.coverage import Shortfall
+from model_check.stepped.exploring.exploration import Conformance
+from model_check.stepped.play.campaign import Campaign
+from model_check.stepped.play.plan import ScheduleKind
+from model_check.stepped.protocol.observed import settings_of
+from model_check.stepped.protocol.process import AdapterFailed
+from model_check.stepped.protocol.schedule import (
+    ScheduledAction,
+    SchedulePart,
+    encode_action,
+    schedule_part,
+)
+from model_check.stepped.setup import ForeignSetup, schedule_of
+from model_check.targets.catalogue import LibraryChoice, choice_of
+from model_check.targets.locating.location import CauseLocation
 
 Judgement: TypeAlias = Literal["conforms", "violates", "failed-step", "inconclusive"]
 

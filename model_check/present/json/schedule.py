@@ -12,8 +12,6 @@ from collections.abc import Sequence
 from typing import Literal
 
 from model_check.findings.availability import AvailabilityLimit
-from model_check.libraries.locating.location import CauseLocation
-from model_check.oracle.schedules.interpreter import PlayedSchedule, ScheduleVerdict
 from model_check.present.json.conform import (
     CheckedLibrary,
     FindingPart,
@@ -21,6 +19,8 @@ from model_check.present.json.conform import (
     conform_replay_report,
 )
 from model_check.present.json.report import Count, Names, Positive, Report, part_from
+from model_check.stepped.schedules.interpreter import PlayedSchedule, ScheduleVerdict
+from model_check.targets.locating.location import CauseLocation
 
 
 class PlayedScheduleReport(Report, frozen=True, kw_only=True):

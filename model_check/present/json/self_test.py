@@ -10,12 +10,12 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Literal
 
-from model_check.libraries.catalogue import choice_of
-from model_check.oracle.self_test.checks import SelfTest, SelfTestVerdict
-from model_check.oracle.self_test.repeating import AdapterCheck
-from model_check.oracle.self_test.visibility import Visibility
 from model_check.present.json.conform import CheckedLibrary
 from model_check.present.json.report import Count, Report, ReportPart, part_from
+from model_check.stepped.self_test.checks import SelfTest, SelfTestVerdict
+from model_check.stepped.self_test.repeating import AdapterCheck
+from model_check.stepped.self_test.visibility import Visibility
+from model_check.targets.catalogue import choice_of
 
 
 class AdapterFaultPart(ReportPart, frozen=True, kw_only=True):

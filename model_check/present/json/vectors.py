@@ -12,9 +12,9 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Literal
 
-from model_check.oracle.vectors.format import BoundsPart, VectorFile
-from model_check.oracle.vectors.reading import Problem
 from model_check.present.json.report import Count, Duration, Report, ReportPart
+from model_check.stepped.vectors.format import BoundsPart, VectorFile
+from model_check.stepped.vectors.reading import Problem
 
 
 class FilePart(ReportPart, frozen=True, kw_only=True):

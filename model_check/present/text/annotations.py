@@ -6,12 +6,12 @@ import shlex
 
 import click
 
-from model_check.libraries.catalogue import choice_of
 from model_check.present.text.commands import replay_command
 from model_check.present.text.conform_answer import worst_findings
 from model_check.present.text.locations import location_annotations
 from model_check.present.text.summary import as_rows
 from model_check.present.text.verdict_text import VerdictText, finding_details, verdict_on_finding
+from model_check.targets.catalogue import choice_of
 from raft_ref.entry.github import annotation
 
 

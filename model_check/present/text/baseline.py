@@ -11,10 +11,10 @@ from collections.abc import Collection, Iterator, Mapping
 from dataclasses import replace
 
 from model_check.findings.signature import Baseline, Signature
-from model_check.oracle.describe_violation import plain_name
 from model_check.present.text.answer import Caveat
 from model_check.present.text.summary import count
 from model_check.present.text.verdict_text import VerdictText
+from model_check.stepped.describe_violation import plain_name
 
 
 def baseline_rows(

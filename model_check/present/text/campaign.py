@@ -11,9 +11,6 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
-from model_check.oracle.adapter.observed import describe_undelivered
-from model_check.oracle.coverage import Coverage, describe_shortfalls
-from model_check.oracle.play.campaign import Campaign, CampaignProgress
 from model_check.present.text.advice import advice_after_stop
 from model_check.present.text.answer import FIRST_ONLY
 from model_check.present.text.notes import Note, notes_on_unsent
@@ -33,6 +30,9 @@ from model_check.present.text.verdict_text import (
     notes_on_stop,
     verdict_text,
 )
+from model_check.stepped.coverage import Coverage, describe_shortfalls
+from model_check.stepped.play.campaign import Campaign, CampaignProgress
+from model_check.stepped.protocol.observed import describe_undelivered
 
 
 def text_of_campaign(campaign: Campaign) -> VerdictText:

@@ -13,8 +13,8 @@ from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from model_check.kernel.actions import Deliver, Occur
-from model_check.oracle.adapter.observed import ForeignSend
-from model_check.oracle.describe import AnyMessage, AnyMoment
+from model_check.stepped.describe import AnyMessage, AnyMoment
+from model_check.stepped.protocol.observed import ForeignSend
 from raft_ref import Leader, Log, ReadRequest, Restart, Send
 from spec.extensions.disk.evidence import disk_of
 from spec.monitor.run import RuleViolation

@@ -17,7 +17,6 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import Any
 
-from model_check.drive.consequences.dependence import needed_breaches
 from model_check.findings.conditions import LEADER_WITHOUT_VOTE, OLD_CLUSTER, essential
 from model_check.findings.cost import (
     CONSEQUENCES,
@@ -34,10 +33,6 @@ from model_check.findings.severity import severity_of
 from model_check.findings.stall import GoalKey, Stall
 from model_check.kernel.actions import Deliver
 from model_check.kernel.monitor import TOTALITY, Violation
-from model_check.oracle.adapter.observed import ObservedState, settings_of
-from model_check.oracle.describe import AnyMoment, AnyReplay
-from model_check.oracle.describe_violation import harm_of_failure, violation_title
-from model_check.oracle.foreign.finding import monitored_steps
 from model_check.present.text.answer import AnswerCause, AnswerRow
 from model_check.present.text.crashes import (
     brief_crash_line,
@@ -52,6 +47,11 @@ from model_check.present.text.wording import plain, plain_mismatch
 from model_check.present.text.worst_cases import at_worst
 from model_check.raft.age import age_of
 from model_check.raft.monitored import core_steps
+from model_check.runs.consequences.dependence import needed_breaches
+from model_check.stepped.confirming.finding import monitored_steps
+from model_check.stepped.describe import AnyMoment, AnyReplay
+from model_check.stepped.describe_violation import harm_of_failure, violation_title
+from model_check.stepped.protocol.observed import ObservedState, settings_of
 from spec.extensions.reads.rules import REPLIED_REQUEST
 from spec.monitor.checker import RuleChecker
 from spec.monitor.run import MonitoredStep, RuleViolation, rule_violations

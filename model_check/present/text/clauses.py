@@ -11,8 +11,10 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple, assert_never
 
+from model_check.encoding.messages import TERMLESS_HEARTBEAT, ForeignMessage, understood
 from model_check.kernel.actions import Deliver, Occur
-from model_check.oracle.describe import (
+from model_check.raft.custom_events import TICK, as_custom
+from model_check.stepped.describe import (
     AnyEvent,
     AnyMessage,
     AnyMoment,
@@ -21,8 +23,6 @@ from model_check.oracle.describe import (
     server_name,
     with_own_name,
 )
-from model_check.oracle.wire.messages import TERMLESS_HEARTBEAT, ForeignMessage, understood
-from model_check.raft.custom_events import TICK, as_custom
 from raft_ref import (
     NOOP,
     AppendEntries,

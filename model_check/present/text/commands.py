@@ -9,11 +9,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from model_check.libraries.catalogue import choice_of
-from model_check.libraries.projects.file import project_of
-from model_check.oracle.adapter.cluster import Adapter
-from model_check.oracle.adapter.process import STEP_TIMEOUT
-from model_check.oracle.setup import JUDGED_AS_RULES, ForeignSetup
+from model_check.stepped.protocol.cluster import Adapter
+from model_check.stepped.protocol.process import STEP_TIMEOUT
+from model_check.stepped.setup import JUDGED_AS_RULES, ForeignSetup
+from model_check.targets.catalogue import choice_of
+from model_check.targets.projects.file import project_of
 from spec.monitor.profiles import PAPER
 from spec.properties import RUN_PROPERTIES, WITHOUT_REDIRECTS
 

@@ -15,14 +15,11 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
+from model_check.encoding.messages import ForeignMessage, understood
 from model_check.findings.cost import Cost, rank
 from model_check.findings.settings import settings_phrase
 from model_check.findings.stall import Stall
 from model_check.kernel.actions import Deliver
-from model_check.libraries.catalogue import choice_of
-from model_check.oracle.foreign.finding import Finding
-from model_check.oracle.schedules.writer import schedule_text
-from model_check.oracle.wire.messages import ForeignMessage, understood
 from model_check.present.text.allowed import allowed_by_rule, allowed_caveat
 from model_check.present.text.answer import AnswerCause, Caveat, ShortAnswer, word_without_findings
 from model_check.present.text.availability import availability_caveat
@@ -38,6 +35,9 @@ from model_check.present.text.verdict_text import (
     verdict_on_finding,
 )
 from model_check.present.text.wording import plain, unjudged_rows
+from model_check.stepped.confirming.finding import Finding
+from model_check.stepped.schedules.writer import schedule_text
+from model_check.targets.catalogue import choice_of
 from raft_ref import PreVote, PreVoteReply, RequestVote, RequestVoteReply
 from spec.describe import describe_undecidable, unknown_kinds
 

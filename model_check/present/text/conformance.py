@@ -12,9 +12,6 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from model_check.kernel.stop_reason import limit_of
-from model_check.oracle.coverage import describe_shortfalls
-from model_check.oracle.describe import server_name
-from model_check.oracle.learn.exploration import Conformance
 from model_check.present.text.advice import advice_after_stop
 from model_check.present.text.notes import Note, notes_on_unsent
 from model_check.present.text.summary import (
@@ -36,6 +33,9 @@ from model_check.present.text.verdict_text import (
     notes_on_stop,
     verdict_text,
 )
+from model_check.stepped.coverage import describe_shortfalls
+from model_check.stepped.describe import server_name
+from model_check.stepped.exploring.exploration import Conformance
 
 
 def text_of_conformance(result: Conformance) -> VerdictText:

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator
 
-from model_check.oracle.adapter.declarations import (
+from model_check.present.text.notes import Note
+from model_check.stepped.protocol.declarations import (
     ELECTION_TIMEOUTS,
     ELECTION_TIMER,
     INITIAL_SNAPSHOT,
 )
-from model_check.present.text.notes import Note
 
 FAULTS = {
     "restart": "restarts",

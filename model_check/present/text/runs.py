@@ -19,17 +19,17 @@ from rich.text import Text
 from model_check.findings.crashes import without_traceback
 from model_check.findings.stall import Stall
 from model_check.kernel.actions import Deliver, Lose, Occur
-from model_check.oracle.describe import (
+from model_check.present.folding import ShownMove, describe_move, shown_moves
+from model_check.raft.age import age_of
+from model_check.stepped.describe import (
     AnyMessage,
     AnyReplay,
     describe_event,
     describe_message,
     describe_outputs,
 )
-from model_check.oracle.describe_violation import violation_clause
-from model_check.oracle.state_changes import changes
-from model_check.present.folding import ShownMove, describe_move, shown_moves
-from model_check.raft.age import age_of
+from model_check.stepped.describe_violation import violation_clause
+from model_check.stepped.state_changes import changes
 from raft_ref.files.text import abridged
 
 Rendering: TypeAlias = Literal["table", "mermaid", "pytest"]

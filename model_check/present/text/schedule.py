@@ -9,10 +9,10 @@ from __future__ import annotations
 from dataclasses import replace
 
 from model_check.findings.promises import is_promise
-from model_check.oracle.schedules.interpreter import PlayedSchedule
 from model_check.present.text.notes import Note
 from model_check.present.text.summary import STATEMENTS, count
 from model_check.present.text.verdict_text import MAY_BE_FIXED, VerdictText, text_of_replay
+from model_check.stepped.schedules.interpreter import PlayedSchedule
 from spec.rules import RULES_BY_ID
 
 

@@ -10,15 +10,15 @@ from __future__ import annotations
 from collections.abc import Iterator
 from math import ceil
 
-from model_check.libraries.catalogue import choice_of
-from model_check.oracle.adapter.declarations import PARTIAL_FINGERPRINTS
-from model_check.oracle.adapter.settings import SettingPart
-from model_check.oracle.foreign.determinism import NotDeterministic
-from model_check.oracle.self_test.checks import CHECKS, SelfTest
-from model_check.oracle.self_test.visibility import Visibility
 from model_check.present.text.rows import as_line
 from model_check.present.text.summary import as_rows
 from model_check.present.text.verdict_text import describe_command
+from model_check.stepped.confirming.determinism import NotDeterministic
+from model_check.stepped.protocol.declarations import PARTIAL_FINGERPRINTS
+from model_check.stepped.protocol.settings import SettingPart
+from model_check.stepped.self_test.checks import CHECKS, SelfTest
+from model_check.stepped.self_test.visibility import Visibility
+from model_check.targets.catalogue import choice_of
 
 _HIDDEN_WITHOUT = {"answers": "wrong answers to clients' writes"}
 """What goes unseen without an optional field, for fields on which no known bug depends."""

@@ -9,12 +9,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from model_check.drive.healing.limits import PERIODS
+from model_check.encoding.messages import ForeignMessage, understood
 from model_check.findings.stall import Stall
 from model_check.kernel.actions import Deliver, Occur
-from model_check.oracle.describe import AnyMessage, AnyMoment, AnyReplay, with_own_name
-from model_check.oracle.wire.messages import ForeignMessage, understood
 from model_check.present.text.answer import AnswerRow
+from model_check.runs.healing.limits import PERIODS
+from model_check.stepped.describe import AnyMessage, AnyMoment, AnyReplay, with_own_name
 from raft_ref import (
     AppendEntries,
     AppendEntriesReply,

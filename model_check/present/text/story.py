@@ -24,12 +24,6 @@ from typing import NamedTuple
 from model_check.findings.cost import CLIENT_ANSWERS, DATA_DAMAGE
 from model_check.findings.stall import Stall
 from model_check.kernel.actions import Deliver, Occur
-from model_check.oracle.describe import (
-    AnyMessage,
-    AnyMoment,
-    AnyReplay,
-    server_name,
-)
 from model_check.present.folding import ShownMove, describe_move, shown_moves
 from model_check.present.text.answer import KeyStep
 from model_check.present.text.causality import (
@@ -48,6 +42,12 @@ from model_check.present.text.clauses import (
     send_clause,
     step_clauses,
     write_answer_clauses,
+)
+from model_check.stepped.describe import (
+    AnyMessage,
+    AnyMoment,
+    AnyReplay,
+    server_name,
 )
 from raft_ref import (
     Leader,

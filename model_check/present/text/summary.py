@@ -21,9 +21,6 @@ from model_check.findings.promises import (
 from model_check.kernel.explore import Exploration
 from model_check.kernel.monitor import TOTALITY, Violation
 from model_check.kernel.node import M
-from model_check.oracle.adapter.observed import ForeignReplay
-from model_check.oracle.describe import describe_action, server_name
-from model_check.oracle.describe_violation import violation_title
 from model_check.present.text.answer import Caveat
 from model_check.present.text.departures import describe_departures, notes_on_departures
 from model_check.present.text.notes import Note, UntestedNote
@@ -33,6 +30,9 @@ from model_check.raft.bounds import Bounds
 from model_check.raft.check import CheckResult, RaftReplay, Setup
 from model_check.raft.feature_bounds import SWITCHES
 from model_check.raft.own_core import mutant_named
+from model_check.stepped.describe import describe_action, server_name
+from model_check.stepped.describe_violation import violation_title
+from model_check.stepped.protocol.observed import ForeignReplay
 from raft_ref.features import FEATURES, WAYS_TO_SEND
 from spec.milestones import DESCRIPTIONS, MILESTONES, RaftMilestone
 from spec.monitor.profiles import profile_named

@@ -32,21 +32,6 @@ from model_check.findings.cost import CONSEQUENCES, Cost
 from model_check.findings.known import known_text
 from model_check.findings.settings import SettingValue, settings_phrase
 from model_check.findings.severity import severity_of
-from model_check.libraries.catalogue import choice_of
-from model_check.libraries.coverage.meter import CodeCoverage
-from model_check.libraries.locating.location import CauseLocation
-from model_check.libraries.projects.file import project_of
-from model_check.oracle.adapter.cluster import Adapter
-from model_check.oracle.adapter.observed import settings_of
-from model_check.oracle.adapter.process import AdapterFailed
-from model_check.oracle.adapter.timers import timer_rules
-from model_check.oracle.describe import server_name
-from model_check.oracle.describe_violation import violation_clause, violation_title
-from model_check.oracle.foreign.finding import Finding, monitored_steps
-from model_check.oracle.foreign.result import ForeignResult, ReplayResult
-from model_check.oracle.message_rules import rules_without_messages
-from model_check.oracle.schedules.writer import schedule_text
-from model_check.oracle.setup import ForeignSetup, reported_rules
 from model_check.present.json.against import AgainstPart
 from model_check.present.pytest_file import Redoing, as_foreign_pytest
 from model_check.present.text.answer import Caveat, word_without_findings
@@ -67,6 +52,21 @@ from model_check.present.text.summary import (
     why_unreproduced,
 )
 from model_check.present.text.tables import show_table
+from model_check.stepped.confirming.finding import Finding, monitored_steps
+from model_check.stepped.confirming.result import ForeignResult, ReplayResult
+from model_check.stepped.describe import server_name
+from model_check.stepped.describe_violation import violation_clause, violation_title
+from model_check.stepped.message_rules import rules_without_messages
+from model_check.stepped.protocol.cluster import Adapter
+from model_check.stepped.protocol.observed import settings_of
+from model_check.stepped.protocol.process import AdapterFailed
+from model_check.stepped.protocol.timers import timer_rules
+from model_check.stepped.schedules.writer import schedule_text
+from model_check.stepped.setup import ForeignSetup, reported_rules
+from model_check.targets.catalogue import choice_of
+from model_check.targets.coverage.meter import CodeCoverage
+from model_check.targets.locating.location import CauseLocation
+from model_check.targets.projects.file import project_of
 from spec.describe import describe_undecidable
 from spec.monitor.run import RuleViolation
 

@@ -1,9 +1,9 @@
 """The proof that the source of the core obeys the rules, without bounds: ``raft-ref prove core``.
 
-`model_check.symbolic` runs `raft_ref.step` on any configuration, any state with one role, and any
-event of one kind. That is a *case*. Its *goals* are all that `spec.proof` assumes of a step, with
-the evidence that the proof's own actions give; that a *local invariant* is kept; and that nothing
-but `MalformedEvent` is raised.
+`model_check.proof.interpreter` runs `raft_ref.step` on any configuration, any state with one role,
+and any event of one kind. That is a *case*. Its *goals* are all that `spec.proof` assumes of a
+step, with the evidence that the proof's own actions give; that a *local invariant* is kept; and
+that nothing but `MalformedEvent` is raised.
 
 - `subject` says which code is proved, and `scope` for which features.
 - `declarations`, `module_state` and `fresh_import` refuse a core that has more than the proof

@@ -7,7 +7,6 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from model_check.findings.severity import severity_of
-from model_check.oracle.describe import describe_event
 from model_check.present.text.advice import advice_after_stop
 from model_check.present.text.answer import AnswerCause, AnswerRow, KeyStep, ShortAnswer
 from model_check.present.text.severity import risk_of, rule_row
@@ -22,6 +21,7 @@ from model_check.proof.core.text import (
     script_text,
     unknown_advice,
 )
+from model_check.stepped.describe import describe_event
 from raft_ref.features import FEATURES
 
 

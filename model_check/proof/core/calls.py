@@ -8,13 +8,13 @@ from dataclasses import dataclass
 from typing import Any, TypeAlias
 
 from model_check.proof.core.shapes import BEFORE_ENTRIES
-from model_check.symbolic.binders import subterms
-from model_check.symbolic.concrete import ConcreteValues
-from model_check.symbolic.evaluation import Valuation
-from model_check.symbolic.machine import SymbolicMachine
-from model_check.symbolic.sequences import as_dict
-from model_check.symbolic.terms import SERVERS, TRUE, Sym, SymFunction, conjuncts
-from model_check.symbolic.values import (
+from model_check.proof.interpreter.binders import subterms
+from model_check.proof.interpreter.concrete import ConcreteValues
+from model_check.proof.interpreter.evaluation import Valuation
+from model_check.proof.interpreter.machine import SymbolicMachine
+from model_check.proof.interpreter.sequences import as_dict
+from model_check.proof.interpreter.terms import SERVERS, TRUE, Sym, SymFunction, conjuncts
+from model_check.proof.interpreter.values import (
     TEXT_LENGTH,
     Stretch,
     SymObject,

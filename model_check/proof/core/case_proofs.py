@@ -24,9 +24,9 @@ from model_check.proof.core.scope import (
 )
 from model_check.proof.core.side_cases import SideCase, contract_case
 from model_check.proof.core.subject import FIGURE_2, ProofSubject
+from model_check.proof.interpreter.machine import SourceLine
+from model_check.proof.interpreter.terms import ZERO
 from model_check.proof.solvers import SolverName, missing
-from model_check.symbolic.machine import SourceLine
-from model_check.symbolic.terms import ZERO
 
 MOST_REFUTATIONS = 6
 """The goals of one case for which a run is looked for."""

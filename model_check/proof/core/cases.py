@@ -21,12 +21,12 @@ from model_check.proof.core.stages import (
 )
 from model_check.proof.core.subject import ProofSubject
 from model_check.proof.core.views import ConfigView, ServerView, is_a, items, part, term
-from model_check.symbolic.evaluation import Valuation
-from model_check.symbolic.interpreter import new_machine
-from model_check.symbolic.machine import Mishap, SymbolicMachine
-from model_check.symbolic.objects import construct
-from model_check.symbolic.terms import FALSE, TRUE, ZERO, Sym, conjunction
-from model_check.symbolic.values import (
+from model_check.proof.interpreter.evaluation import Valuation
+from model_check.proof.interpreter.interpreter import new_machine
+from model_check.proof.interpreter.machine import Mishap, SymbolicMachine
+from model_check.proof.interpreter.objects import construct
+from model_check.proof.interpreter.terms import FALSE, TRUE, ZERO, Sym, conjunction
+from model_check.proof.interpreter.values import (
     SymArguments,
     SymObject,
     SymSequence,

@@ -24,9 +24,9 @@ from model_check.proof.core.translation import (
     of_step,
 )
 from model_check.proof.core.views import ConfigView, ServerView, part, term
-from model_check.symbolic.interpreter import new_machine
-from model_check.symbolic.terms import FALSE, TRUE, Sym
-from model_check.symbolic.values import SymObject, SymValue, lifted
+from model_check.proof.interpreter.interpreter import new_machine
+from model_check.proof.interpreter.terms import FALSE, TRUE, Sym
+from model_check.proof.interpreter.values import SymObject, SymValue, lifted
 from raft_ref.types import Members
 from spec.extensions.membership import rules
 from spec.proof.extended import vocabulary

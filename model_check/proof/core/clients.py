@@ -12,11 +12,11 @@ from dataclasses import replace
 from model_check.proof.core.cases import InterpretedCase
 from model_check.proof.core.configurations import is_configuration, is_joint, members_in
 from model_check.proof.core.views import for_outputs, if_a, is_a, part, term
-from model_check.symbolic.binders import for_all
-from model_check.symbolic.comparison import equal
-from model_check.symbolic.sequences import for_each, length
-from model_check.symbolic.terms import FALSE, INDEXES, Sym, disjunction, term_of
-from model_check.symbolic.values import SymObject, sequence
+from model_check.proof.interpreter.binders import for_all
+from model_check.proof.interpreter.comparison import equal
+from model_check.proof.interpreter.sequences import for_each, length
+from model_check.proof.interpreter.terms import FALSE, INDEXES, Sym, disjunction, term_of
+from model_check.proof.interpreter.values import SymObject, sequence
 from raft_ref import events
 from raft_ref.messages import InstallSnapshot
 from raft_ref.types import Entry, Leader, NodeState

@@ -7,11 +7,11 @@ from collections.abc import Callable
 from functools import cache
 
 from model_check.proof.core.views import ConfigView, ServerView, is_a, items, members, part, term
-from model_check.symbolic.binders import earliest, exists, for_all, substitute, total
-from model_check.symbolic.comparison import equal
-from model_check.symbolic.merging import merge
-from model_check.symbolic.sequences import by_cases, placed
-from model_check.symbolic.terms import (
+from model_check.proof.interpreter.binders import earliest, exists, for_all, substitute, total
+from model_check.proof.interpreter.comparison import equal
+from model_check.proof.interpreter.merging import merge
+from model_check.proof.interpreter.sequences import by_cases, placed
+from model_check.proof.interpreter.terms import (
     FALSE,
     INDEXES,
     SERVERS,
@@ -24,7 +24,7 @@ from model_check.symbolic.terms import (
     linear,
     variable,
 )
-from model_check.symbolic.values import (
+from model_check.proof.interpreter.values import (
     Stretch,
     SymObject,
     SymValue,

@@ -13,9 +13,9 @@ from typing import NamedTuple
 
 from model_check.proof.core.configurations import last_configuration, members_in
 from model_check.proof.core.views import ConfigView
-from model_check.symbolic.machine import CallSummary
-from model_check.symbolic.terms import TRUE, Sym
-from model_check.symbolic.values import SymValue
+from model_check.proof.interpreter.machine import CallSummary
+from model_check.proof.interpreter.terms import TRUE, Sym
+from model_check.proof.interpreter.values import SymValue
 from raft_ref import members, schema
 from raft_ref.types import Log, Members
 

@@ -18,7 +18,7 @@ from model_check.proof.core.scope import (
     has_default,
     without_changes,
 )
-from model_check.symbolic.classes import has_plain_fields, is_generated, overrides
+from model_check.proof.interpreter.classes import has_plain_fields, is_generated, overrides
 from raft_ref import config, disk, events, messages, schema, types, wellformed
 from raft_ref.schema import Shape, fields_of, members_of
 from spec.proof.vocabulary import KINDS

@@ -29,12 +29,12 @@ from model_check.proof.core.invariant import local_invariant
 from model_check.proof.core.shapes import ArbitraryValues, TypeCheck
 from model_check.proof.core.subject import ProofSubject
 from model_check.proof.core.views import ServerView, items, part, term, with_fields
-from model_check.symbolic.binders import for_all
-from model_check.symbolic.comparison import equal
-from model_check.symbolic.interpreter import new_machine
-from model_check.symbolic.machine import Thunk
-from model_check.symbolic.merging import merge
-from model_check.symbolic.sequences import (
+from model_check.proof.interpreter.binders import for_all
+from model_check.proof.interpreter.comparison import equal
+from model_check.proof.interpreter.interpreter import new_machine
+from model_check.proof.interpreter.machine import Thunk
+from model_check.proof.interpreter.merging import merge
+from model_check.proof.interpreter.sequences import (
     at,
     fixed,
     for_each,
@@ -43,8 +43,8 @@ from model_check.symbolic.sequences import (
     length,
     numbered,
 )
-from model_check.symbolic.terms import TRUE, ZERO, Sym, conjunction
-from model_check.symbolic.values import Stretch, SymSequence, SymValue, lifted, tuple_of
+from model_check.proof.interpreter.terms import TRUE, ZERO, Sym, conjunction
+from model_check.proof.interpreter.values import Stretch, SymSequence, SymValue, lifted, tuple_of
 from raft_ref import Config, Message, NodeState, PersistentState, Restart, disk, schema
 
 _DISK, _MESSAGES = schema.Record(disk.AsyncDisk), schema.shape_of(tuple[Message, ...])

@@ -18,8 +18,8 @@ from model_check.proof.core.translation import (
     of_output,
 )
 from model_check.proof.core.views import kinds_of, term
-from model_check.symbolic.binders import exists
-from model_check.symbolic.terms import (
+from model_check.proof.interpreter.binders import exists
+from model_check.proof.interpreter.terms import (
     FALSE,
     SERVERS,
     TRUE,
@@ -32,7 +32,13 @@ from model_check.symbolic.terms import (
     term_of,
     variable,
 )
-from model_check.symbolic.values import SequencePart, Single, Stretch, SymObject, SymSequence
+from model_check.proof.interpreter.values import (
+    SequencePart,
+    Single,
+    Stretch,
+    SymObject,
+    SymSequence,
+)
 from raft_ref.events import ReadLost, ReadReady, ReadRequest
 from spec.proof.actions import ACTIONS
 from spec.proof.actions.action import READ, SERVER, ProofAction

@@ -35,9 +35,9 @@ from model_check.proof.core.views import (
     table,
     term,
 )
-from model_check.symbolic.binders import for_all
-from model_check.symbolic.sequences import for_each, has_elements
-from model_check.symbolic.terms import (
+from model_check.proof.interpreter.binders import for_all
+from model_check.proof.interpreter.sequences import for_each, has_elements
+from model_check.proof.interpreter.terms import (
     FALSE,
     SERVERS,
     ZERO,
@@ -47,7 +47,7 @@ from model_check.symbolic.terms import (
     maximum,
     minimum,
 )
-from model_check.symbolic.values import (
+from model_check.proof.interpreter.values import (
     OutsideSubset,
     Stretch,
     SymObject,

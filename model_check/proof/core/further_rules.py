@@ -15,9 +15,9 @@ from model_check.proof.core.views import (
     part,
     term,
 )
-from model_check.symbolic.sequences import for_each, has_elements, part_length
-from model_check.symbolic.terms import TRUE, Sym, conjunction, ite, term_of
-from model_check.symbolic.values import (
+from model_check.proof.interpreter.sequences import for_each, has_elements, part_length
+from model_check.proof.interpreter.terms import TRUE, Sym, conjunction, ite, term_of
+from model_check.proof.interpreter.values import (
     Stretch,
     SymObject,
     SymSequence,

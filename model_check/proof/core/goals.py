@@ -57,11 +57,11 @@ from model_check.proof.core.views import (
     term,
     with_fields,
 )
-from model_check.symbolic.binders import exists
-from model_check.symbolic.machine import SourceLine, SymbolicMachine
-from model_check.symbolic.sequences import for_each
-from model_check.symbolic.terms import FALSE, TRUE, ZERO, Sym, conjunction, term_of
-from model_check.symbolic.values import (
+from model_check.proof.interpreter.binders import exists
+from model_check.proof.interpreter.machine import SourceLine, SymbolicMachine
+from model_check.proof.interpreter.sequences import for_each
+from model_check.proof.interpreter.terms import FALSE, TRUE, ZERO, Sym, conjunction, term_of
+from model_check.proof.interpreter.values import (
     EMPTY,
     Stretch,
     SymObject,

@@ -32,11 +32,19 @@ from model_check.proof.core.views import (
     table,
     term,
 )
-from model_check.symbolic.binders import exists, for_all
-from model_check.symbolic.comparison import equal
-from model_check.symbolic.sequences import for_each, for_some
-from model_check.symbolic.terms import FALSE, INDEXES, SERVERS, TRUE, Sym, conjunction, indicator
-from model_check.symbolic.values import (
+from model_check.proof.interpreter.binders import exists, for_all
+from model_check.proof.interpreter.comparison import equal
+from model_check.proof.interpreter.sequences import for_each, for_some
+from model_check.proof.interpreter.terms import (
+    FALSE,
+    INDEXES,
+    SERVERS,
+    TRUE,
+    Sym,
+    conjunction,
+    indicator,
+)
+from model_check.proof.interpreter.values import (
     Stretch,
     SymObject,
     SymSequence,

@@ -22,9 +22,9 @@ from model_check.proof.core.views import (
     part,
     term,
 )
-from model_check.symbolic.binders import for_all
-from model_check.symbolic.sequences import for_some
-from model_check.symbolic.terms import (
+from model_check.proof.interpreter.binders import for_all
+from model_check.proof.interpreter.sequences import for_some
+from model_check.proof.interpreter.terms import (
     FALSE,
     SERVERS,
     TRUE,
@@ -35,7 +35,7 @@ from model_check.symbolic.terms import (
     maximum,
     minimum,
 )
-from model_check.symbolic.values import SymObject
+from model_check.proof.interpreter.values import SymObject
 from raft_ref import events
 from raft_ref.messages import AppendEntriesReply, TimeoutNow
 from raft_ref.types import Follower, Leader

@@ -15,13 +15,12 @@ from typing import Any, NamedTuple
 
 from model_check.proof.core.cases import InterpretedCase
 from model_check.proof.core.wishes import limits_of
-from model_check.proof.solvers import Attempt, SolverSession
-from model_check.symbolic.concrete import ConcreteValues
-from model_check.symbolic.evaluation import Valuation
-from model_check.symbolic.laws import Laws
-from model_check.symbolic.smtlib import ScriptWriter
-from model_check.symbolic.terms import SERVERS, Sym, SymFunction, conjunction
-from model_check.symbolic.values import (
+from model_check.proof.interpreter.concrete import ConcreteValues
+from model_check.proof.interpreter.evaluation import Valuation
+from model_check.proof.interpreter.laws import Laws
+from model_check.proof.interpreter.smtlib import ScriptWriter
+from model_check.proof.interpreter.terms import SERVERS, Sym, SymFunction, conjunction
+from model_check.proof.interpreter.values import (
     TEXT_LENGTH,
     SequencePart,
     Stretch,
@@ -32,6 +31,7 @@ from model_check.symbolic.values import (
     substituted,
     text_of,
 )
+from model_check.proof.solvers import Attempt, SolverSession
 from raft_ref import Config, Event, NodeState
 
 KNOWN_POSITIONS = 3

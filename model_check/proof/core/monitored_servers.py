@@ -1,4 +1,4 @@
-"""The subject of a proof as the servers of a `model_check.drive.run.Run`."""
+"""The subject of a proof as the servers of a `model_check.runs.run.Run`."""
 
 from __future__ import annotations
 
@@ -6,13 +6,13 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import cast
 
-from model_check.drive.core import CoreServers, Swarm
-from model_check.drive.run import Run
-from model_check.drive.servers import Stepped
 from model_check.kernel.monitor import TOTALITY
 from model_check.proof.core.replay import MonitoredServerRun, RuleBreach
 from model_check.raft.bounds import Bounds
 from model_check.raft.setup import Setup
+from model_check.runs.core import CoreServers, Swarm
+from model_check.runs.run import Run
+from model_check.runs.servers import Stepped
 from raft_ref import LeaseExpired, Message, NodeId, NodeState, Receive
 from raft_ref.disk import ServerEvent
 from raft_ref.event_kinds import EVENT_KINDS

@@ -45,9 +45,17 @@ from model_check.proof.core.witnesses import (
     WitnessSearchGivenUp,
     opposite,
 )
-from model_check.symbolic.binders import subterms
-from model_check.symbolic.machine import SymbolicMachine
-from model_check.symbolic.terms import TRUE, ZERO, Sym, conjunction, conjuncts, disjunction, term_of
+from model_check.proof.interpreter.binders import subterms
+from model_check.proof.interpreter.machine import SymbolicMachine
+from model_check.proof.interpreter.terms import (
+    TRUE,
+    ZERO,
+    Sym,
+    conjunction,
+    conjuncts,
+    disjunction,
+    term_of,
+)
 
 LARGE = 2**32
 """The terms of a large witness exceed this, and so do its indexes if a log may be compacted. They

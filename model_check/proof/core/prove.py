@@ -37,9 +37,9 @@ from model_check.proof.core.scope import (
 )
 from model_check.proof.core.side_cases import SideCase, crash_cases, disk_cases, initial_cases
 from model_check.proof.core.subject import FIGURE_2, ProofSubject
+from model_check.proof.interpreter.values import OutsideSubset
 from model_check.proof.prove import ObligationResult, ProofQuestion, discharge
 from model_check.proof.solvers import SolverName
-from model_check.symbolic.values import OutsideSubset
 from spec.monitor.profiles import ON_APPLY
 from spec.proof.clients import client_obligations
 from spec.proof.extended.scope import BASIC_CLUSTERS, EXTENDED_CLUSTERS, ProvedCluster

@@ -7,11 +7,10 @@ from functools import cache, cached_property
 from typing import NamedTuple, TypeVar
 
 from model_check.proof.core.goals import CoreGoal
-from model_check.proof.solvers import Attempt, SolverName, SolverSession, is_unsatisfiable
-from model_check.symbolic.binders import subterms
-from model_check.symbolic.laws import Laws
-from model_check.symbolic.smtlib import ScriptWriter
-from model_check.symbolic.terms import (
+from model_check.proof.interpreter.binders import subterms
+from model_check.proof.interpreter.laws import Laws
+from model_check.proof.interpreter.smtlib import ScriptWriter
+from model_check.proof.interpreter.terms import (
     BINDERS,
     FALSE,
     TRUE,
@@ -21,6 +20,7 @@ from model_check.symbolic.terms import (
     conjuncts,
     domain_of,
 )
+from model_check.proof.solvers import Attempt, SolverName, SolverSession, is_unsatisfiable
 
 _T = TypeVar("_T")
 

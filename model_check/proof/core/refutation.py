@@ -40,8 +40,8 @@ from model_check.proof.core.witnesses import (
     WitnessSearch,
     WitnessSearchGivenUp,
 )
+from model_check.proof.interpreter.terms import TRUE, Sym, term_of
 from model_check.proof.solvers import missing
-from model_check.symbolic.terms import TRUE, Sym, term_of
 from raft_ref import Leader
 
 UNIVERSES = (5, 12, 24, 48, 104)

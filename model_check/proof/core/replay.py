@@ -17,8 +17,8 @@ from typing import Any, Literal, NamedTuple, TypeAlias, TypeVar
 from model_check.proof.core.clients import wrong_answer
 from model_check.proof.core.monitor_methods import monitor_methods
 from model_check.proof.core.subject import ProofSubject
+from model_check.proof.interpreter.machine import SourceLine
 from model_check.raft.system import StepFunction
-from model_check.symbolic.machine import SourceLine
 from raft_ref import (
     Config,
     MalformedEvent,

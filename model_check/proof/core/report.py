@@ -15,9 +15,9 @@ from model_check.proof.core.paths import CasePaths
 from model_check.proof.core.prove import CoreProof, CoreVerdict
 from model_check.proof.core.replay import RuleBreach, RunDisk, as_python
 from model_check.proof.core.scope import PROVED_FEATURES, assumptions_for
+from model_check.proof.interpreter.machine import SourceLine
 from model_check.proof.prove import ObligationResult
 from model_check.proof.solvers import SolverName
-from model_check.symbolic.machine import SourceLine
 from spec.proof.extended.scope import BASIC_CLUSTERS, ProvedCluster
 
 

@@ -6,9 +6,9 @@ from dataclasses import replace
 
 from model_check.proof.core.scope import default_of, has_default, occurs
 from model_check.proof.core.views import items, term
-from model_check.symbolic.comparison import equal
-from model_check.symbolic.sequences import as_dict, for_each, has_elements, placed
-from model_check.symbolic.terms import (
+from model_check.proof.interpreter.comparison import equal
+from model_check.proof.interpreter.sequences import as_dict, for_each, has_elements, placed
+from model_check.proof.interpreter.terms import (
     FALSE,
     INDEXES,
     SERVERS,
@@ -22,7 +22,7 @@ from model_check.symbolic.terms import (
     maximum,
     variable,
 )
-from model_check.symbolic.values import (
+from model_check.proof.interpreter.values import (
     OutsideSubset,
     Stretch,
     SymObject,

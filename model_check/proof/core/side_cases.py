@@ -16,11 +16,11 @@ from model_check.proof.core.scope import has_changes, without_changes
 from model_check.proof.core.shapes import ArbitraryValues, TypeCheck
 from model_check.proof.core.subject import ProofSubject
 from model_check.proof.core.views import term
-from model_check.symbolic.comparison import equal
-from model_check.symbolic.interpreter import new_machine
-from model_check.symbolic.objects import construct
-from model_check.symbolic.terms import FALSE, ZERO, Sym, SymFunction, conjunction
-from model_check.symbolic.values import SymArguments, SymObject, lifted
+from model_check.proof.interpreter.comparison import equal
+from model_check.proof.interpreter.interpreter import new_machine
+from model_check.proof.interpreter.objects import construct
+from model_check.proof.interpreter.terms import FALSE, ZERO, Sym, SymFunction, conjunction
+from model_check.proof.interpreter.values import SymArguments, SymObject, lifted
 from raft_ref import schema
 from raft_ref.types import Log
 

@@ -22,11 +22,11 @@ from types import ModuleType
 from typing import Literal, NamedTuple
 
 from model_check.proof.core.views import ConfigView, is_a, items, part, term
-from model_check.symbolic.carried import fingerprint
-from model_check.symbolic.machine import CallSummary, SymbolicMachine
-from model_check.symbolic.merging import merge
-from model_check.symbolic.sequences import has_elements
-from model_check.symbolic.terms import (
+from model_check.proof.interpreter.carried import fingerprint
+from model_check.proof.interpreter.machine import CallSummary, SymbolicMachine
+from model_check.proof.interpreter.merging import merge
+from model_check.proof.interpreter.sequences import has_elements
+from model_check.proof.interpreter.terms import (
     FALSE,
     TRUE,
     ZERO,
@@ -38,7 +38,7 @@ from model_check.symbolic.terms import (
     term_of,
     variable,
 )
-from model_check.symbolic.values import (
+from model_check.proof.interpreter.values import (
     OutsideSubset,
     SequencePart,
     StoreCell,

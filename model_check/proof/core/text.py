@@ -24,8 +24,8 @@ from model_check.proof.core.scope import (
 )
 from model_check.proof.core.subject import ProofSubject
 from model_check.proof.core.witnesses import ELEMENTS_OF_A_WITNESS, SERVERS_OF_A_WITNESS
+from model_check.proof.interpreter.machine import SourceLine
 from model_check.proof.prove import ProofResult
-from model_check.symbolic.machine import SourceLine
 from raft_ref.features import FEATURES, features_of
 from spec.monitor.profiles import ON_APPLY
 from spec.properties import FIGURE_3

@@ -23,11 +23,11 @@ from model_check.proof.core.views import (
     items,
     term,
 )
-from model_check.symbolic.binders import earliest, exists, substitute
-from model_check.symbolic.comparison import equal
-from model_check.symbolic.merging import merge
-from model_check.symbolic.sequences import by_cases, length
-from model_check.symbolic.terms import (
+from model_check.proof.interpreter.binders import earliest, exists, substitute
+from model_check.proof.interpreter.comparison import equal
+from model_check.proof.interpreter.merging import merge
+from model_check.proof.interpreter.sequences import by_cases, length
+from model_check.proof.interpreter.terms import (
     FALSE,
     INDEXES,
     SERVERS,
@@ -40,7 +40,7 @@ from model_check.symbolic.terms import (
     term_of,
     variable,
 )
-from model_check.symbolic.values import SymObject, SymValue
+from model_check.proof.interpreter.values import SymObject, SymValue
 from raft_ref import events, types
 from raft_ref.messages import AppendEntries
 from spec.proof import vocabulary

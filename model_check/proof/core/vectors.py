@@ -8,12 +8,12 @@ from importlib.metadata import version
 
 import msgspec
 
-from model_check.oracle.vectors.format import GeneratorPart, part_of, step_id
-from model_check.oracle.vectors.paths import PathCase, PathCaseFile
 from model_check.proof.core.models import StepInputs
 from model_check.proof.core.paths import CasePaths
 from model_check.proof.core.scope import ProofCase
 from model_check.proof.core.side_cases import SideCase
+from model_check.stepped.vectors.format import GeneratorPart, part_of, step_id
+from model_check.stepped.vectors.paths import PathCase, PathCaseFile
 from raft_ref import node
 from raft_ref.codec import encode
 from raft_ref.event_kinds import KINDS_BY_TYPE

@@ -8,9 +8,9 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import NamedTuple, TypeVar
 
-from model_check.symbolic.binders import total
-from model_check.symbolic.sequences import as_dict, at, described, for_each, length
-from model_check.symbolic.terms import (
+from model_check.proof.interpreter.binders import total
+from model_check.proof.interpreter.sequences import as_dict, at, described, for_each, length
+from model_check.proof.interpreter.terms import (
     FALSE,
     SERVERS,
     TRUE,
@@ -21,7 +21,7 @@ from model_check.symbolic.terms import (
     term_of,
     variable,
 )
-from model_check.symbolic.values import (
+from model_check.proof.interpreter.values import (
     OutsideSubset,
     SymDict,
     SymObject,

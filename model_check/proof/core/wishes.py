@@ -28,11 +28,11 @@ from model_check.proof.core.views import (
     table,
     term,
 )
-from model_check.symbolic.binders import exists, for_all
-from model_check.symbolic.comparison import equal
-from model_check.symbolic.sequences import at, for_each, length
-from model_check.symbolic.terms import SERVERS, TRUE, ZERO, Sym, conjunction
-from model_check.symbolic.values import Stretch, SymObject, SymSequence, SymValue, lifted
+from model_check.proof.interpreter.binders import exists, for_all
+from model_check.proof.interpreter.comparison import equal
+from model_check.proof.interpreter.sequences import at, for_each, length
+from model_check.proof.interpreter.terms import SERVERS, TRUE, ZERO, Sym, conjunction
+from model_check.proof.interpreter.values import Stretch, SymObject, SymSequence, SymValue, lifted
 from raft_ref import messages, types
 from raft_ref.messages import LeaderRequest
 from spec.extensions.membership.rules import are_adjacent, is_direct_change

@@ -6,13 +6,19 @@ import re
 from collections.abc import Iterable, Iterator, Sequence
 
 from model_check.proof.core.calls import InterpretedCall
+from model_check.proof.interpreter.concrete import ConcreteValues
+from model_check.proof.interpreter.evaluation import Valuation
+from model_check.proof.interpreter.smtlib import ScriptWriter
+from model_check.proof.interpreter.terms import ZERO, Sym, SymFunction, conjunction
+from model_check.proof.interpreter.unrolling import Unrolling
+from model_check.proof.interpreter.values import (
+    TEXT_LENGTH,
+    SequencePart,
+    SymText,
+    SymValue,
+    children,
+)
 from model_check.proof.solvers import Attempt, SolverSession
-from model_check.symbolic.concrete import ConcreteValues
-from model_check.symbolic.evaluation import Valuation
-from model_check.symbolic.smtlib import ScriptWriter
-from model_check.symbolic.terms import ZERO, Sym, SymFunction, conjunction
-from model_check.symbolic.unrolling import Unrolling
-from model_check.symbolic.values import TEXT_LENGTH, SequencePart, SymText, SymValue, children
 
 SERVERS_OF_A_WITNESS = range(1, 5)
 ELEMENTS_OF_A_WITNESS = 3

@@ -55,7 +55,7 @@ EDITS = [  # a file, a line of it, and the text to insert before that line
 
 VECTORS = """
 from model_check.cli.main import run
-from model_check.oracle.vectors import suite
+from model_check.stepped.vectors import suite
 
 suite.bugs_within = lambda bounds: {}  # their runs take long, and lack the feature
 assert run("vectors --lazy-append --servers 1 --max-term 1 --no-restarts --out suite".split()) == 0
@@ -66,11 +66,11 @@ PROBE = """
 import json, random
 from hypothesis import find
 from model_check.bench.tlc import configuration
-from model_check.ladder.features import ALL_FEATURES
-from model_check.ladder.plan import ladder
-from model_check.ladder.verdict import EFFECTS
+from model_check.plan.features import ALL_FEATURES
+from model_check.plan.plan import ladder
+from model_check.plan.verdict import EFFECTS
 from model_check.liveness.table import core_column
-from model_check.drive.core import Swarm, bounds_with
+from model_check.runs.core import Swarm, bounds_with
 from model_check.raft import strategies
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup

@@ -7,8 +7,8 @@ from contextlib import suppress
 
 import pytest
 
-from model_check.wiretap.files import check_wire_file
-from model_check.wiretap.proxy import members, voters
+from model_check.recorded.proxy import members, voters
+from model_check.recorded.wire.files import check_wire_file
 from tests.support.etcd_bytes import (
     NO_CONTENT,
     chunk,

@@ -15,15 +15,15 @@ from model_check.compat.files.vectors import check_earlier_suite, release_of
 from model_check.kernel import checkpoints
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.engine.resuming import Checkpointer
-from model_check.ladder.core import CoreSubject
-from model_check.ladder.execution import run_plan
-from model_check.ladder.report import core_ladder_report
-from model_check.ladder.rungs import Rung
-from model_check.oracle.adapter.cluster import Adapter
-from model_check.oracle.learn.table import Table
-from model_check.oracle.vectors.reading import read_suite
+from model_check.plan.core import CoreSubject
+from model_check.plan.execution import run_plan
+from model_check.plan.report import core_ladder_report
+from model_check.plan.rungs import Rung
 from model_check.present.json.report import as_json
 from model_check.raft.bounds import Bounds
+from model_check.stepped.exploring.table import Table
+from model_check.stepped.protocol.cluster import Adapter
+from model_check.stepped.vectors.reading import read_suite
 from spec import formats
 from tests.compatibility.record_files import opened
 from tests.compatibility.stored_files import OPENINGS, enter_copy, opening

@@ -15,10 +15,10 @@ from model_check.bench import engines as bench
 from model_check.bench import profile as bench_engine
 from model_check.cli import prove, rules
 from model_check.cli.main import run
-from model_check.oracle.learn import escalation
-from model_check.oracle.vectors import suite
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
+from model_check.stepped.exploring import escalation
+from model_check.stepped.vectors import suite
 from raft_ref.examples import toy
 from spec import formats
 from tests.support.paths import TESTS

@@ -13,11 +13,11 @@ import pytest
 
 from model_check.cli.main import cli
 from model_check.findings.cost import CONSEQUENCES, COST_KINDS
-from model_check.libraries.catalogue import libraries
-from model_check.libraries.known_bugs import known_bugs_of, shipped_schedules
-from model_check.oracle.traces import verdict as trace_verdict
 from model_check.present.text.summary import STATEMENTS
-from model_check.wiretap.checks import REASONS
+from model_check.recorded.traces import verdict as trace_verdict
+from model_check.recorded.wire.checks import REASONS
+from model_check.targets.catalogue import libraries
+from model_check.targets.known_bugs import known_bugs_of, shipped_schedules
 from raft_ref.cluster.io.settings import read_settings
 from spec.properties.progress import PROGRESS
 from spec.rules import RULES_BY_ID

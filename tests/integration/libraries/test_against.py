@@ -9,21 +9,21 @@ from pathlib import Path
 import pytest
 
 from model_check.cli.main import run
-from model_check.drive.against import nearby
-from model_check.drive.against.replay import Occurrence, listing_run, violations_by
-from model_check.drive.run import Run
-from model_check.drive.stabilize import stabilize
-from model_check.ladder.plan import RUNGS
-from model_check.libraries import catalogue
-from model_check.libraries.catalogue import LibraryError
-from model_check.oracle.adapter.cluster import Adapter
-from model_check.oracle.guided.adapter import AdapterServers
-from model_check.oracle.setup import ForeignSetup
+from model_check.plan.plan import RUNGS
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
+from model_check.runs.against import nearby
+from model_check.runs.against.replay import Occurrence, listing_run, violations_by
+from model_check.runs.run import Run
+from model_check.runs.stabilize import stabilize
+from model_check.stepped.protocol.cluster import Adapter
+from model_check.stepped.servers.adapter import AdapterServers
+from model_check.stepped.setup import ForeignSetup
+from model_check.targets import catalogue
+from model_check.targets.catalogue import LibraryError
 from raft_ref import ElectionTimeout, HeartbeatTimeout
 from raft_ref.examples import toy
-from tests.ladder.test_surveys import guided
+from tests.plan.test_surveys import guided
 from tests.support import in_process
 
 MANIFEST = {"name": "toy", "language": "go", "package": "toy", "versions": ["1.0.0"]}
@@ -57,12 +57,12 @@ SENDS_ODD = "commit=self.commit", "commit=self.commit, odd=self.commit"
 def conform(monkeypatch, capsys, tmp_path):
     """Checks a checkout with the ``old`` and ``new`` edits. The release has the old ones."""
     monkeypatch.setattr(Adapter, "start", in_process.start)
-    monkeypatch.setattr("model_check.oracle.self_test.checks.RANDOM_RUNS", 1)
+    monkeypatch.setattr("model_check.stepped.self_test.checks.RANDOM_RUNS", 1)
     monkeypatch.setattr(
-        "model_check.ladder.subject.Subject.plan", lambda *_: [guided("adapter", 400)]
+        "model_check.plan.subject.Subject.plan", lambda *_: [guided("adapter", 400)]
     )
-    monkeypatch.setattr("model_check.ladder.execution.missed_situations", lambda *_: ())
-    monkeypatch.setattr("model_check.ladder.costs.STEPS", {"standard": 20})
+    monkeypatch.setattr("model_check.plan.execution.missed_situations", lambda *_: ())
+    monkeypatch.setattr("model_check.plan.costs.STEPS", {"standard": 20})
     monkeypatch.setattr(nearby, "MOST_TRIES", 12)
     monkeypatch.setattr(catalogue, "SHIPPED", tmp_path)
     monkeypatch.chdir(tmp_path)
@@ -108,7 +108,7 @@ def test_a_pass_without_violations_names_its_base(conform):
 
 
 def test_an_old_bug_passes_in_every_report_and_is_not_shortened(conform, monkeypatch):
-    monkeypatch.delattr("model_check.drive.shorten._Shortener")
+    monkeypatch.delattr("model_check.runs.shorten._Shortener")
     options = AGAINST, "--github", "--junit=junit.xml", "--html=page.html", "--stop-at-first"
     code, out, report = conform([forgets_vote(1, 2, 3)], [SMALL_BATCHES], *options)
     assert (code, report["verdict"], report["findings"]) == (0, "violates", [])
@@ -154,7 +154,7 @@ def test_a_new_stall_or_a_new_way_to_an_old_assertion_fails(
 ):
     # Waiting out the first stall takes all the fault-free steps of a shorter search.
     monkeypatch.setattr(
-        "model_check.ladder.subject.Subject.plan", lambda *_: [guided("adapter", 4000)]
+        "model_check.plan.subject.Subject.plan", lambda *_: [guided("adapter", 4000)]
     )
     code, _, report = conform([old], [new], AGAINST, "--stop-at-first")
     assert (code, report["findings"][0]["property"]) == (1, violates)
@@ -184,7 +184,7 @@ def test_a_crash_in_a_smaller_batch_is_as_old_as_its_assertion(conform, is_new):
 def test_an_exploration_says_that_it_has_compared_only_one_run(conform, monkeypatch):
     rung = next(rung for rung in RUNGS["adapter"] if rung.name == "restarts")
     monkeypatch.setattr(
-        "model_check.ladder.subject.Subject.plan", lambda *_: [replace(rung, max_states=50)]
+        "model_check.plan.subject.Subject.plan", lambda *_: [replace(rung, max_states=50)]
     )
     _, out, report = conform([forgets_vote(1, 2, 3)], [SMALL_BATCHES], AGAINST, "--verbose")
     assert report["findings"] == []
@@ -263,7 +263,7 @@ def test_a_new_breach_is_blamed_only_for_harm_that_needs_it(
     conform, assertion, violated, monkeypatch
 ):
     """After the restart, the base has no leader, so it shows neither crash in the same run."""
-    monkeypatch.setattr("model_check.ladder.costs.STEPS", {"standard": 300})
+    monkeypatch.setattr("model_check.plan.costs.STEPS", {"standard": 300})
     fails = "        self.log.append(", f"        assert {assertion}\n        self.log.append("
     saves_role = "vote=vote,", "vote=vote, role=self.role,"
     leads_on = (

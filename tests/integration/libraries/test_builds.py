@@ -6,7 +6,7 @@ import sys
 
 import pytest
 
-from model_check.libraries.catalogue import SHIPPED
+from model_check.targets.catalogue import SHIPPED
 from tests.integration.packaging.shell import attempt, succeed
 from tests.support.libraries import LIBRARIES, require_tools
 from tests.support.library_builds import (
@@ -33,7 +33,7 @@ def test_the_linter_finds_nothing(name):
 )
 def test_the_sources_are_formatted(name, pattern, formatter):
     require_tools(name)
-    paths = [*SHIPPED.parent.rglob(pattern), *LIBRARIES.rglob(pattern)]
+    paths = [*SHIPPED.parents[1].rglob(pattern), *LIBRARIES.rglob(pattern)]
     paths += (LIBRARIES.parent / "integration").rglob(pattern)
     assert paths
     for path in paths:

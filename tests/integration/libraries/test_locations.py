@@ -8,11 +8,11 @@ import pytest
 
 from model_check.cli import schedule
 from model_check.cli.locations import located
-from model_check.libraries.catalogue import choose
-from model_check.libraries.coverage.go import GoMeter
-from model_check.libraries.locating import locator, recording
-from model_check.oracle.adapter.cluster import Adapter
 from model_check.present.text.annotations import annotate
+from model_check.stepped.protocol.cluster import Adapter
+from model_check.targets.catalogue import choose
+from model_check.targets.coverage.go import GoMeter
+from model_check.targets.locating import locator, recording
 from raft_ref import ElectionTimeout
 from tests.support.edits import TextEdit, edited_release
 from tests.support.libraries import adapter_command, report_on, run_on

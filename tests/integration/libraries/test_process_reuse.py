@@ -6,9 +6,9 @@ from dataclasses import replace
 import psutil
 import pytest
 
-from model_check.oracle.adapter import reuse
-from model_check.oracle.adapter.cluster import Adapter
-from model_check.oracle.adapter.reuse import end_idle_processes, start_or_reuse
+from model_check.stepped.protocol import reuse
+from model_check.stepped.protocol.cluster import Adapter
+from model_check.stepped.protocol.reuse import end_idle_processes, start_or_reuse
 from raft_ref import ElectionTimeout
 from tests.support.conversations import setup_of
 

@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 
-from model_check.drive.against import nearby
+from model_check.runs.against import nearby
 from raft_ref.examples import toy
-from tests.ladder.test_surveys import guided
+from tests.plan.test_surveys import guided
 from tests.support import projects
 from tests.support.projects import commit, git, project_file, write
 
@@ -29,12 +29,12 @@ finding = [{violates = "RESTART-VOTE", key = ""}]
 
 @pytest.fixture(autouse=True)
 def _small_plan(repository, monkeypatch):
-    monkeypatch.setattr("model_check.oracle.self_test.checks.RANDOM_RUNS", 1)
+    monkeypatch.setattr("model_check.stepped.self_test.checks.RANDOM_RUNS", 1)
     monkeypatch.setattr(
-        "model_check.ladder.subject.Subject.plan", lambda *_: [guided("adapter", 400)]
+        "model_check.plan.subject.Subject.plan", lambda *_: [guided("adapter", 400)]
     )
-    monkeypatch.setattr("model_check.ladder.execution.missed_situations", lambda *_: ())
-    monkeypatch.setattr("model_check.ladder.costs.STEPS", {"quick": 20, "standard": 20})
+    monkeypatch.setattr("model_check.plan.execution.missed_situations", lambda *_: ())
+    monkeypatch.setattr("model_check.plan.costs.STEPS", {"quick": 20, "standard": 20})
     monkeypatch.setattr(nearby, "MOST_TRIES", 12)
     monkeypatch.setenv("RAFT_REF_VERBOSE", "0")
 

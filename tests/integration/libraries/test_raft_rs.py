@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from model_check.oracle.adapter.cluster import Adapter
-from model_check.oracle.self_test.checks import self_test
+from model_check.stepped.protocol.cluster import Adapter
+from model_check.stepped.self_test.checks import self_test
 from tests.support.libraries import LIBRARIES, adapter_command, project, run_on
 
 FILES = LIBRARIES / "raft_rs"

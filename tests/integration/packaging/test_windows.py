@@ -82,7 +82,7 @@ import json, shlex, sys
 from raft_ref.entry.cli import main
 
 if __name__ == "__main__":
-    from model_check.oracle.vectors import suite
+    from model_check.stepped.vectors import suite
 
     suite.bugs_within = lambda bounds: {}  # their runs take long, and use nothing of the system
     for line in sys.argv[1:]:

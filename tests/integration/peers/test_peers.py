@@ -8,8 +8,8 @@ from __future__ import annotations
 import pytest
 
 from model_check.cli import main
-from model_check.oracle.learn.exploration import Conformance
 from model_check.raft.bounds import Bounds
+from model_check.stepped.exploring.exploration import Conformance
 from tests.support.peers import ASYNC_DISK, BASIC, PRE_VOTE, Build, explore, play
 
 

@@ -2,10 +2,10 @@
 
 from dataclasses import replace
 
-from model_check.oracle.traces.judge import judge_trace
-from model_check.oracle.traces.native.reader import read
+from model_check.recorded.traces.judge import judge_trace
+from model_check.recorded.traces.native.reader import read
 from spec.monitor.profiles import PROFILES
-from tests.oracle.test_traces_changes import recorded
+from tests.recorded.test_traces_changes import recorded
 from tests.support.recorded_runs import placed
 
 

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.oracle.test_campaign import RUNS as MUTANT_RUNS
+from tests.stepped.test_campaign import RUNS as MUTANT_RUNS
 from tests.support.paths import ROOT
 from tests.support.tutorials import second_part, shell, write
 

@@ -16,7 +16,7 @@ from model_check.cli.main import run
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.mutants.catalogue import known_bugs
 from model_check.raft.runs.stored import recorded_runs
-from tests.ladder.test_baseline import KNOWN
+from tests.plan.test_baseline import KNOWN
 from tests.support.paths import SUPPORT, TESTS
 
 TOY = f"{sys.executable} {TESTS / 'peers/toy/adapter.py'}"
@@ -188,7 +188,7 @@ import sys
 if "raft_ref.entry.judge" in " ".join(sys.orig_argv):
     {statement}
 """
-DEFECT = "from model_check.oracle.play.player import Player; del Player.play"
+DEFECT = "from model_check.stepped.play.player import Player; del Player.play"
 
 
 @pytest.mark.parametrize(

@@ -3,8 +3,8 @@
 import shlex
 from pathlib import Path
 
-from model_check.libraries.checkout import mirror
-from model_check.oracle.skeletons import SKELETONS, skeleton_files
+from model_check.adapters.skeletons import SKELETONS, skeleton_files
+from model_check.targets.checkout import mirror
 from tests.integration.packaging.shell import succeed
 
 

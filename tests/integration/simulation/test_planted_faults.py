@@ -5,12 +5,12 @@ These tests run here on Go's simulator, and in ``tests/slow/adapters`` on Rust's
 
 import pytest
 
-from model_check.drive.failures import has_hung
-from model_check.oracle.adapter.cluster import Cluster
-from model_check.oracle.adapter.process import AdapterFailed
-from model_check.oracle.simulation.search import SimulationSearch
+from model_check.runs.failures import has_hung
+from model_check.stepped.protocol.cluster import Cluster
+from model_check.stepped.protocol.process import AdapterFailed
+from model_check.stepped.simulation.search import SimulationSearch
 from tests.integration.simulation.test_simulation import searched, setup_of
-from tests.oracle.test_conform import skip_waiting
+from tests.stepped.test_conform import skip_waiting
 
 
 @pytest.fixture
@@ -63,7 +63,7 @@ def test_messages_that_differ_only_in_their_fields_are_not_merged(faulty):
 
 
 def test_a_request_without_mixes_is_refused(faulty, monkeypatch):
-    monkeypatch.setattr("model_check.oracle.simulation.search.MIXES", 0)
+    monkeypatch.setattr("model_check.stepped.simulation.search.MIXES", 0)
     with pytest.raises(AdapterFailed, match=r"error 12 .* needs mixes"):
         searched(setup_of(faulty))
 

@@ -13,29 +13,29 @@ import pytest
 
 from model_check.cli.main import run
 from model_check.kernel.deadline import Deadline
-from model_check.ladder.foreign import foreign_subject
-from model_check.ladder.results import RungResult
-from model_check.ladder.runs import simulations
-from model_check.ladder.text import (
+from model_check.plan.foreign import foreign_subject
+from model_check.plan.results import RungResult
+from model_check.plan.runs import simulations
+from model_check.plan.text import (
     SLOW_SIMULATION,
     describe_last_rung,
     describe_progress,
     text_of_foreign_ladder,
 )
-from model_check.ladder.verdict import PlanResult
-from model_check.libraries.checkout import mirror
-from model_check.oracle.adapter.cluster import Adapter, Cluster
-from model_check.oracle.adapter.process import AdapterFailed
-from model_check.oracle.guided.adapter import AdapterServers
-from model_check.oracle.setup import ForeignSetup
-from model_check.oracle.simulation import requests
-from model_check.oracle.simulation.search import REQUEST_STEPS, TRIAL_STEPS, SimulationSearch
+from model_check.plan.verdict import PlanResult
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
+from model_check.stepped.protocol.cluster import Adapter, Cluster
+from model_check.stepped.protocol.process import AdapterFailed
+from model_check.stepped.servers.adapter import AdapterServers
+from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.simulation import requests
+from model_check.stepped.simulation.search import REQUEST_STEPS, TRIAL_STEPS, SimulationSearch
+from model_check.targets.checkout import mirror
 from tests.integration.packaging.shell import succeed
 from tests.integration.simulation.skeletons import write_skeleton
-from tests.ladder.test_surveys import guided
-from tests.oracle.test_conform import skip_waiting
+from tests.plan.test_surveys import guided
+from tests.stepped.test_conform import skip_waiting
 from tests.support.deadlines import out_of_time_when, use_deadline
 from tests.support.libraries import report_on, require_tools
 from tests.support.paths import ROOT
@@ -45,13 +45,13 @@ RUNG = replace(next(simulations()), bounds=Bounds(), steps=500, simulation_secon
 
 @pytest.fixture(autouse=True)
 def _small_searches(monkeypatch, tmp_path):
-    monkeypatch.setattr("model_check.oracle.simulation.search.REQUEST_STEPS", 500)
-    monkeypatch.setattr("model_check.oracle.self_test.checks.RANDOM_RUNS", 0)
-    monkeypatch.setattr("model_check.ladder.execution.missed_situations", lambda *_: ())
-    monkeypatch.setattr("model_check.ladder.costs.STEPS", {"standard": 20})
+    monkeypatch.setattr("model_check.stepped.simulation.search.REQUEST_STEPS", 500)
+    monkeypatch.setattr("model_check.stepped.self_test.checks.RANDOM_RUNS", 0)
+    monkeypatch.setattr("model_check.plan.execution.missed_situations", lambda *_: ())
+    monkeypatch.setattr("model_check.plan.costs.STEPS", {"standard": 20})
     # On a slow machine, the self-test would send more requests, and meet the fault of the third.
     clock = count(step=0.01).__next__
-    monkeypatch.setattr("model_check.oracle.self_test.simulation.perf_counter", clock)
+    monkeypatch.setattr("model_check.stepped.self_test.simulation.perf_counter", clock)
     monkeypatch.setenv("RAFT_REF_VERBOSE", "0")
     monkeypatch.chdir(tmp_path)
 
@@ -74,7 +74,7 @@ def searched(setup, simulated=1500, steps=300):
 @pytest.fixture
 def conform(faulty, monkeypatch, capsys):
     def check(*options, plan=(RUNG,)):
-        monkeypatch.setattr("model_check.ladder.subject.Subject.plan", lambda *_: plan)
+        monkeypatch.setattr("model_check.plan.subject.Subject.plan", lambda *_: plan)
         capsys.readouterr()
         code = run(["conform", "--workers=1", "--json=report.json", *options, "--", str(faulty)])
         return code, capsys.readouterr().out, json.loads(Path("report.json").read_bytes())
@@ -123,7 +123,7 @@ def test_the_skeleton_works_without_the_simulation_files(capsys):
 @pytest.mark.parametrize(("tick", "is_slow"), [(0.01, False), (1, True)])
 def test_the_self_test_tells_of_a_slow_simulation(faulty, monkeypatch, capsys, tick, is_slow):
     clock = count(step=tick).__next__
-    monkeypatch.setattr("model_check.oracle.self_test.simulation.perf_counter", clock)
+    monkeypatch.setattr("model_check.stepped.self_test.simulation.perf_counter", clock)
     assert run(["adapter", "test", "--", str(faulty)]) == 0
     assert ("declare that as its simulation speed" in capsys.readouterr().out) == is_slow
 
@@ -209,7 +209,7 @@ def test_a_request_that_only_times_out_changes_no_run(faulty, exchanges, monkeyp
             cluster._timeout = 0.01  # far less than the sum of the sleeps
         return simulate(cluster, request, on_trace)
 
-    monkeypatch.setattr("model_check.oracle.simulation.search.REQUEST_STEPS", 1500)
+    monkeypatch.setattr("model_check.stepped.simulation.search.REQUEST_STEPS", 1500)
     expected, simulate = runs(), Cluster.simulate
     if fault == "slow":
         monkeypatch.setattr(Cluster, "simulate", with_short_timeout)
@@ -263,7 +263,7 @@ def test_replayed_steps_count_as_coverage(faulty):
 
 
 def test_suspect_runs_that_were_not_replayed_prevent_a_pass(conform, monkeypatch):
-    monkeypatch.setattr("model_check.oracle.simulation.search.SUSPECT", 0)
+    monkeypatch.setattr("model_check.stepped.simulation.search.SUSPECT", 0)
     code, _, report = conform(plan=[replace(RUNG, steps=1)])
     assert (code, "too many suspect runs" in report["reason"]) == (4, True)
 
@@ -288,9 +288,9 @@ def test_only_an_exit_that_the_base_lacks_is_new(faulty, monkeypatch, tmp_path, 
 
     manifest = b'name = "toy"\nlanguage = "go"\npackage = "toy"\nversions = ["1.0.0"]'
     mirror({"toy/library.toml": manifest}, tmp_path / "shipped")
-    monkeypatch.setattr("model_check.libraries.catalogue.SHIPPED", tmp_path / "shipped")
+    monkeypatch.setattr("model_check.targets.catalogue.SHIPPED", tmp_path / "shipped")
     monkeypatch.setattr("model_check.cli.options.library.built", built)
-    monkeypatch.setattr("model_check.ladder.subject.Subject.plan", lambda *_: [RUNG])
+    monkeypatch.setattr("model_check.plan.subject.Subject.plan", lambda *_: [RUNG])
     options = "--source=.", "--against=1.0.0", "--workers=1", "--stop-at-first"
     report = report_on("toy", "conform", *options)
     assert (bool(report["findings"]), bool(report["against"]["old"])) == (is_new, not is_new)
@@ -303,7 +303,7 @@ def test_the_number_of_workers_changes_no_result(conform, monkeypatch):
         return report["coverage"], report["findings"]
 
     monkeypatch.setattr(
-        "model_check.oracle.simulation.search.REQUEST_STEPS", REQUEST_STEPS
+        "model_check.stepped.simulation.search.REQUEST_STEPS", REQUEST_STEPS
     )  # as in workers
     plan = [replace(RUNG, name=name, steps=200, simulation_seconds=0.4) for name in "ab"]
     assert result(1) == result(2)
@@ -320,7 +320,7 @@ CAMPAIGN = {"node": 1, "event": {"type": "election_timeout"}, "after": [1, 0, 0,
 
 @pytest.mark.parametrize(("fault", "expected"), [("none", 4), ("forgets its vote", 1)])
 def test_an_interrupt_ends_a_request_and_keeps_the_findings(conform, monkeypatch, fault, expected):
-    monkeypatch.setattr("model_check.oracle.simulation.search.TRIAL_STEPS", 800)
+    monkeypatch.setattr("model_check.stepped.simulation.search.TRIAL_STEPS", 800)
     code, _, report = conform(f"--option=fault={fault}", f"--option=interrupt={os.getpid()}")
     assert (code, report["stopped_by"]) == (expected, "an interrupt")
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from tests.oracle.test_conform_page import Judgement, explored
+from tests.stepped.test_conform_page import Judgement, explored
 from tests.support.browser import drawn_in
 
 __all__ = ["explored"]  # fixtures

@@ -8,7 +8,7 @@ from itertools import product
 import pytest
 from playwright.sync_api import Page, expect
 
-from tests.oracle.test_conform_page import Judgement, explored
+from tests.stepped.test_conform_page import Judgement, explored
 from tests.support.explorer import PAGES, explorer
 
 __all__ = ["explored"]  # fixtures

@@ -4,16 +4,16 @@ from contextlib import closing
 
 import pytest
 
+from model_check.adapters.skeletons import SKELETONS
 from model_check.cli.main import run
 from model_check.kernel.deadline import Deadline
-from model_check.ladder.foreign import foreign_subject
-from model_check.oracle.adapter.cluster import Adapter
-from model_check.oracle.guided.adapter import AdapterServers
-from model_check.oracle.setup import ForeignSetup
-from model_check.oracle.simulation.search import SimulationSearch
-from model_check.oracle.skeletons import SKELETONS
+from model_check.plan.foreign import foreign_subject
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
+from model_check.stepped.protocol.cluster import Adapter
+from model_check.stepped.servers.adapter import AdapterServers
+from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.simulation.search import SimulationSearch
 from tests.integration.packaging.shell import succeed
 from tests.integration.simulation.skeletons import java_launcher, write_skeleton
 
@@ -79,5 +79,5 @@ def test_many_runs_are_legal_and_repeat(built, network):
 
 def test_no_timer_ends_before_a_lease(built, monkeypatch):
     # After a violation, a replay just ends at an illegal event. Here that must fail the test.
-    monkeypatch.setattr("model_check.oracle.simulation.replay._has_violation", lambda _: False)
+    monkeypatch.setattr("model_check.stepped.simulation.replay._has_violation", lambda _: False)
     assert searched(setup_of(built, "leases"), until=list).coverage.steps > 300

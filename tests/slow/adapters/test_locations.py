@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 import pytest
 
-from model_check.oracle.skeletons import SKELETONS, skeleton_files
+from model_check.adapters.skeletons import SKELETONS, skeleton_files
 from tests.support import projects
 from tests.support.planted import compared_report, line_of, plant, replayed_report
 from tests.support.projects import commit, git, project_file, write

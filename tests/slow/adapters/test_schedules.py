@@ -1,4 +1,4 @@
-"""The large cases of `tests.oracle.test_schedules`."""
+"""The large cases of `tests.stepped.test_schedules`."""
 
 from __future__ import annotations
 
@@ -8,11 +8,11 @@ import pytest
 
 from model_check.cli.main import run
 from model_check.kernel.counterexample import replay
-from model_check.oracle.adapter import core as mutant_adapter
-from model_check.oracle.schedules.writer import core_schedule_text
 from model_check.raft.check import Setup
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.runs.stored import recorded_runs
+from model_check.stepped.protocol import core as mutant_adapter
+from model_check.stepped.schedules.writer import core_schedule_text
 from tests.support.schedules import played
 
 

@@ -14,8 +14,8 @@ from pathlib import Path
 
 import pytest
 
+from model_check.adapters.skeletons import SKELETONS, skeleton_files
 from model_check.cli.main import run
-from model_check.oracle.skeletons import SKELETONS, skeleton_files
 from tests.support.partial_plans import exit_codes_of_timed_searches
 
 DEBIANS_CRATES = """

@@ -5,12 +5,12 @@ from __future__ import annotations
 import pytest
 
 from model_check.kernel.explore import Budget
-from model_check.oracle.learn.exploration import conform
 from model_check.present.text.conformance import text_of_conformance
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Means, Setup, check
 from model_check.raft.mutant_run import means_of
 from model_check.raft.mutants import MUTANTS
+from model_check.stepped.exploring.exploration import conform
 from tests.cli.test_budgets import setup
 from tests.support.deadlines import interrupted_when, out_of_time_when
 

@@ -10,14 +10,14 @@ import pytest
 from msgspec.structs import replace
 
 from model_check.cli.options.library import first_profile
-from model_check.libraries.catalogue import choose
-from model_check.oracle.adapter.cluster import Adapter
-from model_check.oracle.foreign.promises import promise_findings
-from model_check.oracle.guided.adapter import AdapterServers
-from model_check.oracle.setup import ForeignSetup
-from model_check.oracle.simulation.search import SimulationSearch
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
+from model_check.stepped.confirming.promises import promise_findings
+from model_check.stepped.protocol.cluster import Adapter
+from model_check.stepped.servers.adapter import AdapterServers
+from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.simulation.search import SimulationSearch
+from model_check.targets.catalogue import choose
 from tests.slow.etcd_raft import ATOMIC_SNAPSHOTS
 from tests.support.edits import edited_release, read_edits
 from tests.support.libraries import LIBRARIES, adapter_command, played_on

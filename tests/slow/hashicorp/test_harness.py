@@ -9,12 +9,12 @@ from pathlib import Path
 import pytest
 
 from model_check.findings.settings import changed_settings
-from model_check.libraries.build import adapter_variants, built
-from model_check.libraries.catalogue import choose
-from model_check.libraries.checkout import mirror, read_files
-from model_check.libraries.known_bugs import known_bugs_of
-from model_check.wiretap.threaded.plan import DIRECTED
-from model_check.wiretap.threaded.runs import RefusedSettings, run_and_check, varied
+from model_check.recorded.threaded.plan import DIRECTED
+from model_check.recorded.threaded.runs import RefusedSettings, run_and_check, varied
+from model_check.targets.build import adapter_variants, built
+from model_check.targets.catalogue import choose
+from model_check.targets.checkout import mirror, read_files
+from model_check.targets.known_bugs import known_bugs_of
 from tests.support.hashicorp import BROKEN_PARTS, BROKEN_PROMISES, NAME, RELEASE, edited_copy
 from tests.support.libraries import LIBRARIES, require_tools
 

@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 
 from model_check.cli.main import run
-from model_check.libraries.catalogue import choose
-from model_check.libraries.known_bugs import known_bugs_of
+from model_check.targets.catalogue import choose
+from model_check.targets.known_bugs import known_bugs_of
 from tests.support.hashicorp import FIXES, NAME, VERSION, edited_copy
 from tests.support.libraries import report_on
 from tests.support.sizes import sized

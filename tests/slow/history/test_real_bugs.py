@@ -14,12 +14,12 @@ from pathlib import Path
 import pytest
 
 from model_check.bench.real_bugs.corpus import files_with_bug, select_bugs
-from model_check.libraries.build import adapter_variants
-from model_check.libraries.catalogue import choose
-from model_check.libraries.checkout import Files, mirror, read_files
-from model_check.libraries.processes import run_tool
-from model_check.libraries.release import release_files, temporary_project
-from model_check.libraries.toolchain import Toolchain
+from model_check.targets.build import adapter_variants
+from model_check.targets.catalogue import choose
+from model_check.targets.checkout import Files, mirror, read_files
+from model_check.targets.processes import run_tool
+from model_check.targets.release import release_files, temporary_project
+from model_check.targets.toolchain import Toolchain
 from tests.support.libraries import LIBRARIES, require_tools
 from tests.support.library_builds import PLUGIN
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from contextlib import closing
 
-from model_check.drive.consequences import stale_members
-from model_check.drive.consequences.search import ConsequenceSearch
-from model_check.oracle.guided.adapter import AdapterServers
+from model_check.runs.consequences import stale_members
+from model_check.runs.consequences.search import ConsequenceSearch
+from model_check.stepped.servers.adapter import AdapterServers
 from tests.support.libraries import played_on
 
 

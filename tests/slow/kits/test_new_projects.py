@@ -4,9 +4,9 @@ import shutil
 
 import pytest
 
+from model_check.adapters.skeletons import SKELETONS
 from model_check.cli.main import run
-from model_check.libraries.projects.scaffold.plan import ON_KIT
-from model_check.oracle.skeletons import SKELETONS
+from model_check.targets.projects.scaffold.plan import ON_KIT
 from tests.integration.kits.conftest import set_up
 from tests.integration.packaging.shell import succeed
 from tests.support.projects import commit, git

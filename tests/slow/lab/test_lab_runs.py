@@ -8,13 +8,13 @@ import pytest
 
 from model_check.cli.main import run
 from model_check.kernel.deadline import Deadline
-from model_check.libraries.go import find_go
-from model_check.wiretap.lab.checkout import LabCheckout
-from model_check.wiretap.lab.edits import BuildKind
-from model_check.wiretap.lab.plan import LabOptions, LabPlan
-from model_check.wiretap.lab.program import build
-from model_check.wiretap.lab.text import lab_lines
-from model_check.wiretap.runner import process
+from model_check.recorded.lab.checkout import LabCheckout
+from model_check.recorded.lab.edits import BuildKind
+from model_check.recorded.lab.plan import LabOptions, LabPlan
+from model_check.recorded.lab.program import build
+from model_check.recorded.lab.text import lab_lines
+from model_check.recorded.runner import process
+from model_check.targets.go import find_go
 from tests.support.labs import CHECKOUT, PLANTED, contents, laid_out, line_of, replace_in
 
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from model_check.kernel.deadline import Deadline
-from model_check.ladder.core import CoreSubject
-from model_check.ladder.plan import ladder
+from model_check.plan.core import CoreSubject
+from model_check.plan.plan import ladder
 from tests.support import age_bugs
 
 BUGS = [

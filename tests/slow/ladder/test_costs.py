@@ -1,4 +1,4 @@
-"""The large cases of `tests.ladder.test_costs`."""
+"""The large cases of `tests.plan.test_costs`."""
 
 from __future__ import annotations
 
@@ -8,12 +8,12 @@ import pytest
 
 from model_check.cli.main import run
 from model_check.kernel.deadline import Deadline
-from model_check.ladder.costs import with_costs
-from model_check.ladder.detection import KNOWN_BUGS
-from model_check.oracle.adapter.core import COMMAND
+from model_check.plan.costs import with_costs
+from model_check.plan.detection import KNOWN_BUGS
+from model_check.stepped.protocol.core import COMMAND
 from tests.detection.consequences import is_shown, measured, read
-from tests.ladder.test_costs import first_finding
-from tests.ladder.test_surveys import assert_apart, causes_of, guided, with_bugs
+from tests.plan.test_costs import first_finding
+from tests.plan.test_surveys import assert_apart, causes_of, guided, with_bugs
 
 OF_NOTE = ["vote-requested-before-own-is-durable", "change-before-own-term-commit"]
 

@@ -1,4 +1,4 @@
-"""The large cases of `tests.ladder.test_ladder`."""
+"""The large cases of `tests.plan.test_ladder`."""
 
 from __future__ import annotations
 
@@ -12,21 +12,21 @@ import pytest
 
 from model_check.cli.main import run
 from model_check.kernel.deadline import Deadline
-from model_check.ladder.core import CoreSubject
-from model_check.ladder.detection import KNOWN_BUGS, matrix
-from model_check.ladder.execution import run_plan
-from model_check.ladder.features import ALL_FEATURES
-from model_check.ladder.measure import is_worth_trying, measure_cell, measure_matrix
-from model_check.ladder.plan import RUNGS, ladder
-from model_check.ladder.rungs import SubjectKind
-from model_check.oracle.adapter.core import COMMAND
-from model_check.oracle.self_test.effects import remedy_for
+from model_check.plan.core import CoreSubject
+from model_check.plan.detection import KNOWN_BUGS, matrix
+from model_check.plan.execution import run_plan
+from model_check.plan.features import ALL_FEATURES
+from model_check.plan.measure import is_worth_trying, measure_cell, measure_matrix
+from model_check.plan.plan import RUNGS, ladder
+from model_check.plan.rungs import SubjectKind
 from model_check.raft.mutants import MUTANTS
+from model_check.stepped.protocol.core import COMMAND
+from model_check.stepped.self_test.effects import remedy_for
 from spec.monitor.profiles import PROFILES, VARIANT_FEATURES
 from tests.detection import record
 from tests.detection.mutants import core_mutants
 from tests.detection.trial import exit_code
-from tests.ladder.test_ladder import FILES, TOY, only, rung_named, written
+from tests.plan.test_ladder import FILES, TOY, only, rung_named, written
 
 __all__ = ["only"]  # fixtures
 

@@ -4,13 +4,13 @@ import inspect
 
 import pytest
 
-from model_check.drive.core import CoreServers, Swarm
-from model_check.drive.guided.search import GuidedSearch
-from model_check.ladder.features import ALL_FEATURES
+from model_check.plan.features import ALL_FEATURES
 from model_check.raft.check import Setup
+from model_check.runs.core import CoreServers, Swarm
+from model_check.runs.guided.search import GuidedSearch
 from raft_ref import commit, election, node, replication
 from raft_ref.extensions import conflict_hints, contact, reads, snapshots
-from tests.ladder.test_ladder import rung_named
+from tests.plan.test_ladder import rung_named
 
 BUGS = {
     "votes-of-8": (

@@ -6,8 +6,8 @@ import re
 
 import pytest
 
-from model_check.libraries.catalogue import LibraryError
-from model_check.libraries.coverage.llvm import LlvmMeter
+from model_check.targets.catalogue import LibraryError
+from model_check.targets.coverage.llvm import LlvmMeter
 from tests.support.libraries import report_on
 
 JACOCO = r'"LINE" missed="\d+" covered="(\d+)" />(?:<counter[^>]*>)*</report>'

@@ -5,12 +5,12 @@ from itertools import product
 
 import pytest
 
-from model_check.oracle.adapter.cluster import Adapter
-from model_check.oracle.guided.adapter import AdapterServers
-from model_check.oracle.setup import ForeignSetup
-from model_check.oracle.simulation.search import SimulationSearch
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
+from model_check.stepped.protocol.cluster import Adapter
+from model_check.stepped.servers.adapter import AdapterServers
+from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.simulation.search import SimulationSearch
 from tests.support.libraries import adapter_command
 
 LEASES = {"etcd-raft": "ReadOnlyLeaseBased", "raft-rs": "LeaseBased"}
@@ -21,8 +21,8 @@ SUBJECTS = [*product(LEASES, [False, True]), ("microraft", False)]
 @pytest.mark.parametrize(("library", "leases"), SUBJECTS)
 def test_runs_are_legal_and_repeat(library, network, leases, monkeypatch):
     # After a known bug, a replay just ends at an illegal event. Here that must fail the test.
-    monkeypatch.setattr("model_check.oracle.simulation.replay._has_violation", lambda _: False)
-    monkeypatch.setattr("model_check.oracle.simulation.search.REQUEST_STEPS", 1000)
+    monkeypatch.setattr("model_check.stepped.simulation.replay._has_violation", lambda _: False)
+    monkeypatch.setattr("model_check.stepped.simulation.search.REQUEST_STEPS", 1000)
     command = adapter_command(library)
     options = (("read_only_option", LEASES[library]),) if leases else ()
     adapter = Adapter(command=command, servers=4, voters=3, options=options, step_timeout=60)

@@ -5,19 +5,19 @@ from contextlib import closing, contextmanager
 from model_check.bench.real_bugs.corpus import files_with_bug, select_bugs
 from model_check.cli.options.library import first_profile, library_adapter
 from model_check.cli.schedule import play_schedule, read_schedule, scheduled_setup
-from model_check.drive.against.nearby import NearbySearch
-from model_check.drive.against.replay import Occurrence, TolerantReplay, listing_run, violations_by
-from model_check.drive.run import Run, RunMove
-from model_check.libraries.build import built
-from model_check.libraries.catalogue import choose
-from model_check.libraries.checkout import mirror
-from model_check.libraries.release import release_files
-from model_check.oracle.adapter.cluster import Adapter
-from model_check.oracle.guided.adapter import AdapterServers
-from model_check.oracle.guided.against import AdapterBuild
-from model_check.oracle.setup import ForeignSetup
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
+from model_check.runs.against.nearby import NearbySearch
+from model_check.runs.against.replay import Occurrence, TolerantReplay, listing_run, violations_by
+from model_check.runs.run import Run, RunMove
+from model_check.stepped.protocol.cluster import Adapter
+from model_check.stepped.servers.adapter import AdapterServers
+from model_check.stepped.servers.against import AdapterBuild
+from model_check.stepped.setup import ForeignSetup
+from model_check.targets.build import built
+from model_check.targets.catalogue import choose
+from model_check.targets.checkout import mirror
+from model_check.targets.release import release_files
 from raft_ref import ReadRequest
 from raft_ref.disk import WriteCompleted
 from tests.support.edits import TextEdit, edited_release

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from model_check.oracle.adapter.core import COMMAND
+from model_check.stepped.protocol.core import COMMAND
 from tests.liveness.test_liveness_commands import Captured, kinds, report
 from tests.support import stalling, unending
 

@@ -53,7 +53,7 @@ ALONE = {
 
 @pytest.mark.parametrize("name", [it for it in PROPERTY_NAMES if it != "ClientAnswers"])
 def test_without_this_property_a_mutant_survives(name: str) -> None:
-    """So every property is needed. That of runs has its bugs in tests/oracle/test_answers.py."""
+    """So every property is needed. That of runs has its bugs in tests/runs/test_answers.py."""
     assert run_mutant(MUTANTS[ALONE[name]]).killed_by == name
     found = run_mutant(MUTANTS[ALONE[name]], without=name)
     assert found.result.exploration.verdict == "holds"

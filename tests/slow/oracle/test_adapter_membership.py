@@ -1,4 +1,4 @@
-"""The large cases of `tests.oracle.test_adapter_membership`."""
+"""The large cases of `tests.stepped.test_adapter_membership`."""
 
 from __future__ import annotations
 
@@ -6,13 +6,13 @@ from contextlib import closing
 
 import pytest
 
-from model_check.oracle.adapter.core import COMMAND
-from model_check.oracle.play.plan import Plan, named_runs
-from model_check.oracle.play.player import Player
 from model_check.raft.bounds import Bounds
 from model_check.raft.mutants import MUTANTS
-from tests.oracle import test_adapter_membership as small
-from tests.oracle.test_adapter_membership import CHANGING, JOINT, ON_APPLY, SINGLE, setup_of
+from model_check.stepped.play.plan import Plan, named_runs
+from model_check.stepped.play.player import Player
+from model_check.stepped.protocol.core import COMMAND
+from tests.stepped import test_adapter_membership as small
+from tests.stepped.test_adapter_membership import CHANGING, JOINT, ON_APPLY, SINGLE, setup_of
 from tests.support.peers import OF_MEMBERSHIP, diagnoses, options_in, play
 
 

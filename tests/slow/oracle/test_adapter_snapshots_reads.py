@@ -1,12 +1,12 @@
-"""The large cases of `tests.oracle.test_adapter_snapshots_reads`."""
+"""The large cases of `tests.stepped.test_adapter_snapshots_reads`."""
 
 from __future__ import annotations
 
 import pytest
 
-from model_check.oracle.adapter.core import COMMAND
 from model_check.raft.bounds import Bounds
-from tests.oracle import test_adapter_snapshots_reads as small
+from model_check.stepped.protocol.core import COMMAND
+from tests.stepped import test_adapter_snapshots_reads as small
 from tests.support.peers import OF_READS, OF_SNAPSHOTS, options_in, play
 
 

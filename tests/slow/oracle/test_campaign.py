@@ -1,4 +1,4 @@
-"""The large cases of `tests.oracle.test_campaign`."""
+"""The large cases of `tests.stepped.test_campaign`."""
 
 from __future__ import annotations
 
@@ -11,19 +11,19 @@ from model_check.kernel.explore import explore
 from model_check.kernel.interning import InternedSystem
 from model_check.kernel.network import Replayable
 from model_check.kernel.node import Outcome
-from model_check.oracle.play.campaign import run_campaign
-from model_check.oracle.play.plan import Plan
 from model_check.raft.bounds import Bounds
 from model_check.raft.cover import cover
 from model_check.raft.system import RaftNode, raft_system
+from model_check.stepped.play.campaign import run_campaign
+from model_check.stepped.play.plan import Plan
 from raft_ref import (
     Event,
     Message,
     NodeState,
     Output,
 )
-from tests.oracle import test_campaign as small
-from tests.oracle.test_vacuity import PREVOTE
+from tests.stepped import test_campaign as small
+from tests.stepped.test_vacuity import PREVOTE
 
 
 class Recording(RaftNode):

@@ -1,4 +1,4 @@
-"""The large cases of `tests.oracle.test_conform`."""
+"""The large cases of `tests.stepped.test_conform`."""
 
 from __future__ import annotations
 
@@ -9,8 +9,8 @@ import pytest
 from model_check.present.json.conform import conform_report
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Means
-from tests.oracle import test_conform as small
-from tests.oracle.test_conform import TOY, explore, valid
+from tests.stepped import test_conform as small
+from tests.stepped.test_conform import TOY, explore, valid
 
 SAFE = Bounds(values=1, max_log=1)
 TWO_TERMS = Bounds(max_term=2, values=1, heartbeats=False, only_timeout=(1, 3))

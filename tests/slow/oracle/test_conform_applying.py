@@ -1,4 +1,4 @@
-"""The large cases of `tests.oracle.test_conform_applying`."""
+"""The large cases of `tests.stepped.test_conform_applying`."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ import sys
 import pytest
 
 from model_check.cli.main import run
-from tests.oracle.test_conform_applying import TOY
+from tests.stepped.test_conform_applying import TOY
 
 
 def test_the_command_reports_an_uncommitted_entry_that_is_applied(

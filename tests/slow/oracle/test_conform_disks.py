@@ -1,10 +1,10 @@
-"""The large cases of `tests.oracle.test_conform_disks`."""
+"""The large cases of `tests.stepped.test_conform_disks`."""
 
 from __future__ import annotations
 
 import pytest
 
-from tests.oracle import test_conform_disks as small
+from tests.stepped import test_conform_disks as small
 
 
 @pytest.mark.parametrize("writes", [1, 2])

@@ -1,12 +1,12 @@
-"""The large cases of `tests.oracle.test_conform_rules`."""
+"""The large cases of `tests.stepped.test_conform_rules`."""
 
 from __future__ import annotations
 
 import pytest
 
 from model_check.raft.bounds import Bounds
-from tests.oracle import test_conform_rules as small
-from tests.oracle.test_conform_rules import TOY, explore, found
+from tests.stepped import test_conform_rules as small
+from tests.stepped.test_conform_rules import TOY, explore, found
 
 ONE_TERM = Bounds(values=1, max_log=1)
 TWO_TERMS = Bounds(max_term=2, values=1, heartbeats=False, only_timeout=(1, 3))

@@ -1,13 +1,13 @@
-"""The large cases of `tests.oracle.test_elections`."""
+"""The large cases of `tests.stepped.test_elections`."""
 
 from __future__ import annotations
 
 import pytest
 
-from model_check.oracle.adapter.core import COMMAND
 from model_check.raft.bounds import Bounds
-from tests.oracle import test_elections as small
-from tests.oracle.test_elections import ALL, BROKEN, RULE_IDS, switched_on
+from model_check.stepped.protocol.core import COMMAND
+from tests.stepped import test_elections as small
+from tests.stepped.test_elections import ALL, BROKEN, RULE_IDS, switched_on
 from tests.support.peers import explore, play
 
 

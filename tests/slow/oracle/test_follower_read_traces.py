@@ -1,8 +1,8 @@
-"""Longer runs with reads at followers than in ``tests/oracle/test_traces_follower_reads.py``."""
+"""Longer runs with reads at followers than in ``tests/recorded/test_traces_follower_reads.py``."""
 
 import pytest
 
-from tests.oracle.test_traces_follower_reads import LOGGERS, not_accused
+from tests.recorded.test_traces_follower_reads import LOGGERS, not_accused
 
 
 @pytest.mark.parametrize("logger", LOGGERS)

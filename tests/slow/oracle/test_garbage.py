@@ -1,4 +1,4 @@
-"""The large cases of `tests.oracle.test_garbage`."""
+"""The large cases of `tests.stepped.test_garbage`."""
 
 from __future__ import annotations
 
@@ -8,15 +8,15 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from tests.oracle import test_garbage as small
-from tests.oracle.test_garbage import explored
+from tests.stepped import test_garbage as small
+from tests.stepped.test_garbage import explored
 from tests.support.garbage import HARMFUL, STRANGE
 
 
 @pytest.fixture(autouse=True, scope="module")
 def _short_escalations():
     """Most of them find nothing here, and would take all their steps."""
-    with patch("model_check.oracle.learn.escalation.STEPS", 1_000):
+    with patch("model_check.stepped.exploring.escalation.STEPS", 1_000):
         yield
 
 

@@ -1,8 +1,8 @@
-"""The large case of `tests.oracle.test_impossible_numbers`."""
+"""The large case of `tests.stepped.test_impossible_numbers`."""
 
 from __future__ import annotations
 
-from tests.oracle import test_impossible_numbers as small
+from tests.stepped import test_impossible_numbers as small
 
 
 def test_the_ladder_reports_a_short_run_that_can_be_replayed(tmp_path, capsys):

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from model_check.cli.main import run
-from model_check.oracle.adapter.core import COMMAND
+from model_check.stepped.protocol.core import COMMAND
 
 
 @pytest.mark.parametrize("command", ["conform", "conform play", "conform explore"])

@@ -1,8 +1,8 @@
-"""The large cases of `tests.oracle.test_pulling`."""
+"""The large cases of `tests.stepped.test_pulling`."""
 
 import pytest
 
-from tests.oracle.test_pulling import campaign
+from tests.stepped.test_pulling import campaign
 from tests.support.pulling_adapter import BUGS, STYLES
 
 

@@ -1,4 +1,4 @@
-"""The comparisons of ``tests/oracle/test_traces_routine.py``, with longer runs and more servers."""
+"""The comparisons of ``tests/recorded/test_traces_routine.py``, on longer and larger runs."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""The large cases of `tests.oracle.test_vectors`."""
+"""The large cases of `tests.stepped.test_vectors`."""
 
 from __future__ import annotations
 
@@ -16,13 +16,13 @@ from hypothesis import strategies as st
 from jsonschema import Draft202012Validator
 
 from model_check.cli.main import run
-from model_check.oracle.vectors.reading import NoSuite, read_suite, read_traces
-from model_check.oracle.vectors.suite import make_suite
+from model_check.stepped.vectors.reading import NoSuite, read_suite, read_traces
+from model_check.stepped.vectors.suite import make_suite
 from raft_ref import Event
 from raft_ref.schema import members_of
 from spec import formats
 from spec.rules import FEATURE_RULES
-from tests.oracle import test_vectors as small
+from tests.stepped import test_vectors as small
 
 
 @pytest.fixture(scope="module")

@@ -1,4 +1,4 @@
-"""The large cases of `tests.oracle.test_vectors_features`."""
+"""The large cases of `tests.stepped.test_vectors_features`."""
 
 from __future__ import annotations
 
@@ -9,8 +9,8 @@ import pytest
 from jsonschema import Draft202012Validator
 
 from model_check.cli.main import run
-from model_check.oracle.vectors.bugs import bugs_within, remembers
-from model_check.oracle.vectors.reading import read_suite
+from model_check.stepped.vectors.bugs import bugs_within, remembers
+from model_check.stepped.vectors.reading import read_suite
 from spec import formats
 
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from model_check.oracle.adapter.cluster import Adapter
-from model_check.oracle.self_test.checks import self_test
+from model_check.stepped.protocol.cluster import Adapter
+from model_check.stepped.self_test.checks import self_test
 from tests.support.peers import Build, options_in, play
 
 ELECTIONS = "pre_vote sticky check_quorum transfer"

@@ -11,13 +11,13 @@ from typing import Any
 import pytest
 
 from model_check.cli.main import run as run_command
-from model_check.oracle.adapter.cluster import Adapter
-from model_check.oracle.play.plan import Plan, named_runs
-from model_check.oracle.play.player import Played, Player
-from model_check.oracle.schedules.interpreter import PlayedSchedule
-from model_check.oracle.self_test.checks import self_test
 from model_check.raft.bounds import Bounds, following
 from model_check.raft.check import Setup
+from model_check.stepped.play.plan import Plan, named_runs
+from model_check.stepped.play.player import Played, Player
+from model_check.stepped.protocol.cluster import Adapter
+from model_check.stepped.schedules.interpreter import PlayedSchedule
+from model_check.stepped.self_test.checks import self_test
 from spec.monitor.profiles import ETCD
 from tests.support.paths import FINDINGS, PEERS
 from tests.support.peers import OF_MEMBERSHIP, Build, diagnoses, explore, options_in, play

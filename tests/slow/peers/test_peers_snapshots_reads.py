@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import pytest
 
-from model_check.oracle.adapter.cluster import Adapter
-from model_check.oracle.play.campaign import Campaign
-from model_check.oracle.play.plan import ScheduleKind
-from model_check.oracle.self_test.checks import self_test
 from model_check.raft.bounds import Bounds
+from model_check.stepped.play.campaign import Campaign
+from model_check.stepped.play.plan import ScheduleKind
+from model_check.stepped.protocol.cluster import Adapter
+from model_check.stepped.self_test.checks import self_test
 from spec.monitor.profiles import PROFILES
 from tests.support.paths import FINDINGS, PEERS
 from tests.support.peers import (

@@ -8,11 +8,11 @@ from model_check.proof.core.goals import CoreGoal
 from model_check.proof.core.prove import prove_core
 from model_check.proof.core.side_cases import initial_cases
 from model_check.proof.core.subject import ProofSubject
+from model_check.proof.interpreter.laws import Laws
+from model_check.proof.interpreter.smtlib import ScriptWriter
+from model_check.proof.interpreter.terms import ZERO
 from model_check.proof.solvers import Attempt, SolverSession
 from model_check.raft.mutants import MUTANTS
-from model_check.symbolic.laws import Laws
-from model_check.symbolic.smtlib import ScriptWriter
-from model_check.symbolic.terms import ZERO
 from tests.spec.test_proof_changes import EVERY_FEATURE
 from tests.spec.test_proof_core import ALL, CORE
 

@@ -8,10 +8,10 @@ from pathlib import Path
 
 import pytest
 
-from model_check.libraries.release import release_files
 from model_check.linearizability.files import find_runs, read_history
 from model_check.linearizability.judging import judge_history, verdict_of
-from tests.oracle.test_traces_etcd import require_conformance
+from model_check.targets.release import release_files
+from tests.recorded.test_traces_etcd import require_conformance
 from tests.support.paths import ROOT
 
 HISTORIES = Path(os.environ.get("RAFT_REF_PUBLIC_HISTORIES", ROOT / "build/public"))

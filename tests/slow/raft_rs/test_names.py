@@ -10,11 +10,11 @@ from model_check.cli.schedule import play_schedule, read_schedule
 from model_check.findings.cost import Cost
 from model_check.findings.harm import lesser_harm
 from model_check.kernel.deadline import Deadline
-from model_check.ladder.foreign import rung_finding
-from model_check.ladder.verdict import PlanResult
-from model_check.libraries.catalogue import choose
-from model_check.oracle.foreign.finding import monitored_steps
-from model_check.oracle.foreign.signatures import signatures_of
+from model_check.plan.foreign import rung_finding
+from model_check.plan.verdict import PlanResult
+from model_check.stepped.confirming.finding import monitored_steps
+from model_check.stepped.confirming.signatures import signatures_of
+from model_check.targets.catalogue import choose
 from spec.properties import PROPERTY_NAMES
 from spec.rules import RULES_BY_ID
 from tests.support.libraries import LIBRARIES, played_on

@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
-from model_check.oracle.adapter.cluster import Adapter
-from model_check.oracle.foreign.promises import promise_findings
+from model_check.stepped.confirming.promises import promise_findings
+from model_check.stepped.protocol.cluster import Adapter
 from tests.support.edits import edited_release, read_edits
 from tests.support.libraries import LIBRARIES, adapter_command, played_on
 

@@ -16,7 +16,7 @@ import pytest
 
 from model_check.cli.main import run
 from model_check.kernel.checkpoints import MANIFEST, read_manifest
-from model_check.ladder.plan import RUNGS
+from model_check.plan.plan import RUNGS
 from tests.integration.ray.test_ray_commands import PATIENCE, report_of, started
 from tests.support.paths import ROOT
 from tests.support.peers import Build
@@ -124,7 +124,7 @@ def test_the_detection_matrix_is_the_same(tmp_path: Path, monkeypatch: pytest.Mo
 @pytest.mark.filterwarnings("ignore::ResourceWarning")
 def test_a_ladder_has_the_same_verdict(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     rungs = [each for each in RUNGS["core"] if each.name in ("votes", "random-5", "order")]
-    monkeypatch.setattr("model_check.ladder.subject.Subject.plan", lambda *_: rungs)
+    monkeypatch.setattr("model_check.plan.subject.Subject.plan", lambda *_: rungs)
 
     def result(*options: str) -> object:
         path = tmp_path / "report.json"

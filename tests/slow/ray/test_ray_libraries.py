@@ -10,14 +10,14 @@ import pytest
 
 from model_check.cli import ladder
 from model_check.kernel.distributed.connection import connected
-from model_check.ladder.runs import simulations
+from model_check.plan.runs import simulations
 from tests.support.libraries import report_on
 
 
 @pytest.mark.filterwarnings("ignore::ResourceWarning")  # Ray leaves its log files open
 def test_simulations_have_the_same_results_on_a_restarted_actor(tmp_path, monkeypatch):
     rung = replace([*simulations()][-1], simulation_seconds=0.5, steps=1000)
-    monkeypatch.setattr("model_check.ladder.subject.ladder", lambda *_, **__: (rung,))
+    monkeypatch.setattr("model_check.plan.subject.ladder", lambda *_, **__: (rung,))
     run_plan = ladder.run_plan
 
     def after_a_loss(*arguments, workers, **options):

@@ -2,8 +2,8 @@
 
 import pytest
 
-from model_check.oracle.adapter.core import COMMAND
 from model_check.raft.mutants import MUTANTS
+from model_check.stepped.protocol.core import COMMAND
 from tests.detection.soundness import CONTROLS
 from tests.support.partial_plans import exit_codes_of_timed_searches
 

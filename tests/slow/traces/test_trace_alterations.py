@@ -1,12 +1,12 @@
-"""The large cases of `tests.oracle.test_trace_alterations`."""
+"""The large cases of `tests.recorded.test_trace_alterations`."""
 
 from __future__ import annotations
 
 import pytest
 
-from model_check.oracle.traces.etcd.reader import read as read_etcd
+from model_check.recorded.traces.etcd.reader import read as read_etcd
 from spec.monitor.profiles import ETCD as ETCD_PROFILE
-from tests.oracle.test_trace_alterations import (
+from tests.recorded.test_trace_alterations import (
     LISTING,
     UNCLAIMED_LISTING,
     accepted,

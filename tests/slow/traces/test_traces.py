@@ -1,4 +1,4 @@
-"""The large cases of `tests.oracle.test_traces`."""
+"""The large cases of `tests.recorded.test_traces`."""
 
 from __future__ import annotations
 
@@ -6,8 +6,8 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from model_check.raft.runs.stored import recorded_runs
-from tests.oracle import test_traces as small
-from tests.oracle.test_traces_first_rule import VARIATIONS, first_broken_rule
+from tests.recorded import test_traces as small
+from tests.recorded.test_traces_first_rule import VARIATIONS, first_broken_rule
 
 
 @given(st.integers(0, 999), st.lists(st.tuples(st.integers(0, 79), st.sampled_from(VARIATIONS))))

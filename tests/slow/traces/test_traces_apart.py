@@ -1,4 +1,4 @@
-"""The large cases of `tests.oracle.test_traces_apart`."""
+"""The large cases of `tests.recorded.test_traces_apart`."""
 
 from __future__ import annotations
 
@@ -6,8 +6,8 @@ import random
 
 import pytest
 
-from tests.oracle import test_traces_apart as small
-from tests.oracle.test_traces_apart import (
+from tests.recorded import test_traces_apart as small
+from tests.recorded.test_traces_apart import (
     parsed,
     recorded,
     require_no_field_of_a_start,

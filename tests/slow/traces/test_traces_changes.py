@@ -1,10 +1,10 @@
-"""The large cases of `tests.oracle.test_traces_changes`."""
+"""The large cases of `tests.recorded.test_traces_changes`."""
 
 from __future__ import annotations
 
 import pytest
 
-from tests.oracle import test_traces_changes as small
+from tests.recorded import test_traces_changes as small
 from tests.support.snapshot_traces import LOGGERS
 
 

@@ -1,10 +1,10 @@
-"""The large cases of `tests.oracle.test_traces_disks`."""
+"""The large cases of `tests.recorded.test_traces_disks`."""
 
 from __future__ import annotations
 
 import pytest
 
-from tests.oracle import test_traces_disks as small
+from tests.recorded import test_traces_disks as small
 
 
 @pytest.mark.parametrize("seed", range(12))

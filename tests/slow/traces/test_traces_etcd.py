@@ -1,10 +1,10 @@
-"""The large cases of `tests.oracle.test_traces_etcd`."""
+"""The large cases of `tests.recorded.test_traces_etcd`."""
 
 from __future__ import annotations
 
 import pytest
 
-from tests.oracle import test_traces_etcd as small
+from tests.recorded import test_traces_etcd as small
 from tests.support.etcd_traces import written_by_etcd
 
 

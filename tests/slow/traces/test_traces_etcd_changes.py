@@ -1,10 +1,10 @@
-"""The large cases of `tests.oracle.test_traces_etcd_changes`."""
+"""The large cases of `tests.recorded.test_traces_etcd_changes`."""
 
 from __future__ import annotations
 
 import pytest
 
-from tests.oracle.test_traces_etcd_changes import events_of, outcome
+from tests.recorded.test_traces_etcd_changes import events_of, outcome
 
 
 @pytest.mark.parametrize("name", ["v2_add_double_implicit", "v2_replace_leader_stepdown"])

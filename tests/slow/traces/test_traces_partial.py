@@ -1,4 +1,4 @@
-"""The large cases of `tests.oracle.test_traces_partial`."""
+"""The large cases of `tests.recorded.test_traces_partial`."""
 
 from __future__ import annotations
 

@@ -1,0 +1,94 @@
+"""`msgspec` types for events, derived from their records (`raft_ref.event_kinds`)."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Iterable, Mapping
+from typing import Any, Generic, TypeVar, Union, cast
+
+import msgspec
+from msgspec import Struct
+
+from model_check.encoding.messages import FORMAT
+from model_check.encoding.parts import Format
+from model_check.encoding.values import ConfigurationPart, configuration_part, members_in
+from raft_ref import Members
+from raft_ref.event_kinds import (
+    EVENT_KINDS,
+    EnvironmentEvent,
+    EventKind,
+    kind_of,
+)
+
+_S = TypeVar("_S", bound=Struct)
+
+_PUBLISHED_STEMS = {"transfer": "BeginTransfer", "read": "BeginRead", "change": "BeginChange"}
+"""The names that the schemas of adapters and schedules publish. The regular names of these requests
+would be those of the core's classes."""
+
+
+def published_stem(kind: EventKind) -> str:
+    """The first part of the name of an event's types, such as ``QuorumCheck``."""
+    return _PUBLISHED_STEMS.get(kind.name) or regular_stem(kind)
+
+
+def regular_stem(kind: EventKind) -> str:
+    """The name of an event, written like that of a class."""
+    return kind.name.title().replace("_", "")
+
+
+def subtype(
+    base: type[_S], name: str, tag: str, doc: str, fields: Iterable[tuple[str, Any]] = ()
+) -> type[_S]:
+    """A subclass of ``base``. It is added to the module of ``base``, where pickle looks for it."""
+    made = msgspec.defstruct(
+        name,
+        fields,
+        bases=(base,),
+        namespace={"__doc__": doc},
+        module=base.__module__,
+        tag=tag,
+        frozen=True,
+        kw_only=True,
+    )
+    setattr(sys.modules[base.__module__], name, made)
+    return cast("type[_S]", made)
+
+
+def event_type(base: type[_S], name: str, kind: EventKind, values: Format) -> type[_S]:
+    """The subclass of ``base`` for events of this kind, in a format that writes such ``values``."""
+    shapes = [kind.argument.shape] if kind.argument else []
+    fields = [(kind.argument_name, values.type_of(shape)) for shape in shapes]
+    return subtype(base, name, kind.name, kind.summary, fields)
+
+
+def union_of(*types: type) -> Any:
+    """The type of the values of any of ``types``."""
+    return Union[types]  # noqa: UP007 - they are known only here
+
+
+class EventTypes(Generic[_S]):
+    """The types by which a format with numbered servers writes events, one for each kind."""
+
+    def __init__(self, base: type[_S], suffix: str) -> None:
+        self.types: Mapping[str, type[_S]] = {
+            name: event_type(base, published_stem(kind) + suffix, kind, FORMAT)
+            for name, kind in EVENT_KINDS.items()
+        }
+        """By the name of the event."""
+        self._kinds = {made: EVENT_KINDS[name] for name, made in self.types.items()}
+
+    def part(self, event: EnvironmentEvent, **others: object) -> _S:
+        """``event`` as JSON data; ``others`` are the fields of the base class."""
+        kind = kind_of(event)
+        if kind.argument is not None:
+            value = kind.argument_of(event)
+            is_members = isinstance(value, Members)
+            others[kind.argument_name] = configuration_part(value) if is_members else value
+        return self.types[kind.name](**others)
+
+    def event(self, part: _S) -> EnvironmentEvent:
+        """The event in ``part``."""
+        kind = self._kinds[type(part)]
+        value = getattr(part, kind.argument_name, None)
+        return kind.event_with(members_in(value) if isinstance(value, ConfigurationPart) else value)

@@ -1,0 +1,275 @@
+"""Messages as JSON. The rules can read the core's kinds, and the fetches and answers of a Raft that
+pulls."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Annotated, Any, TypeVar, cast
+
+import msgspec
+from msgspec import Struct
+
+from model_check.encoding.cache import BoundedCache
+from model_check.encoding.decoding import AdapterProtocolError, decode_strictly
+from model_check.encoding.entries import entry_in
+from model_check.encoding.parts import Format, value_of
+from model_check.encoding.values import (
+    ConfigurationPart,
+    EntryPart,
+    Natural,
+    NodeNumber,
+    ProtocolPart,
+)
+from raft_ref import Entry, Members, Message, NodeId
+from raft_ref.messages import AppendEntriesReply, BasicMessage, ReadIndex
+from raft_ref.schema import members_of
+from raft_ref.tracing import kind_name
+from spec.extensions.pulling.messages import IMPLIED_FIELDS, PULL_TYPES, LastEntryReply
+
+_T = TypeVar("_T")
+
+
+class MessagePart(
+    ProtocolPart, frozen=True, kw_only=True, rename={"source": "from", "destination": "to"}
+):
+    """A message that a server sent."""
+
+    source: NodeNumber
+    destination: NodeNumber
+    kind: str
+    fields: dict[str, msgspec.Raw]
+    payload: str
+    late: bool | msgspec.UnsetType = msgspec.UNSET
+    """Whether the server has created it in an earlier state."""
+
+
+RELAYED_READ = "raft.RelayedReadIndex"
+"""The kind of a request for a read index that a server passes on. The core never does that."""
+
+TERMLESS_HEARTBEAT = "raft.TermlessHeartbeat"
+"""The kind of a heartbeat that carries no term. The core never sends that."""
+
+
+class _RelayedReadFields(ProtocolPart, frozen=True, kw_only=True):
+    term: Natural
+    id: Natural
+    origin: NodeNumber
+
+
+FORMAT = Format(
+    record=ProtocolPart,
+    member=ProtocolPart,
+    known={Entry: EntryPart, Members: ConfigurationPart},
+    null_may_be_missing=True,
+)
+
+
+FIGURE_2_KINDS = frozenset(map(kind_name, members_of(BasicMessage)))
+MESSAGE_TYPES: Mapping[str, type[Message]] = {
+    kind_name(message_type): message_type for message_type in members_of(Message)
+}
+"""The messages of the core, by kind."""
+MESSAGE_FIELDS: Mapping[str, type[Struct]] = {
+    kind: FORMAT.message_fields(message_type) for kind, message_type in MESSAGE_TYPES.items()
+}
+"""The fields of these messages, by kind. Only a rejection may have a hint, and only if the
+implementation sends hints."""
+PULL_KINDS: Mapping[str, type[Message]] = {
+    f"raft.{message_type.__name__}": message_type for message_type in PULL_TYPES
+}
+ADAPTER_TYPES: Mapping[str, type[Message]] = {**MESSAGE_TYPES, **PULL_KINDS}
+"""The messages of an adapter that the rules can read, by kind. Traces have those of the core."""
+KNOWN_KINDS = frozenset({*ADAPTER_TYPES, RELAYED_READ, TERMLESS_HEARTBEAT})
+"""The kinds whose fields the adapter protocol prescribes."""
+
+
+def _with_name(fields: type[Struct]) -> type[Struct]:
+    """``fields`` with the optional ``name`` that the library itself has for the message. An
+    AppendEntriesReply also gets the ``last_log_term`` that makes it a `LastEntryReply`."""
+    name = Annotated[str, msgspec.Meta(min_length=1, max_length=60)]
+    optional: list[tuple[str, Any, Any]] = [("name", name | msgspec.UnsetType, msgspec.UNSET)]
+    if fields is MESSAGE_FIELDS[AppendEntriesReply.__name__]:
+        optional.append(("last_log_term", Natural | msgspec.UnsetType, msgspec.UNSET))
+    return msgspec.defstruct(
+        fields.__name__,
+        optional,
+        bases=(fields,),
+        namespace={"__doc__": fields.__doc__},
+        module=__name__,
+        kw_only=True,
+    )
+
+
+ADAPTER_FIELDS: Mapping[str, type[Struct]] = {
+    kind: _with_name(
+        MESSAGE_FIELDS.get(kind)
+        or FORMAT.message_fields(message_type, IMPLIED_FIELDS.get(message_type, ()))
+    )
+    for kind, message_type in ADAPTER_TYPES.items()
+}
+
+
+class _WithMeaning:
+    """Room for the result of `understood`, which is no field, and lives as long as its message."""
+
+    __slots__ = ("meaning",)
+    meaning: Message | None
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class ForeignMessage(_WithMeaning):
+    """A message between foreign servers."""
+
+    source: NodeId
+    destination: NodeId
+    kind: str
+    fields: str
+    """Its fields as a JSON object, for readers and for the rules."""
+    payload: str
+    """The message as the adapter encodes it."""
+
+    def __eq__(self, other: object) -> bool:
+        """The members of a JSON object have no order, so that of `fields` does not count."""
+        return (
+            isinstance(other, ForeignMessage)
+            and (self.payload, self.source, self.destination, self.kind)
+            == (other.payload, other.source, other.destination, other.kind)
+            and (
+                self.fields == other.fields
+                or _with_sorted_keys(self.fields) == _with_sorted_keys(other.fields)
+            )
+        )
+
+    def __hash__(self) -> int:
+        return hash((self.source, self.destination, self.payload))
+
+
+def _with_sorted_keys(text: str) -> bytes | str:
+    try:
+        return msgspec.json.encode(msgspec.json.decode(text), order="sorted")
+    except (msgspec.MsgspecError, UnicodeError, RecursionError):  # such as a number beyond a float
+        return text
+
+
+_MESSAGES: BoundedCache[bytes, ForeignMessage] = BoundedCache(most=1 << 23)
+"""By their JSON."""
+_encoded = msgspec.json.Encoder().encode
+
+
+def message_in(part: MessagePart) -> ForeignMessage:
+    """The message in ``part``.
+
+    Raises:
+        AdapterProtocolError: if its kind is known, and it does not have the fields of that kind.
+    """
+    key = _encoded(part)
+    if (known := _MESSAGES.get(key)) is not None:
+        return known
+    # Normalised, so that equal fields are equal texts, however the adapter writes its JSON.
+    text = msgspec.json.format(_encoded(part.fields), indent=-1).decode()
+    message = ForeignMessage(part.source, part.destination, part.kind, text, part.payload)
+    try:
+        if understood(message) is None:
+            relayed_read(message)
+    except AdapterProtocolError as error:
+        decoder = _ADAPTER_DECODERS.get(part.kind, _RELAYED_READ_DECODER)
+        names = ", ".join(cast(type[msgspec.Struct], decoder.type).__struct_encode_fields__)
+        raise AdapterProtocolError(
+            f"in `fields` of the {part.kind} from S{part.source} to S{part.destination}: {error}; "
+            f"that kind has the fields {names}"
+        ) from None
+    _MESSAGES.add(key, message, size=500 + 2 * len(key))
+    return message
+
+
+def understood(message: ForeignMessage) -> Message | None:
+    """``message`` as a message of the core; None if its kind is unknown.
+
+    Raises:
+        AdapterProtocolError: if its kind is known, and it does not have the fields of that kind.
+    """
+    try:
+        return message.meaning
+    except AttributeError:
+        fields = message.fields.encode()
+    meaning = _decoded(message.source, message.destination, message.kind, fields, _ADAPTER_DECODERS)
+    object.__setattr__(message, "meaning", meaning)
+    return meaning
+
+
+def own_name(message: object) -> str | None:
+    """The library's name for a message of a known kind, if its adapter gives one."""
+    if not isinstance(message, ForeignMessage) or message.kind not in KNOWN_KINDS:
+        return None
+    return _field(message, "name", str)
+
+
+def term_in(message: ForeignMessage) -> int | None:
+    """The field ``term`` of a message of any kind, if that is an integer."""
+    return _field(message, "term", int)
+
+
+def _field(message: ForeignMessage, name: str, kind: type[_T]) -> _T | None:
+    try:
+        return msgspec.json.decode(_RAW_DECODER.decode(message.fields)[name], type=kind)
+    except (KeyError, msgspec.ValidationError):
+        return None
+
+
+def relayed_read(message: ForeignMessage) -> ReadIndex | None:
+    """The request that ``message`` passes on, as if from its origin; None for another kind.
+
+    Raises:
+        AdapterProtocolError: if it does not have the fields of its kind.
+    """
+    if message.kind != RELAYED_READ:
+        return None
+    it = decode_strictly(message.fields.encode(), _RELAYED_READ_DECODER)
+    return ReadIndex(source=it.origin, destination=message.destination, term=it.term, id=it.id)
+
+
+def decoded_message(source: NodeId, destination: NodeId, kind: str, text: bytes) -> Message | None:
+    """Like `understood`, for a message of a trace, whose fields are the JSON ``text``."""
+    return _decoded(source, destination, kind, text, _FIELD_DECODERS)
+
+
+def _decoded(
+    source: NodeId,
+    destination: NodeId,
+    kind: str,
+    text: bytes,
+    decoders: Mapping[str, msgspec.json.Decoder[Any]],
+) -> Message | None:
+    if kind not in decoders:
+        return None
+    message_type, fields = ADAPTER_TYPES[kind], decode_strictly(text, decoders[kind])
+    known: dict[str, object] = {"source": source, "destination": destination}
+    if entries := getattr(fields, "entries", None):
+        known["entries"] = tuple(map(entry_in, entries))
+    found: Message = value_of(message_type, fields, **known)
+    last_term = getattr(fields, "last_log_term", None)
+    if type(found) is AppendEntriesReply and isinstance(last_term, int):
+        return _naming_last_entry(found, last_term)
+    return found
+
+
+def _naming_last_entry(reply: AppendEntriesReply, last_term: int) -> LastEntryReply:
+    if not reply.success:
+        raise AdapterProtocolError("a reply with last_log_term rejects nothing: set success")
+    return LastEntryReply(
+        source=reply.source,
+        destination=reply.destination,
+        term=reply.term,
+        round=reply.round,
+        last_log_index=reply.match_index,
+        last_log_term=last_term,
+    )
+
+
+_RELAYED_READ_DECODER: msgspec.json.Decoder[Any] = msgspec.json.Decoder(
+    _with_name(_RelayedReadFields)
+)
+_FIELD_DECODERS = {name: msgspec.json.Decoder(fields) for name, fields in MESSAGE_FIELDS.items()}
+_ADAPTER_DECODERS = {name: msgspec.json.Decoder(fields) for name, fields in ADAPTER_FIELDS.items()}
+_RAW_DECODER = msgspec.json.Decoder(dict[str, msgspec.Raw])

@@ -1,0 +1,80 @@
+"""Sets of numbers, which JSON may give in ranges."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Set
+from dataclasses import dataclass
+from itertools import chain, count
+from typing import Annotated, TypeAlias, TypeVar
+
+from msgspec import Meta
+
+from model_check.encoding.decoding import AdapterProtocolError
+from model_check.encoding.values import Natural
+from raft_ref.files.limits import MAX_EXPANDED
+
+# Not tuple[Natural, Natural]: msgspec 0.23 crashes on that in a union with a constrained number.
+_Pair = Annotated[tuple[Natural, ...], Meta(min_length=2, max_length=2)]
+NumberRanges: TypeAlias = tuple[Natural | _Pair, ...]
+"""Each item is a number, or the first and last of consecutive ones."""
+
+_T = TypeVar("_T")
+_FEW = 32
+
+
+@dataclass(frozen=True, slots=True)
+class BitSet(Set[int]):
+    """Many small numbers. A `frozenset` of a few thousand takes 100 KiB, in each state of a run.
+
+    It equals only another `BitSet`; `numbers_in` gives equal sets the same type.
+    """
+
+    bits: int
+
+    def __contains__(self, number: object) -> bool:
+        return isinstance(number, int) and number >= 0 and bool(self.bits >> number & 1)
+
+    def __iter__(self) -> Iterator[int]:
+        rest = self.bits
+        while lowest := rest & -rest:
+            yield lowest.bit_length() - 1
+            rest ^= lowest
+
+    def __len__(self) -> int:
+        return self.bits.bit_count()
+
+    def __sub__(self, other: Set[object]) -> Set[int]:
+        if isinstance(other, BitSet):
+            return frozenset(BitSet(self.bits & ~other.bits))
+        return frozenset(self).difference(other)
+
+    @classmethod
+    def _from_iterable(cls, items: Iterable[_T]) -> frozenset[_T]:
+        return frozenset(items)
+
+
+def numbers_in(items: NumberRanges) -> Set[int]:
+    """The set that ``items`` stand for.
+
+    Raises:
+        AdapterProtocolError: if a range is empty, or there are too many numbers.
+    """
+    ranges = [range(it, it + 1) if isinstance(it, int) else range(it[0], it[1] + 1) for it in items]
+    if not all(ranges) or sum(map(len, ranges)) > MAX_EXPANDED:
+        raise AdapterProtocolError(
+            "a range of reads must be [first, last] with first <= last, and all together must have "
+            f"at most {MAX_EXPANDED:,} numbers"
+        )
+    bits = 0
+    if all(each.stop <= MAX_EXPANDED for each in ranges):
+        for each in ranges:
+            bits |= (1 << each.stop) - (1 << each.start)
+    return BitSet(bits) if bits.bit_count() > _FEW else frozenset(chain(*ranges))
+
+
+def lowest_absent(numbers: Set[int]) -> int:
+    """The lowest positive number that is not among ``numbers``."""
+    if isinstance(numbers, BitSet):
+        taken = numbers.bits | 1
+        return (~taken & (taken + 1)).bit_length() - 1
+    return next(each for each in count(1) if each not in numbers)

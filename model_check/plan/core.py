@@ -1,0 +1,344 @@
+"""Runs the searches of ``raft-ref check`` on a *core*: Raft as a pure Python step function.
+
+The core is the reference, a *mutant* (the reference with a function replaced, from the catalogue of
+bugs or by the user), or the user's own. `CoreSubject` makes it the system under test of the fixed
+plan of searches. Each search, or *rung*, takes coverage-guided random runs (if it has ``steps``) or
+explores all states within small bounds. A violation that it finds is a `RungFinding`.
+
+A *profile* lists the harmless deviations from the paper's rules that are allowed. A *fallback* is
+such a deviation that is allowed automatically once a run shows it.
+
+The optional Raft features, such as snapshots, are chosen in three stages. The *intended* features
+are those that the user declares or the mutant needs. `_features_to_check` adds the others that the
+core has, and removes those that the user or the profile excludes. Each random run then draws a
+subset of the result (`_swarm`); an exploration has the features of its bounds.
+
+By default, the reference core has all features. A mutant from a file has all but ``async_disk``,
+since its function may assume a synchronous disk; the check is inconclusive if that function is
+never called. A user's core has ``pipelining``, ``conflict_hints`` and ``max_size_per_append``. A
+catalogued mutant has these three, and the features that it needs.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
+from typing import Self, cast
+
+from model_check.kernel.contracts import ContractError
+from model_check.kernel.counterexample import replay
+from model_check.kernel.deadline import Deadline
+from model_check.kernel.explore import Budget, Exploration
+from model_check.kernel.means import Means
+from model_check.kernel.monitor import TOTALITY
+from model_check.plan.features import ALL_FEATURES, features_in
+from model_check.plan.guided import GuidedRung
+from model_check.plan.results import RungFinding, RungResult
+from model_check.plan.rungs import Rung
+from model_check.plan.subject import ObservedRun, Subject
+from model_check.plan.watchdog import watchdog
+from model_check.raft.bounds import ASYNC_DISK, Bounds
+from model_check.raft.check import CheckResult, Setup, check
+from model_check.raft.fallbacks import is_cleared
+from model_check.raft.monitored import core_steps
+from model_check.raft.mutants.catalogue import ALL_MUTANTS
+from model_check.raft.own_core import CALLED, mutant_named, never_called
+from model_check.raft.system import AnyDiskAction
+from model_check.runs.consequences.guides import ClusterShape
+from model_check.runs.core import CoreServers, Swarm, bounds_with, events_with
+from model_check.runs.run import Run
+from raft_ref import Message, disk
+from raft_ref.features import MEMBERSHIP, WAYS_TO_SEND, supported
+from spec.extensions.disk.evidence import disk_of
+from spec.milestones import RaftMilestone, reachable_milestones
+from spec.monitor.profiles import ON_APPLY, PAPER, PROFILES, VARIANT_FEATURES, Profile
+from spec.properties import PROPERTY_NAMES
+from spec.rules import RULES_BY_ID
+
+SHORTEST_WITHIN = 500_000
+"""The maximum number of states that the search for a shortest counterexample stores."""
+
+
+@dataclass
+class CoreSubject(Subject[CheckResult]):
+    """A core as the system under test. Without ``core`` and ``mutant``, it is the reference."""
+
+    core: str | None = None
+    mutant: str | None = None
+    profile: Profile = PAPER
+    declared: frozenset[str] = frozenset()
+    """The features that the user names. Most guided runs have them."""
+    excluded: frozenset[str] = frozenset()
+    """The features that the user turns off."""
+    seed: int = 0
+    kind = "core"
+
+    def __post_init__(self) -> None:
+        self._was_called = False
+        """Whether a step has called the function that the user has replaced."""
+        self.features = self._features_to_check()
+
+    @property
+    def is_reference(self) -> bool:
+        """Whether this is the unchanged reference core."""
+        return self.core is None and self.mutant is None
+
+    @property
+    def _intended_features(self) -> frozenset[str]:
+        """The features that the user has declared or the mutant needs."""
+        if self.mutant is None:
+            return self.declared
+        return self.declared | features_in(mutant_named(self.mutant).bounds)
+
+    def _features_to_check(self) -> frozenset[str]:
+        """Return the features with which the core is checked.
+
+        The reference has all features. A user's core or a catalogued mutant has the intended
+        features, and those that only affect sending (`WAYS_TO_SEND`). With one function replaced by
+        the user, the core still has all features. But asynchronous disks stay off unless they are
+        declared or the function is disk code: a correct function may rely on a synchronous disk, as
+        by keeping the commit index in a restart.
+        """
+        on = self._intended_features | WAYS_TO_SEND
+        if self.is_reference:
+            on = ALL_FEATURES
+        elif self.mutant is not None:
+            changed = (
+                patch.original.__module__ for patch in mutant_named(self.mutant).substitutions
+            )
+            if disk.__name__ in changed:
+                on |= {ASYNC_DISK}
+            if self.mutant not in ALL_MUTANTS:
+                on |= ALL_FEATURES - {ASYNC_DISK}
+        if self._membership_variant is not None:
+            on -= VARIANT_FEATURES - self._membership_variant
+        return supported(on - self.excluded)
+
+    @property
+    def _membership_variant(self) -> frozenset[str] | None:
+        """The membership features to which the profile limits the core; None if it sets no limit.
+        Deviations may be known to be safe only for some *variants* of membership change, such as
+        joint consensus. The first variant that has the intended features is chosen."""
+        profile = self.profile
+        if profile.membership is None or all(map(profile.covers, (MEMBERSHIP, VARIANT_FEATURES))):
+            return None
+        variants = profile.membership, *profile.other_variants
+        alone = (replace(profile, membership=variant, other_variants=()) for variant in variants)
+        return next(
+            (narrowed.membership for narrowed in alone if narrowed.covers(self._intended_features)),
+            None,
+        )
+
+    @property
+    def _swarm(self) -> Swarm:
+        """The features that random runs draw from, with those that are mostly on (``stressed``) or
+        always on (``required``). A core may rely on asynchronous disks, or on changes that take
+        effect when they are applied (`ON_APPLY`), so these stay on if intended."""
+        required = set() if self.is_reference else self._intended_features & {ON_APPLY, ASYNC_DISK}
+        required |= (self._membership_variant or set()) & {ON_APPLY}
+        stressed = self._intended_features - WAYS_TO_SEND
+        features = self.features
+        return Swarm(features=features, stressed=stressed, required=features & required)
+
+    @property
+    def milestones(self) -> Sequence[RaftMilestone]:
+        """The notable events, such as a commit, that runs with the core's features can reach."""
+        return reachable_milestones(self.features, has_disk=ASYNC_DISK in self.features)
+
+    @property
+    def events(self) -> frozenset[type]:
+        """The event types that the core's features use."""
+        return events_with(self.features)
+
+    @property
+    def features_to_exercise(self) -> frozenset[str]:
+        """The features that must have an effect: all that are checked."""
+        return self.features
+
+    def shortfalls(self) -> Iterator[str]:
+        """Yield a reason to distrust a pass if no step has called the user's function."""
+        if self.mutant is not None and self.mutant not in ALL_MUTANTS and not self._was_called:
+            yield never_called(self.mutant)
+
+    def learn_from(self, other: Self) -> None:
+        """Merge what a worker's copy has learnt, including whether the user's function ran."""
+        super().learn_from(other)
+        self._was_called |= other._was_called
+        self.features = self._features_to_check()
+
+    def run(
+        self, rung: Rung, ignored: frozenset[str], deadline: Deadline, *, goes_on: bool = False
+    ) -> RungResult[CheckResult]:
+        """Run ``rung``, but withhold a finding that might prove harmless once it is shortened.
+
+        A fallback may apply only after shortening has turned off the features that a random run
+        does not need. If there was no time for that, the rung counts as incomplete instead.
+        """
+        result = super().run(rung, ignored, deadline, goes_on=goes_on)
+        if not rung.steps:
+            return result
+        for finding in result.findings:
+            if not finding.is_shortened and self._may_be_allowed_with_fewer_features(finding):
+                why = f"no time to find out whether a departure from {finding.names[0]} is harmless"
+                others = tuple(other for other in result.findings if other is not finding)
+                result = replace(result, findings=others, incomplete=why)
+        return result
+
+    def _may_be_allowed_with_fewer_features(self, finding: RungFinding[CheckResult]) -> bool:
+        """Whether only the features of its run keep a fallback profile from allowing
+        ``finding``."""
+        features = finding.counterexample.setup.bounds.features
+        return any(
+            profile.weakened.issuperset(finding.names)
+            and {*profile.departures} <= {*self.fallbacks}
+            and not profile.covers(features)
+            and is_cleared(finding.counterexample, replace(profile, membership=None))
+            for profile in PROFILES.values()
+        )
+
+    @watchdog()
+    def search(
+        self, rung: Rung, ignored: frozenset[str], deadline: Deadline, *, goes_on: bool = False
+    ) -> RungResult[CheckResult]:
+        """Take the guided runs of ``rung``, or explore within its bounds."""
+        self.features = self._features_to_check()  # the allowed deviations may have changed
+        setup = self._setup_for(rung.bounds, ignored)
+        CALLED.discard(self.mutant or "")
+        try:
+            if rung.steps:
+                servers = CoreServers(setup, self._swarm)
+                return GuidedRung(self, rung, servers, _confirmed, deadline).result(goes_on=goes_on)
+            return self._explore(rung, setup, deadline)
+        finally:
+            self._was_called |= self.mutant in CALLED
+
+    def _setup_for(self, bounds: Bounds, ignored: frozenset[str]) -> Setup:
+        return Setup(
+            bounds=bounds,
+            properties=PROPERTY_NAMES,
+            rules=True,
+            ignored=ignored,
+            profile=self.profile.name,
+            core=self.core,
+            mutant=self.mutant,
+            has_fallbacks=True,
+        )
+
+    def _explore(self, rung: Rung, setup: Setup, deadline: Deadline) -> RungResult[CheckResult]:
+        """Explore all states within the bounds of ``rung``, unless its membership variant differs
+        from the core's."""
+        if not self.profile.covers(rung.bounds.features):
+            return RungResult.skipped(rung, "the profile is for another variant")
+        is_on_append = rung.bounds.membership != "none" and rung.bounds.effective == "append"
+        if is_on_append and ON_APPLY in self._swarm.required:
+            return RungResult.skipped(rung, "this core changes members on apply")
+        is_plain = rung.stage == "plain"
+        means = Means(engine="reference") if is_plain else Means(workers=1, eager=True)
+        result = check(setup, Budget(deadline=deadline), means)
+        found, violation = result.exploration, result.exploration.violation
+        return RungResult(
+            rung=rung,
+            findings=()
+            if violation is None
+            else (RungFinding((violation.property,), found.depth, result, deadline.ended is None),),
+            incomplete=found.stopped_by and f"stopped by {found.stopped_by}",
+            size=found.states,
+            reached=found.reached,
+            source=result,
+        )
+
+    def obeys(self, counterexample: CheckResult, profile: Profile) -> bool:
+        """Whether ``profile`` applies to the core's features and allows the run of
+        ``counterexample``."""
+        return profile.covers(self._intended_features) and is_cleared(counterexample, profile)
+
+    def observed(self, counterexample: CheckResult) -> ObservedRun:
+        """Return the run of ``counterexample`` with its steps, and the rule checker for its
+        features."""
+        run, checker = counterexample.counterexample, counterexample.setup.bounds.checker
+        assert run is not None
+        return ObservedRun(run, [*core_steps(run.moments)], replace(checker, profile=self.profile))
+
+    def servers_like(self, counterexample: CheckResult, shape: ClusterShape) -> CoreServers:
+        """Return a cluster of the size ``shape`` with the settings of ``counterexample``: its
+        features, initial term and index, and limits on messages."""
+        original, features = counterexample.setup.bounds, features_in(counterexample.setup.bounds)
+        sizes = Bounds(
+            max_entries=original.max_entries, window=original.window, max_size=original.max_size
+        )
+        bounds = bounds_with(sizes, features)
+        has_spares = shape.voters < shape.servers and not features.isdisjoint(MEMBERSHIP)
+        bounds = replace(bounds, servers=shape.servers, voters=shape.voters if has_spares else None)
+        swarm = Swarm(features=features, required=features)
+        return CoreServers(
+            replace(self._setup_for(bounds, frozenset()), age=counterexample.setup.age), swarm
+        )
+
+    def confirmed(self, run: Run[Message]) -> RungFinding[CheckResult]:
+        """Return the finding of ``run``, after the model checker has replayed it."""
+        return _confirmed(run)
+
+    def shortest(
+        self, finding: RungFinding[CheckResult], deadline: Deadline
+    ) -> RungFinding[CheckResult]:
+        """Search the same bounds breadth-first, without reductions, for this finding alone."""
+        if finding.counterexample.exploration.is_shortest:
+            return finding
+        setup = finding.counterexample.setup
+        names = frozenset(PROPERTY_NAMES).union(rule.id for rule in setup.bounds.checker.rules)
+        result = check(
+            replace(setup, ignored=names.difference(finding.names)),
+            Budget(max_states=SHORTEST_WITHIN, deadline=deadline),
+            Means(workers=1),
+        )
+        found = result.exploration
+        if found.violation is None or found.violation.property not in finding.names:
+            return finding
+        return RungFinding(finding.names, found.depth, result)
+
+
+def _confirmed(run: Run[Message]) -> RungFinding[CheckResult]:
+    """Replay ``run`` in the model checker, and return its finding with the smallest bounds that
+    fit.
+
+    Raises:
+        ContractError: if the violation does not recur.
+    """
+    name, setup = run.violated or "", run.servers.setup
+    actions = cast("list[AnyDiskAction]", [move.action for move in run.moves])
+    others = frozenset({*PROPERTY_NAMES, *RULES_BY_ID} - {name})
+    setups = (replace(setup, ignored=ignored) for ignored in (setup.ignored - {TOTALITY}, others))
+    # The first replay has the search's checks, and reports crashes (TOTALITY). A shortened run may
+    # violate something else first, so the second replay checks only `name`.
+    for setup in setups:
+        replayed = replay(setup.system(), actions)
+        # The model checker cannot see a stall (a lack of progress), so the run need only replay.
+        if run.stall and replayed.violation is None and replayed.not_enabled is None:
+            replayed = replace(replayed, violation=run.stall)
+        if replayed.violation is not None and replayed.violation.property == name:
+            break
+    else:
+        raise ContractError(
+            f"a run violated {name}, but not when it was taken again: the core must be a pure "
+            "function, without global variables, clocks or randomness"
+        )
+    states = [moment.outcome.state for moment in replayed.moments if moment.outcome is not None]
+    bounds = replace(
+        setup.bounds,
+        max_term=max(0, *(state.current_term for state in states)),
+        max_log=max(0, *(state.log.last_index for state in states)),
+        max_rounds=max(1, *(run.servers.reads(state).round for state in states)),
+        max_writes=max(
+            1, *(len(storage.writes) if (storage := disk_of(state)) else 0 for state in states)
+        ),
+    )
+    found = Exploration(
+        verdict="violated",
+        violation=replayed.violation,
+        actions=[moment.action for moment in replayed.moments],
+        depth=len(replayed.moments),
+        is_shortest=False,
+        notes=["a guided random run found this"],
+    )
+    result = CheckResult(replace(setup, bounds=bounds), "reference", found, replayed)
+    return RungFinding((name,), found.depth, result, failure=run.label if run.stall else None)

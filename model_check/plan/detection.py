@@ -1,0 +1,120 @@
+"""Says how much a passed check means: which known bugs the same searches would have found.
+
+The known bugs are mutants of the reference Raft. ``raft-ref mutants detection`` runs each search of
+the fixed plan (each *rung*) on them, and stores the results in the ``.ndjson`` files beside this
+module. `detection` looks up the rungs that a check has completed. Some rungs let an external
+implementation's adapter take random runs by itself. The reference cannot do that, so those rungs
+count for no bug.
+
+A *situation* is a class of steps, such as "a leader gets a vote request of a later term". A bug
+that shows only in a situation which the system under test never reached does not count as found.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass
+from functools import cache
+from importlib.resources import files
+from typing import get_args
+
+import msgspec
+
+from model_check.plan.features import ALL_FEATURES
+from model_check.plan.rungs import SubjectKind
+from model_check.raft.mutants import MUTANTS
+from model_check.raft.mutants.catalogue import known_bugs
+from model_check.raft.situations import Situation
+from spec.rules import RULES_BY_ID
+
+KNOWN_BUGS = known_bugs(ALL_FEATURES)
+
+
+class MatrixCell(msgspec.Struct, frozen=True, omit_defaults=True):
+    """The result of running one rung on one mutant, up to the first finding."""
+
+    rung: str
+    mutant: str | None
+    """The id of the bug; None for the unchanged reference, which is run to measure the time."""
+    found_by: tuple[str, ...]
+    """The violated property, the broken rule, or both; empty if nothing was found."""
+    actions: int
+    """The length of the run to the finding."""
+    seconds: float
+    """Processor time."""
+    situation: Situation | None = None
+    """The situation of the step in which the bug showed."""
+
+
+@cache
+def matrix(kind: SubjectKind) -> tuple[MatrixCell, ...]:
+    """Return the stored results for Python cores or for adapters. A bug has no results for the
+    rungs after the first that finds it."""
+    lines = files(__package__).joinpath(f"{kind}.ndjson").read_bytes()
+    return tuple(msgspec.json.Decoder(MatrixCell).decode_lines(lines))
+
+
+@dataclass(frozen=True)
+class Detection:
+    """The known bugs that a run like this finds, by their ids in ``raft-ref mutants list``."""
+
+    found: tuple[str, ...]
+    missed: tuple[str, ...]
+    """The bugs that such a run is not known to find."""
+
+    def __str__(self) -> str:
+        known = len(self.found) + len(self.missed)
+        found = f"of the {known} known bugs, a run like this finds {len(self.found)}"
+        if len(self.missed) <= 3:
+            return found + (f"; not {', '.join(self.missed)}" if self.missed else "")
+        groups = Counter(map(_topic_of_bug, self.missed)).most_common()
+        return f"{found}; not those of " + ", ".join(f"{name} ({count})" for name, count in groups)
+
+
+@cache
+def bug_situations(bug: str) -> frozenset[Situation]:
+    """The situations in which a known bug was seen to show."""
+    cells = (cell for kind in get_args(SubjectKind) for cell in matrix(kind))
+    return frozenset(cell.situation for cell in cells if cell.mutant == bug and cell.situation)
+
+
+def _topic_of_bug(bug: str) -> str:
+    return "disk" if MUTANTS[bug].is_of_disk else RULES_BY_ID[MUTANTS[bug].breaks or ""].group
+
+
+def detection(
+    kind: SubjectKind,
+    rungs: Mapping[str, Collection[str]],
+    invisible: Collection[str] = (),
+    features: frozenset[str] = frozenset(),
+    situations: Collection[Situation] | None = None,
+) -> Detection:
+    """Return the known bugs that the completed ``rungs`` find, and the bugs that they miss.
+
+    ``rungs`` maps each name to the properties and rules that the rung could not check. The
+    ``invisible`` bugs count as missed, and bugs that need other ``features`` are left out. If the
+    ``situations`` that were reached are given, a bug must show in one of them.
+    """
+    found = {
+        cell.mutant
+        for cell in matrix(kind)
+        if cell.rung in rungs and any(name not in rungs[cell.rung] for name in cell.found_by)
+    }.difference(invisible)
+    if situations is not None:
+        by_event = defaultdict(list)  # by all fields but the last, which is the pending work
+        for situation in situations:
+            by_event[situation[:4]].append(situation)
+        found = {
+            bug
+            for bug in found.intersection(known_bugs(features))
+            if any(
+                reached.includes(needed)
+                for needed in bug_situations(bug)
+                for reached in by_event[needed[:4]]
+            )
+        }
+    return Detection(
+        found=tuple(bug for bug in known_bugs(features) if bug in found),
+        missed=tuple(bug for bug in known_bugs(features) if bug not in found),
+    )

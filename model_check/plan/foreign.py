@@ -1,0 +1,484 @@
+"""An external Raft implementation as the system under test of ``raft-ref conform``.
+
+The implementation is driven step by step through an *adapter* process. `foreign_searches` runs each
+search, or *rung*, of the fixed plan. `ForeignSubject` decides which of their violations to report.
+
+Three kinds are not reported: the harmless deviations from the paper's rules that the *profile*
+allows, the known bugs in the user's *baseline*, and *old* violations, which the *base* (the build
+before the user's change) shows too. The baseline matches a violation by its *signature*: its name,
+with the conditions of its run. A *breach* is a step that breaks a rule.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import closing, contextmanager
+from dataclasses import dataclass, replace
+from functools import cached_property
+from typing import Any, Protocol, Self, cast
+
+from model_check.encoding.messages import ForeignMessage
+from model_check.findings.crashes import failure_key
+from model_check.findings.promises import is_promise
+from model_check.findings.signature import Signature, covering
+from model_check.findings.stall import Stall
+from model_check.kernel.deadline import Deadline, OutOfTime, enforced
+from model_check.kernel.monitor import TOTALITY
+from model_check.kernel.node import ExternalFailure
+from model_check.plan.foreign_results import rung_finding
+from model_check.plan.foreign_searches import AdapterSearches
+from model_check.plan.plan import for_library
+from model_check.plan.results import RungFinding, RungResult
+from model_check.plan.rungs import Depth, Rung
+from model_check.plan.subject import NONDETERMINISM, ObservedRun, Subject
+from model_check.raft.age import age_of
+from model_check.raft.bounds import ASYNC_DISK, Bounds
+from model_check.runs.against.comparison import BaseComparison
+from model_check.runs.consequences.guides import ClusterShape, shape_of
+from model_check.runs.guided.variants import VariantRun
+from model_check.runs.healing.phase import with_phase_of
+from model_check.runs.run import Run
+from model_check.runs.shorten import shortened
+from model_check.stepped.confirming.determinism import (
+    NotDeterministic,
+    diagnosed,
+)
+from model_check.stepped.confirming.fallbacks import first_breach, is_cleared
+from model_check.stepped.confirming.finding import Finding, first_rule_violation, monitored_steps
+from model_check.stepped.confirming.signatures import signatures_of
+from model_check.stepped.protocol.process import AdapterFailed
+from model_check.stepped.protocol.replies import InitOk
+from model_check.stepped.protocol.reuse import end_idle_processes, start_reusable
+from model_check.stepped.self_test.checks import NO_MESSAGE, SelfTest, self_test
+from model_check.stepped.self_test.effects import remedy_for
+from model_check.stepped.self_test.fixed_size import describe_undeclared_size, undeclared_size
+from model_check.stepped.self_test.visibility import visibility
+from model_check.stepped.servers.adapter import AdapterServers, provided_events
+from model_check.stepped.servers.against import ComparedFinding, compare_finding
+from model_check.stepped.servers.confirmation import confirmed
+from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.simulation.search import can_simulate
+from model_check.targets.catalogue import choice_of
+from raft_ref import ContactLost, NodeState
+from raft_ref.entry import CLASS_ADAPTER
+from spec.milestones import RaftMilestone, reachable_milestones
+from spec.monitor.checker import RuleChecker
+from spec.monitor.profiles import REPLACING, Profile
+from spec.properties import PROPERTY_NAMES
+
+
+class KnownBugs(Protocol):
+    """The documented bugs of an implementation; see `model_check.plan.known`."""
+
+    def includes(
+        self, finding: RungFinding[Finding], subject: ForeignSubject, deadline: Deadline
+    ) -> bool:
+        """Return whether a shortened ``finding`` is confirmed as known."""
+
+    def stored_finding(
+        self, run: Run[ForeignMessage], subject: ForeignSubject, deadline: Deadline
+    ) -> RungFinding[Finding] | None:
+        """Return the finding of a stored run that stands in for ``run``, if there is such a run."""
+
+
+@dataclass
+class ForeignSubject(Subject[Finding]):
+    """An external implementation as the system under test; `foreign_subject` creates it."""
+
+    given: ForeignSetup
+    init: InitOk
+    """The adapter's first reply, which declares its features and what it provides."""
+    tested: SelfTest
+    """The result of the adapter's self-test, with the state fields that the adapter hides."""
+    failure: AdapterFailed | None
+    """The first error of the adapter itself. After it, runs go on, but explorations are skipped.
+    Nondeterminism replaces an earlier error, and ends the check."""
+    seed: int = 0
+    known_bugs: KnownBugs | None = None
+    """The documented bugs, if the check gives them less time."""
+    kind = "adapter"
+    _has_old_crash_in_self_test = False
+
+    def __post_init__(self) -> None:
+        self.profile, self.network = self.given.profile, self.given.space.network
+        self.baseline, self.base = self.given.baseline, self.given.base
+        self._has_disk = "disk" not in self.tested.hidden
+        self.features = self.given.features.union([ASYNC_DISK] if self._has_disk else [])
+        self.simulates = can_simulate(self.init, self.given.space)
+        self.minor_promises = frozenset(
+            promise.label for promise in self.init.promises if promise.harm == "minor"
+        )
+        self.fixed_servers = self.init.fixed_servers
+        self.is_unit_test = CLASS_ADAPTER in self.given.adapter.command
+        if NO_MESSAGE in self.tested.shortfalls:
+            self.why_unsearchable = (
+                f"nothing was searched, since in the self-test {NO_MESSAGE}, and its reply must "
+                "list the vote requests in messages"
+            )
+
+    def plan(self, depth: Depth) -> tuple[Rung, ...]:
+        """Return the rungs of its check at ``depth``; for a shipped library, fewer."""
+        rungs, choice = super().plan(depth), choice_of(self.given.adapter)
+        if choice is None or not self.simulates:
+            return rungs
+        return for_library(rungs, depth, choice.library.quick_share)
+
+    def refuse_undeclared_size(self) -> None:
+        """Search nothing if the Raft ignores the size of its cluster: findings would be false."""
+        if size := undeclared_size(self.given.adapter, self.init):
+            self.why_unsearchable = f"{describe_undeclared_size(size)}, or give --servers {size}"
+
+    @property
+    def setup(self) -> ForeignSetup:
+        """The given setup, with the profile that is now in force."""
+        return replace(self.given, profile=self.profile)
+
+    @property
+    def milestones(self) -> Sequence[RaftMilestone]:
+        """The notable events, such as a commit, that runs with the declared features can reach."""
+        return reachable_milestones(self.features, has_disk=self._has_disk)
+
+    @property
+    def events(self) -> frozenset[type]:
+        """The event types that must have an effect: all that the adapter provides, except
+        ``contact_lost``, which the protocol allows to do nothing."""
+        return provided_events(self.init) - {ContactLost}
+
+    @property
+    def features_to_exercise(self) -> frozenset[str]:
+        """The features that must have an effect: all declared features, except a no-op that cannot
+        be seen since the adapter does not report applied entries."""
+        return self.features - {"noop"} if "applied" in self.tested.hidden else self.features
+
+    def remedy_for(self, name: str) -> str | None:
+        """Return the remedy that the adapter's self-test names too."""
+        return remedy_for(name)
+
+    def shortfalls(self) -> Iterator[str]:
+        """Yield the reasons to distrust a pass that the adapter's self-test has found."""
+        if self._has_old_crash_in_self_test:
+            return iter(())
+        return (f"in the self-test, {shortfall}" for shortfall in self.tested.shortfalls)
+
+    def learn_from(self, other: Self) -> None:
+        """Merge what a worker's copy has learnt, including an error of the adapter."""
+        super().learn_from(other)
+        if self.is_deterministic and not other.is_deterministic:
+            self.failure, self.is_deterministic = other.failure, False
+        self.failure = self.failure or other.failure
+        self._has_old_crash_in_self_test |= other._has_old_crash_in_self_test
+
+    def stop_if_nondeterministic(self, failed: ExternalFailure, deadline: Deadline) -> None:
+        """End the check if ``failed`` is due to nondeterminism, and keep the step that differs as
+        `failure`."""
+        if not (self.is_deterministic and isinstance(failed, AdapterFailed)):
+            return
+        cause = diagnosed(failed)
+        if isinstance(cause, NotDeterministic):
+            self.failure, self.is_deterministic = cause, False
+            deadline.interrupted(OutOfTime(NONDETERMINISM))
+        elif self.failure is failed:
+            self.failure = cause  # so that it is not diagnosed again
+
+    def invisible(self) -> frozenset[str]:
+        """Return the catalogued bugs that the check could miss here, including those that need a
+        field or an event that the adapter does not provide."""
+        return super().invisible().union(self._unobservable)
+
+    @cached_property
+    def _unobservable(self) -> tuple[str, ...]:
+        return visibility(self.init.provided, self.features).invisible
+
+    def obeys(self, counterexample: Finding, profile: Profile) -> bool:
+        """Whether ``profile`` allows the run of ``counterexample``. It does not if the adapter
+        hides a field that a side condition of the profile reads."""
+        return is_cleared(counterexample, self.given, self.tested.hidden, profile)
+
+    def uncleared(self, finding: RungFinding[Finding]) -> RungFinding[Finding] | None:
+        """Allow the harmless deviations in the run of ``finding``, and return what remains, or
+        None.
+
+        A run may violate a property long after such a deviation. The finding then stays, and names
+        the first broken rule that is not allowed.
+        """
+        counterexample = finding.counterexample
+        while (first := first_breach(counterexample)) and self.clears(rung_finding(first)):
+            checker = self._checker_of(counterexample)
+            if counterexample.violation.property in self.profile.weakened:
+                return None
+            counterexample = Finding(
+                counterexample.run, first_rule_violation(counterexample.run, checker)
+            )
+        # A property that only restates a rule may be allowed although another rule is broken.
+        if finding.names[0] in REPLACING and self.clears(finding):
+            return None
+        if counterexample is finding.counterexample:
+            return finding
+        return replace(
+            finding, names=rung_finding(counterexample).names, counterexample=counterexample
+        )
+
+    def search(
+        self, rung: Rung, ignored: frozenset[str], deadline: Deadline, *, goes_on: bool = False
+    ) -> RungResult[Finding]:
+        """Take the random or prepared runs of ``rung``, or explore within its bounds."""
+        if self.failure is not None and rung.is_exploration:
+            return RungResult.skipped(rung, "the adapter has failed")
+        searches = self.searches
+        try:
+            if self.is_deterministic:
+                result = searches.search(rung, ignored, deadline, goes_on=goes_on)
+                return self._with_old_marked(result)
+        except KeyboardInterrupt as interrupt:  # as while a slow process is closed
+            why = f"stopped by {deadline.interrupted(interrupt)}"
+            return RungResult(rung=rung, findings=(*searches.confirmed.values(),), incomplete=why)
+        except AdapterFailed as failed:
+            self.failure = self.failure or failed
+            self.stop_if_nondeterministic(failed, deadline)
+        if not self.is_deterministic:
+            findings = tuple(searches.confirmed.values())
+            return RungResult(
+                rung=rung, findings=findings, incomplete=f"stopped by {NONDETERMINISM}"
+            )
+        # The adapter has failed, but a search that ends at its first finding may stop before that.
+        if goes_on and not rung.is_exploration:
+            first = self.search(rung, ignored, deadline)
+            if first.findings:
+                return first
+        return RungResult(rung=rung, incomplete="the adapter has failed")
+
+    def complete(
+        self, rung: Rung, known: frozenset[str], deadline: Deadline, *, stop_at_first: bool
+    ) -> RungResult[Finding]:
+        """Run ``rung``, and return its new findings, with counts of the old violations."""
+        if self.base is None:
+            return super().complete(rung, known, deadline, stop_at_first=stop_at_first)
+        with closing(self.base):
+            self.base.begin(deadline)
+            result = super().complete(rung, known, deadline, stop_at_first=stop_at_first)
+            result = replace(result, old=self.base.old)
+            # An exploration ignores a violation after its first run, so others are not compared.
+            if rung.is_exploration and result.old:
+                remarks = result.remark, "only one run to each old violation was compared"
+                result = replace(result, remark="; ".join(filter(None, remarks)))
+            # A crash (TOTALITY) in the self-test casts no doubt on a pass if the crash is old.
+            if label := self.tested.failed_step:
+                crash = Signature(TOTALITY, failure_key(label.partition(": ")[2]))
+                self._has_old_crash_in_self_test |= crash in self.base.first_old
+            self.base.begin(deadline)
+        return result
+
+    @property
+    def searches(self) -> AdapterSearches:
+        """The runner of this subject's searches, with the deviations that are allowed now."""
+        return AdapterSearches(self, self.setup, self.init, self.tested)
+
+    def _with_old_marked(self, result: RungResult[Finding]) -> RungResult[Finding]:
+        """Compare the findings of an exploration with the base. Runs are compared as they go."""
+        if self.base is None or not result.rung.is_exploration:
+            return result
+        marked = (
+            replace(finding, is_old=self.is_shown_by(self.base, finding))
+            for finding in result.findings
+        )
+        return replace(result, findings=tuple(marked))
+
+    def observed(self, counterexample: Finding) -> ObservedRun:
+        """Return the run and steps of ``counterexample``, and a checker of the observable rules."""
+        steps = [*monitored_steps(counterexample.run)]
+        return ObservedRun(counterexample.run, steps, self._checker_of(counterexample))
+
+    def _checker_of(self, finding: Finding) -> RuleChecker:
+        return self.setup.checker_of(finding.run, self.tested.hidden)
+
+    def shortest(self, finding: RungFinding[Finding], deadline: Deadline) -> RungFinding[Finding]:
+        """Return ``finding`` with the simplest library settings, if its run has drawn none."""
+        found = finding.counterexample
+        settings = found.run.initial[0].settings
+        if settings is None or settings.chosen or self.accepts(finding):
+            return finding
+        name, actions = found.violation.property, [moment.action for moment in found.run.moments]
+        variant = VariantRun(
+            Signature(violates=name),
+            frozenset(),
+            found.run.initial,
+            cast("list[Any]", actions),
+            None,
+        )
+        simpler = self.finding_of(variant, (), deadline)
+        return simpler if simpler and simpler.labels == finding.labels else finding
+
+    def shortened_finding(
+        self,
+        run: Run[Any],
+        deadline: Deadline,
+        confirmed: Callable[[Run[Any]], RungFinding[Finding]],
+        *,
+        is_hasty: bool = False,
+    ) -> RungFinding[Finding]:
+        """Return the shortened finding of ``run``. For a known bug, return the finding of its
+        stored run, or else shorten with fewer attempts."""
+        if known := self.known_bugs:
+            try:
+                deadline.check()
+                if stored := known.stored_finding(run, self, deadline):
+                    return stored
+                found = super().shortened_finding(run, deadline, confirmed, is_hasty=True)
+                if deadline.ended or self.is_known(self.with_signatures(found), deadline):
+                    return found
+            except KeyboardInterrupt as interrupt:  # the finding must not be lost
+                deadline.interrupted(interrupt)
+        return super().shortened_finding(run, deadline, confirmed, is_hasty=is_hasty)
+
+    def is_known(self, finding: RungFinding[Finding], deadline: Deadline) -> bool:
+        """Whether ``finding`` is confirmed as one of the `known_bugs`."""
+        return self.known_bugs is not None and self.known_bugs.includes(finding, self, deadline)
+
+    def with_signatures(self, finding: RungFinding[Finding]) -> RungFinding[Finding]:
+        """Return ``finding`` with its signatures. The broken rule that it names as its explanation
+        becomes the first that is neither in the baseline nor old."""
+        found = finding.counterexample
+        signatures, compared = (
+            signatures_of(found, self._checker_of(found)),
+            ComparedFinding(finding.is_old, ()),
+        )
+        if self.base and not finding.is_old:
+            with self.base.deadline.finishing():
+                compared = self._compared(self.base, found, is_thorough=False)
+        accepted = tuple(
+            breach
+            for breach, signature in signatures.breaches
+            if covering(self.baseline, signature) or breach in compared.old_breaches
+        )
+        if (self.baseline or accepted) and found.breach is not None:
+            new = (breach for breach, _ in signatures.breaches if breach not in accepted)
+            finding = rung_finding(
+                replace(found, breach=next(new, None)), is_shortened=finding.is_shortened
+            )
+        return replace(
+            finding, signatures=signatures, is_old=compared.is_old, accepted_breaches=accepted
+        )
+
+    def is_shown_by(
+        self, other: BaseComparison, finding: RungFinding[Finding], *, with_breaches: bool = False
+    ) -> bool:
+        """Whether an ``other`` build shows ``finding``, in its run or a variation of it;
+        ``with_breaches``, also every breach on the way."""
+        is_old, old_breaches = self._compared(other, finding.counterexample, is_thorough=True)
+        lacks_one = len(old_breaches) < len(finding.signatures.breaches)
+        return is_old and not (with_breaches and lacks_one)
+
+    def _compared(
+        self, base: BaseComparison, found: Finding, *, is_thorough: bool
+    ) -> ComparedFinding:
+        setup = replace(self._setup_like(shape_of(found.run.initial), found.run.initial), base=base)
+        return compare_finding(setup, found, self._checker_of(found), is_thorough=is_thorough)
+
+    def finding_of(
+        self, variant: VariantRun, known: Sequence[Signature], deadline: Deadline
+    ) -> RungFinding[Finding] | None:
+        """Replay, shorten and confirm ``variant``, another run to a reported violation. Return its
+        finding, or None if it does not recur, is ``known``, or is an allowed deviation."""
+        setup = self._setup_like(shape_of(variant.initial), variant.initial)
+        setup = replace(setup, baseline=(*self.baseline, *known))
+        try:
+            with closing(AdapterServers(setup)) as servers:
+                if (run := variant.taken_on(servers)) is None:
+                    return None
+                finding = self.shortened_finding(
+                    run, deadline, lambda shortest: rung_finding(confirmed(setup, shortest))
+                )
+            finding = self.with_signatures(finding)
+        except AdapterFailed as failed:
+            self.failure = self.failure or failed
+            self.stop_if_nondeterministic(failed, deadline)
+            return None
+        is_known = all(
+            covering(setup.baseline, signature) for signature in finding.signatures.of_finding
+        )
+        return None if is_known or finding.is_old or self.clears(finding) else finding
+
+    def servers_like(self, counterexample: Finding, shape: ClusterShape) -> AdapterServers | None:
+        """Start a cluster of the size ``shape`` at the initial term and index of
+        ``counterexample``. Return None if the adapter does not support that size."""
+        if self.fixed_servers not in (None, shape.servers):
+            return None
+        try:
+            return AdapterServers(self._setup_like(shape, counterexample.run.initial))
+        except AdapterFailed:
+            if shape.servers == len(counterexample.run.initial):
+                raise
+            return None
+
+    def confirmed(self, run: Run[ForeignMessage]) -> RungFinding[Finding]:
+        """Return the finding of ``run``, after repeating it on a new process."""
+        initial = run.servers.initial
+        return rung_finding(confirmed(self._setup_like(shape_of(initial), initial), run))
+
+    def is_accepted_harm(self, finding: RungFinding[Finding], deadline: Deadline) -> bool:
+        """Whether a part of the run of ``finding`` does the same harm without its new breaches of
+        rules, and is old or in the baseline.
+
+        Ordinary shortening rejects old and known runs, so it keeps a breach that only makes the run
+        look new. Here the run is shortened again without the base and the baseline.
+        """
+        if deadline.ended or not ((self.base or self.baseline) and _has_new_breach(finding)):
+            return False
+        found, name = finding.counterexample, finding.names[0]
+        if found.is_broken_rule or is_promise(name):
+            return False
+        initial = found.run.initial
+        stall = found.violation if isinstance(found.violation, Stall) else None
+        actions: list[Any] = [moment.action for moment in found.run.moments]
+        setup = replace(self._setup_like(shape_of(initial), initial), baseline=(), base=None)
+        with deadline.finishing():
+            servers = AdapterServers(setup)
+        with closing(servers):
+            with deadline.finishing():
+                run = Run.of(servers, actions[: stall.begins if stall else None], name)
+                run = with_phase_of(stall, run)
+            if run.violated != name:
+                return False
+            shortest = shortened(run, deadline)
+        with deadline.finishing():
+            part = self.confirmed(shortest)
+        part = self.with_signatures(part)
+        return self.accepts(part) and not _has_new_breach(part)
+
+    def _setup_like(self, shape: ClusterShape, like: Sequence[NodeState]) -> ForeignSetup:
+        """Return a setup with the initial term, index and settings of the states ``like``.
+
+        It checks all properties, even client redirection, for which the rungs check only a rule.
+        """
+        voters = shape.voters if shape.voters < shape.servers else None
+        setup = self.searches.setup_for(Bounds(servers=shape.servers, voters=voters), frozenset())
+        setup = setup.configured_like(like).aged(age_of(like))
+        return replace(setup, space=replace(setup.space, properties=PROPERTY_NAMES))
+
+
+def _has_new_breach(finding: RungFinding[Finding]) -> bool:
+    """Whether the run of ``finding`` has a breach that is neither in the baseline nor old."""
+    return len(finding.accepted_breaches) < len(finding.signatures.breaches)
+
+
+@contextmanager
+def foreign_subject(
+    setup: ForeignSetup, deadline: Deadline, seed: int = 0
+) -> Iterator[ForeignSubject]:
+    """Self-test the adapter of ``setup``, and give its implementation as a system under test.
+
+    Raises:
+        AdapterFailed: if not even runs can be played on it.
+        OutOfTime: at the deadline.
+    """
+    with enforced(deadline), deadline.phase("testing the adapter"):
+        tested = self_test(setup.adapter, deadline, start=start_reusable)
+    if tested.failure or tested.failed_step or tested.custom_failure:
+        end_idle_processes()  # they may be damaged
+    if tested.failure is not None and not tested.can_be_played:
+        raise tested.failure
+    assert tested.init is not None
+    setup = setup.declaring(tested.init.features)
+    if setup.base:
+        setup.base.begin(deadline)
+    yield ForeignSubject(setup, tested.init, tested, tested.failure, seed)

@@ -1,0 +1,269 @@
+"""Groups the findings of a check into *causes*, so that a report lists each presumed bug once.
+
+A check first runs a fixed list of searches (the *rungs*), and then searches for the consequences of
+what they found. Each *finding* is a run of the system under test (the *subject*) that ends in a
+violation: a broken *rule* (a condition on one step of one server), a violated safety property, a
+crash, or a *stall* (no progress in the run's final, fault-free phase). Grouping has four steps:
+
+1. List the run's *breaches*, the steps that break a rule. Test which of them its end needs, by
+   repeating the run with each repaired.
+2. Pick the rules to blame among those, unless other runs have shown the violation without them.
+3. Turn each rule into a *cause name*. That is the rule's id, with a number if two bugs break the
+   rule. They are told apart by *signature*: the rule with its run's conditions, such as a restart.
+4. Group the findings that share a name. `single_causes` leaves out the findings that need several
+   causes, and serves to plan searches. `all_causes` assigns them, too, for the report.
+
+For example, a run in which a server votes twice, and a run in which a second vote leads to two
+leaders, are both blamed on the rule VOTE-ONCE.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from typing import Generic
+
+from model_check.findings.cost import DATA_DAMAGE, SAFETY_VIOLATIONS, rank_of_harm
+from model_check.findings.harm import MAY_NOT_CONVINCE, LesserHarm, lesser_harm
+from model_check.findings.promises import is_promise
+from model_check.findings.stall import PROGRESS, Stall
+from model_check.plan.results import CounterexampleT, RungFinding
+from model_check.plan.subject import Subject
+from model_check.plan.verdict import PlanResult
+from model_check.runs.consequences.cause_names import CauseNames, violated_by
+from model_check.runs.consequences.causes import (
+    Blame,
+    SharedCause,
+    all_causes,
+    are_liveness_rules,
+    early_signs,
+    rules_to_blame,
+    single_causes,
+)
+from model_check.runs.consequences.dependence import earlier_harm, needed_breaches
+from model_check.runs.consequences.guides import Guide, guide_of
+from model_check.runs.failures import is_failure, is_stall
+from model_check.runs.guided.earlier_violations import EarlierViolations
+from spec.monitor.run import RuleViolation, rule_violations
+from spec.rules import RULES_BY_ID
+
+
+@dataclass(frozen=True, eq=False)
+class AnalysedFinding(Generic[CounterexampleT]):
+    """A finding, with all breaches in its run, and that run as a guide for searches to follow."""
+
+    reported: RungFinding[CounterexampleT]
+    guide: Guide
+    breaches: Sequence[RuleViolation]
+    needed: Sequence[RuleViolation]
+    """The breaches that its violation needs, the likeliest cause first."""
+    is_found_by_rung: bool
+    """Whether a rung found it, rather than a search for consequences."""
+    follows_harm: bool
+    """Whether it is a breach, a crash or a stall that comes after a violated safety property."""
+    is_explained_stall: bool
+    """Whether it is a stall with an explanation in its own run: an earlier violation of safety, or
+    a breach that it needs."""
+    lesser_harm: LesserHarm | None = None
+    """The harm that the run shows, if that is less than the usual consequence."""
+
+    @property
+    def is_unconvincing(self) -> bool:
+        """Whether a run with the same violation and the full harm is worth a search."""
+        return self.lesser_harm is not None and self.name in MAY_NOT_CONVINCE
+
+    @property
+    def name(self) -> str:
+        """The name of what the last step violates."""
+        return self.reported.names[0]
+
+
+@dataclass(frozen=True)
+class PresumedCause(Generic[CounterexampleT]):
+    """A presumed bug: its names, as `CauseNames` gives them, and its findings."""
+
+    names: tuple[str, ...]
+    findings: list[AnalysedFinding[CounterexampleT]]
+
+    @property
+    def violated(self) -> tuple[str, ...]:
+        """The rules, or other violations, that the names stand for."""
+        return violated_by(self.names)
+
+    @property
+    def is_open(self) -> bool:
+        """Whether a search may find a worse consequence. That is not so once damage to data is
+        shown, or if the cause is a crash, a stall or a broken promise of the library without a
+        broken rule."""
+        is_final = all(
+            is_failure(name) or is_stall(name) or is_promise(name) for name in self.violated
+        )
+        return (
+            bool(self.findings)
+            and not is_final
+            and all(
+                finding.name not in DATA_DAMAGE or finding.is_unconvincing
+                for finding in self.findings
+            )
+        )
+
+
+class FindingGroups(Generic[CounterexampleT]):
+    """The findings so far. Their causes are computed on demand, since each new finding can change
+    the grouping."""
+
+    def __init__(self, result: PlanResult[CounterexampleT]) -> None:
+        self._subject: Subject[CounterexampleT] = result.subject
+        self.findings = [
+            self._analyse(reported, is_found_by_rung=True) for reported in result.rung_findings
+        ]
+        self.found_by_rungs = {name for reported in result.rung_findings for name in reported.names}
+        """The names of the rules and properties that the rungs have found violated."""
+        self.cause_names = CauseNames(
+            signature
+            for reported in result.rung_findings
+            for signature in reported.signatures.of_finding
+        )
+        self.routine = frozenset[str]()
+        """The rules that the subject breaks even in a fault-free run; set by the caller. Nearly
+        every run breaks them, so they are blamed only as a last resort."""
+        self._earlier_violations = EarlierViolations.of_all(
+            rung_result.coverage.earlier_violations
+            for rung_result in result.results
+            if rung_result.coverage
+        )
+
+    def add(self, reported: RungFinding[CounterexampleT]) -> list[PresumedCause[CounterexampleT]]:
+        """Add a finding of a search for consequences, and return the causes that it involves."""
+        for signature in reported.signatures.of_finding:
+            self.cause_names.add(signature)
+        self.findings.append(finding := self._analyse(reported, is_found_by_rung=False))
+        return [
+            cause
+            for cause in self.causes(single_causes)
+            if {*cause.names} & {*self.blame(finding).blamed_on}
+        ]
+
+    def _analyse(
+        self, reported: RungFinding[CounterexampleT], *, is_found_by_rung: bool
+    ) -> AnalysedFinding[CounterexampleT]:
+        """Find the breaches in the run of ``reported``, except those of accepted bugs."""
+        run, steps, checker = self._subject.observed(reported.counterexample)
+        breaches = [
+            breach
+            for breach in rule_violations(run.initial, steps, checker)
+            if breach not in reported.accepted_breaches
+        ]
+        # `names[0]` is what the last step violates. Some SAFETY_VIOLATIONS are rules.
+        violates_property = (
+            reported.names[0] in SAFETY_VIOLATIONS and reported.names[0] not in RULES_BY_ID
+        )
+        follows_harm = not violates_property and bool(earlier_harm(run.initial, steps, checker))
+        needed = needed_breaches(run, steps, checker, breaches)
+        is_explained = isinstance(run.violation, Stall) and (follows_harm or bool(needed))
+        guide = guide_of(run, steps)
+        harm = lesser_harm(run.violation, steps) if run.violation else None
+        return AnalysedFinding(
+            reported, guide, breaches, needed, is_found_by_rung, follows_harm, is_explained, harm
+        )
+
+    def blame(self, finding: AnalysedFinding[CounterexampleT]) -> Blame:
+        """Return the names of the causes that ``finding`` is blamed on. If no rule explains it, its
+        cause is named by its *label*: the name of its violation, with the kind of a crash.
+
+        For example, a lost commit follows a breach of COMMIT-QUORUM in a run with a restart. If the
+        second cause of that rule is the one that needs a restart, the name is like ``COMMIT-QUORUM
+        #1``. A crash without any breach is blamed on ``Totality:`` and the first words of its
+        message.
+        """
+        signatures = finding.reported.signatures
+        in_order = (*(signature for _, signature in signatures.breaches), *signatures.of_finding)
+        # If a rule is broken several times, the breach nearest to the violation names the cause.
+        latest = {signature.violates: signature for signature in in_order}
+        # A stall's signature is named PROGRESS, but is looked up by the stall's label below.
+        if PROGRESS in latest:
+            latest[finding.reported.labels[0]] = latest[PROGRESS]
+        names: list[str] = []
+        for rule in self._rules_to_blame(finding) or [finding.reported.labels[0]]:
+            names += self.cause_names.of(latest[rule]) if rule in latest else [rule]
+        return Blame(finding.name, tuple(dict.fromkeys(names)))
+
+    def _rules_to_blame(self, finding: AnalysedFinding[CounterexampleT]) -> tuple[str, ...]:
+        """Return the rules that explain ``finding``.
+
+        Harm joins the cause of a rule that a rung has reported. If it needs none of those, it joins
+        that of an early sign of the same bug. For example, a follower acknowledges and commits an
+        unconfirmed entry in one step. The harm needs only the commit, but a rung has reported the
+        acknowledgement.
+        """
+        if is_promise(finding.name) and not finding.follows_harm:
+            # A promise is a guarantee in the library's documentation, which no rule of Raft covers.
+            return ()
+        # Other runs can clear a breach: if this crash needs a second vote here, but also occurs in
+        # a run without a breach, VOTE-ONCE is not blamed. They do not clear an explained stall:
+        # their own breaches may have gone unseen, since a fault-free phase checks no rule.
+        broken_in_other_runs: Sequence[frozenset[str]] = ()
+        if not finding.is_explained_stall:
+            broken_in_other_runs = self._earlier_violations.sets.get(finding.reported.labels[0], ())
+        rules = rules_to_blame(
+            finding.name,
+            finding.needed,
+            finding.breaches,
+            self.routine,
+            broken_in_other_runs,
+            after_harm=finding.follows_harm,
+        )
+        reported = {other.name for other in self.findings}
+        if finding.name in RULES_BY_ID or not reported.isdisjoint(rules):
+            return rules
+        blamed = [breach for breach in finding.needed if breach.rule.id in rules]
+        signs = (breach.rule.id for breach in early_signs(blamed, finding.breaches, self.routine))
+        return *rules, *[rule for rule in signs if rule in reported][:1]
+
+    def causes(
+        self, group: Callable[[Sequence[Blame]], list[SharedCause]]
+    ) -> list[PresumedCause[CounterexampleT]]:
+        """Return the causes into which the function ``group`` sorts the current findings."""
+        found = group([*map(self.blame, self.findings)])
+        return [
+            PresumedCause(names, [self.findings[position] for position in positions])
+            for names, positions in found
+        ]
+
+    def open_causes(
+        self, group: Callable[[Sequence[Blame]], list[SharedCause]]
+    ) -> list[PresumedCause[CounterexampleT]]:
+        """Return the `causes` for which a search may still find a worse consequence."""
+        return [cause for cause in self.causes(group) if cause.is_open]
+
+    def combined_cause(self) -> list[PresumedCause[CounterexampleT]]:
+        """Return a list of one cause that merges all open causes that may affect safety; an empty
+        list if there are fewer than two of them. Bugs that do no damage alone may do so
+        together."""
+        unsafe = [
+            cause
+            for cause in self.open_causes(all_causes)
+            if not are_liveness_rules(cause.violated)
+        ]
+        names = tuple(name for cause in unsafe for name in cause.names)
+        findings = [finding for cause in unsafe for finding in cause.findings]
+        return [PresumedCause(names, findings)] if len(unsafe) > 1 else []
+
+    def ranked(self, cause: PresumedCause[CounterexampleT]) -> PresumedCause[CounterexampleT]:
+        """Return ``cause`` with its worst finding first; in a tie, a finding that needs no other
+        cause. A finding that no rung made is dropped if it repeats an earlier finding's
+        violation.
+
+        For example, a lost commit comes before two leaders, and those before the second vote.
+        """
+
+        def order(finding: AnalysedFinding[CounterexampleT]) -> tuple[int, bool, bool]:
+            is_shared = not {*cause.names}.issuperset(self.blame(finding).blamed_on)
+            is_lesser = finding.lesser_harm is not None
+            return rank_of_harm(finding.name, is_lesser=is_lesser), is_shared, is_lesser
+
+        findings: list[AnalysedFinding[CounterexampleT]] = []
+        for finding in sorted(cause.findings, key=order):
+            if finding.is_found_by_rung or all(kept.name != finding.name for kept in findings):
+                findings.append(finding)
+        return PresumedCause(cause.names, findings)

@@ -1,0 +1,199 @@
+"""Runs one coverage-guided random search, and turns its violations into reportable findings.
+
+The search is one *rung* of the fixed plan that checks a system under test, the *subject*. For each
+*label* (the name of a violation), the search keeps its simplest run as the *witness*. Each witness
+is then shortened, and confirmed by an independent replay, which gives a `RungFinding`.
+
+Some violations are not reported. A harmless *deviation* from the paper's rules becomes allowed when
+a run first shows it (`Subject.takes_fallback`). The user's *baseline* lists accepted bugs. A
+violation is *old* if the *base*, the build before the user's change, shows it too.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import replace
+from functools import partial
+from typing import Generic
+
+from model_check.findings.signature import Signature
+from model_check.kernel.deadline import Deadline, OutOfTime
+from model_check.kernel.explore import without_garbage_collection
+from model_check.plan.aged import OldClusterSearch
+from model_check.plan.results import CounterexampleT, RungFinding, RungResult
+from model_check.plan.rungs import Rung
+from model_check.plan.subject import Subject
+from model_check.runs.failures import TOO_MANY, is_known
+from model_check.runs.guided.continuing import ContinuingSearch
+from model_check.runs.guided.rivals import RivalSearch
+from model_check.runs.guided.search import GuidedSearch, SearchCoverage
+from model_check.runs.run import Run
+from model_check.runs.servers import MessageT, Servers
+from spec.rules import RULES_BY_ID
+
+RESERVED_SECONDS, RESERVED_SHARE = 5.0, 0.1
+"""The time at the end of the budget that is reserved for shortening a late finding: this many
+seconds, but at most this share of the budget."""
+SHORTEN_AT_ONCE_SHARE = 0.6
+"""The last share of the time budget, in which a witness is shortened as soon as it is found. Before
+that, it waits for the end of the search, since a simpler witness may turn up."""
+
+
+class GuidedRung(Generic[CounterexampleT, MessageT]):
+    """The guided runs of ``rung`` on ``servers``. ``confirmed`` repeats a run with a violation by
+    independent means. Each finding is also put into ``kept`` by its label, where it outlasts an
+    exception."""
+
+    def __init__(
+        self,
+        subject: Subject[CounterexampleT],
+        rung: Rung,
+        servers: Servers[MessageT],
+        confirmed: Callable[[Run[MessageT]], RungFinding[CounterexampleT]],
+        deadline: Deadline,
+        kept: dict[str, RungFinding[CounterexampleT]] | None = None,
+    ) -> None:
+        self._kept = {} if kept is None else kept
+        self._subject, self._rung, self._deadline = subject, rung, deadline
+        self._servers: Servers[MessageT] = servers
+        self._confirmed: Callable[[Run[MessageT]], RungFinding[CounterexampleT]] = confirmed
+        self.seed = rung.seed_from(subject.seed)
+        reserve = min(RESERVED_SECONDS, RESERVED_SHARE * (deadline.seconds or 0))
+        self.before_each = partial(deadline.check, reserve)
+        self._findings: dict[str, RungFinding[CounterexampleT]] = {}
+        self._deferred: set[str] = set()
+        """The labels that are left to an earlier rung, which runs in parallel and claims them."""
+        self._offered: set[Signature] = set()
+        if subject.base:
+            subject.base.begin(deadline)
+
+    def result(self, *, goes_on: bool) -> RungResult[CounterexampleT]:
+        """Run the search, and return all findings if it ``goes_on``, or else the first finding."""
+        given = self._servers, self.seed, self.before_each
+        # An aged rung follows the runs of known bugs at terms and indexes near an overflow.
+        if self._rung.is_aged:
+            return self.result_of(OldClusterSearch(*given, self._subject.features), goes_on=goes_on)
+        if self._rung.has_rivals:
+            return self.result_of(RivalSearch(*given), goes_on=goes_on)
+        # Accepted and old violations must not end the search.
+        if goes_on or self._subject.baseline or self._subject.base:
+            return self.result_of(ContinuingSearch(*given), goes_on=goes_on)
+        return self._result_of_first_violation()
+
+    def _result_of_first_violation(self) -> RungResult[CounterexampleT]:
+        search = GuidedSearch(self._servers, self.seed, self.before_each, heals=True)
+        try:
+            run = search.violating_run(self._rung.steps, self._rung.strata)
+        except KeyboardInterrupt as interrupt:
+            return self._result(
+                search.coverage, f"stopped by {self._deadline.interrupted(interrupt)}"
+            )
+        if run is not None and is_known(run.label, self._servers.setup.ignored):
+            return self._result(search.coverage, "a server failed on a step")
+        self._add_findings([run] if run else [])
+        return self._result(search.coverage, None)
+
+    def result_of(
+        self, search: ContinuingSearch[MessageT], *, goes_on: bool
+    ) -> RungResult[CounterexampleT]:
+        """Run ``search`` and return its findings. The result is empty if the search enables an
+        allowed deviation; the subject then repeats the rung under the new rules."""
+        try:
+            if self._search_until_deviation(search, goes_on=goes_on):
+                return RungResult(rung=self._rung)
+            why = TOO_MANY if search.is_given_up else None
+        except KeyboardInterrupt as interrupt:
+            why = self._deadline.interrupted(interrupt)
+        self._add_witnesses(search)
+        result = self._result(search.coverage, why and f"stopped by {why}")
+        return replace(result, has_gone_on=goes_on or not result.findings)
+
+    @without_garbage_collection()
+    def _search_until_deviation(self, search: ContinuingSearch[MessageT], *, goes_on: bool) -> bool:
+        """Take the runs of ``search``. Stop and return True if a violation proves to be a harmless
+        deviation that the subject allows from now on, since that changes the rules for all runs."""
+        subject, deadline = self._subject, self._deadline
+        search.ends_runs_at_witness = not goes_on
+        for labels in search.discoveries(self._rung.steps, self._rung.strata):
+            witnesses = (search.witnesses[label] for label in labels if subject.may_clear(label))
+            for run in (*witnesses, *self._old_deviations()):
+                # A deviation may be allowed only without some features. On a Python core,
+                # shortening turns off the features that the run does not need.
+                finding = self._finding_of(run, shortens=subject.kind == "core")
+                if subject.takes_fallback(finding):
+                    return True
+                if search.witnesses.get(run.label) is run:
+                    self._kept.setdefault(run.label, finding)
+            if labels and not goes_on:
+                break
+            if subject.claims:
+                subject.claims.add(labels)
+            if deadline.seconds and (deadline.left or 0) < SHORTEN_AT_ONCE_SHARE * deadline.seconds:
+                self._add_witnesses(search)
+        return False
+
+    def _old_deviations(self) -> Iterator[Run[MessageT]]:
+        """Yield, once each, the old violations that may be allowed deviations. A deviation is safe
+        only under side conditions, which are checked once it is allowed."""
+        for kind, old in [*self._subject.base.first_old.items()] if self._subject.base else ():
+            if kind not in self._offered and self._subject.may_clear(kind.violates):
+                self._offered.add(kind)
+                # The moves are only listed here. Confirming the run takes them on a new process.
+                run = Run(old.servers)
+                run.moves, run.violated = [*old.moves], kind.violates
+                yield run
+
+    def _add_witnesses(self, search: ContinuingSearch[MessageT]) -> None:
+        """Add a finding for each witness. Broken rules come first, since the finding of a violated
+        property also names a rule in its run, and would make that rule's finding a duplicate."""
+        self._add_findings(
+            sorted(search.witnesses.values(), key=lambda run: run.label not in RULES_BY_ID)
+        )
+
+    def _add_findings(self, runs: Iterable[Run[MessageT]]) -> None:
+        """Add a finding for each run with a new label, unless an earlier rung will report it."""
+        claims = self._subject.claims
+        for run in runs:
+            if run.label in self._findings:
+                continue
+            if claims and claims.is_taken(run.label):
+                self._deferred.add(run.label)
+                continue
+            if claims:
+                claims.add([run.label])
+            try:
+                finding = self._finding_of(run)
+            except OutOfTime as interrupt:  # the signal has come before the run was confirmed
+                self._deadline.interrupted(interrupt)
+                finding = self._finding_of(run, shortens=False)
+            self._findings[run.label] = self._kept[run.label] = finding
+
+    def _finding_of(
+        self, run: Run[MessageT], *, shortens: bool = True
+    ) -> RungFinding[CounterexampleT]:
+        """Return the shortened and confirmed finding of ``run``. Confirming ignores the
+        deadline."""
+        if not shortens:
+            return self._finished(run, is_minimal=False)
+        if (base := self._subject.base) and run.label in base.new_runs:
+            return self._finished(*base.new_runs[run.label])  # the run that was shown to be new
+        return self._subject.shortened_finding(run, self._deadline, self._confirmed)
+
+    def _finished(self, shortest: Run[MessageT], is_minimal: bool) -> RungFinding[CounterexampleT]:
+        with self._deadline.finishing():
+            return replace(self._confirmed(shortest), is_shortened=is_minimal)
+
+    def _result(
+        self, coverage: SearchCoverage, incomplete: str | None
+    ) -> RungResult[CounterexampleT]:
+        return RungResult(
+            rung=self._rung,
+            findings=(*self._findings.values(),),
+            incomplete=incomplete,
+            size=coverage.steps,
+            reached=coverage.milestones,
+            coverage=coverage,
+            known=frozenset(coverage.known),
+            deferred=frozenset(self._deferred),
+            unjudged=coverage.undecided,
+        )

@@ -1,0 +1,136 @@
+"""Writes the result of a check as JUnit XML, which CI systems display.
+
+A check runs a fixed list of searches (*rungs*), and each is a test case. It fails if the
+consequence (`Cost`) of one of its findings is unknown or severe enough for ``--fail-on``, and is
+skipped if it was not completed. Further test cases list the user's known bugs (the *baseline*) and,
+if nothing fails, give the verdict: an error if the check is inconclusive. The property
+``detection`` says how many of the catalogue's planted bugs a check like this one finds.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Sequence
+from xml.etree.ElementTree import Element, SubElement, indent, tostring
+
+from model_check.findings.cost import Cost
+from model_check.plan.results import CounterexampleT, RungFinding
+from model_check.plan.text import notes_on_profile
+from model_check.plan.verdict import PlanResult
+from model_check.present.json.against import AgainstPart
+from model_check.present.text.against import against_rows
+from model_check.present.text.baseline import baseline_rows
+from model_check.present.text.summary import as_rows
+
+_TOLERATED = "passed: no finding of this search is bad enough for --fail-on"
+_NOT_XML = re.compile("[\x00-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\uffff]")
+"""Matches the characters that XML cannot hold, which the tested implementation may print."""
+
+
+def as_junit(
+    result: PlanResult[CounterexampleT],
+    describe: Callable[[CounterexampleT, Cost | None], str],
+    error: str | None = None,
+    against: AgainstPart | None = None,
+) -> str:
+    """Return the XML for ``result``. ``describe`` gives the text of a finding, and ``error`` is a
+    failure of the adapter that drives the implementation."""
+    suite = Element("testsuite", name="raft-ref")
+    SubElement(
+        SubElement(suite, "properties"), "property", name="detection", value=str(result.detection)
+    )
+
+    def case(name: str, seconds: float = 0) -> Element:
+        return SubElement(suite, "testcase", classname="raft-ref", name=name, time=f"{seconds:.3f}")
+
+    for rung_result in result.results:
+        element = case(rung_result.rung.name, rung_result.seconds)
+        if rung_result.findings:
+            findings = _with_consequences(result, rung_result.findings)
+            text = "\n".join(describe(finding.counterexample, finding.cost) for finding in findings)
+            if any(finding.cost is None or finding.cost.fails for finding in findings):
+                _add_outcome(element, "failure", text)
+            else:
+                SubElement(element, "system-out").text = f"{_TOLERATED}\n{text}"
+        elif rung_result.incomplete is not None:
+            _add_outcome(element, "skipped", rung_result.incomplete)
+    for rung in result.planned[len(result.results) :]:
+        _add_outcome(case(rung.name), "skipped", "not begun")
+    known = baseline_rows(
+        result.subject.baseline, result.known, is_complete=not result.unfinished_rungs
+    )
+    if rows := [*as_rows(known)]:
+        SubElement(case("baseline"), "system-out").text = "\n".join(rows)
+    _add_base(suite, against)
+    if not result.rung_findings or result.is_tolerated:
+        verdict = case("verdict")
+        if (reason := error or result.why_worse_may_be_missed) is not None:
+            _add_outcome(verdict, "error", error or f"inconclusive: {reason}")
+        SubElement(verdict, "system-out").text = "\n".join(
+            [str(result.detection), *notes_on_profile(result)]
+        )
+    return _serialized(suite)
+
+
+def _with_consequences(
+    result: PlanResult[CounterexampleT], findings: Sequence[RungFinding[CounterexampleT]]
+) -> list[RungFinding[CounterexampleT]]:
+    """Return the later findings that show the consequences of a rung's ``findings``, followed by
+    ``findings`` themselves, now with their `Cost` filled in. A cost includes the number of its bug,
+    so equal costs identify the findings of one bug."""
+    with_costs = [
+        reported
+        for reported in result.findings
+        if any(reported.counterexample is finding.counterexample for finding in findings)
+    ]
+    costs = [finding.cost for finding in with_costs]
+    consequences = [
+        finding
+        for finding in result.findings
+        if finding.cost in costs and not result.is_found_by_rung(finding)
+    ]
+    return [*consequences, *with_costs]
+
+
+def error_as_junit(error: str) -> str:
+    """Return the XML for a check that could not begin."""
+    return causes_as_junit((), error)
+
+
+def causes_as_junit(
+    causes: Sequence[str], error: str | None, against: AgainstPart | None = None
+) -> str:
+    """Return the XML for a check that has no list of searches: a failure for each bug described in
+    ``causes``, or else a single test case for the verdict."""
+    suite = Element("testsuite", name="raft-ref")
+    for number, text in enumerate(causes, start=1):
+        case = SubElement(suite, "testcase", classname="raft-ref", name=f"cause {number}")
+        _add_outcome(case, "failure", text)
+    _add_base(suite, against)
+    if not causes:
+        verdict = SubElement(suite, "testcase", classname="raft-ref", name="verdict")
+        if error is not None:
+            _add_outcome(verdict, "error", error)
+    return _serialized(suite)
+
+
+def _add_base(suite: Element, against: AgainstPart | None) -> None:
+    """Add a passing test case that lists the violations which the *base*, the build from before the
+    user's change (``--against``), has too."""
+    if against is not None:
+        case = SubElement(suite, "testcase", classname="raft-ref", name="against")
+        SubElement(case, "system-out").text = "\n".join(as_rows(against_rows(against)))
+
+
+def _add_outcome(case: Element, tag: str, text: str) -> None:
+    """Mark ``case`` as a failure, an error or skipped. The text goes into both the content, which
+    is all that GitLab shows, and the message, which other tools show as the title."""
+    SubElement(case, tag, message=text.partition("\n")[0]).text = text
+
+
+def _serialized(suite: Element) -> str:
+    """Return ``suite`` as valid XML text, with its totals filled in."""
+    counted = {"tests": "testcase", "failures": "failure", "errors": "error", "skipped": "skipped"}
+    suite.attrib |= {name: str(len(list(suite.iter(tag)))) for name, tag in counted.items()}
+    indent(suite)
+    return _NOT_XML.sub("\ufffd", tostring(suite, "unicode")) + "\n"

@@ -1,0 +1,205 @@
+"""Saves the time that a check would spend on explaining a library's known bugs again.
+
+A search must still find the bug. Its run is then not shortened: the bug's stored schedule is played
+in its place, up to the same violation. No consequence is searched for either.
+
+In a checkout, a new bug may look like a known bug. So a violation counts as known there only if a
+release shows it in the same run, or in a variation of it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from contextlib import closing, suppress
+from dataclasses import dataclass, field, replace
+from itertools import chain
+from pathlib import Path
+from typing import Any
+
+from model_check.encoding.messages import ForeignMessage
+from model_check.findings.base import kind_of
+from model_check.findings.settings import SettingValue
+from model_check.findings.signature import Signature
+from model_check.findings.stall import Stall
+from model_check.kernel.deadline import Deadline
+from model_check.plan.foreign import ForeignSubject, KnownBugs
+from model_check.plan.results import RungFinding
+from model_check.raft.age import OLD, age_of
+from model_check.raft.bounds import Bounds
+from model_check.runs.guided.continuing import ContinuingChecker
+from model_check.runs.healing.phase import with_phase_of
+from model_check.runs.run import Run
+from model_check.runs.shorten import shortened_within
+from model_check.stepped.confirming.finding import Finding
+from model_check.stepped.protocol.observed import settings_of
+from model_check.stepped.protocol.process import AdapterFailed
+from model_check.stepped.protocol.settings import BASE, options_for
+from model_check.stepped.schedules.interpreter import play_once
+from model_check.stepped.schedules.parser import ScheduleError, parse_text_schedule
+from model_check.stepped.schedules.steps import TextSchedule
+from model_check.stepped.servers.adapter import AdapterServers
+from model_check.stepped.servers.against import comparison_with
+from model_check.targets.catalogue import Library
+from model_check.targets.known_bugs import (
+    KnownBug,
+    matching_bugs,
+    shipped_schedules,
+    without_consequences,
+)
+from model_check.targets.projects.file import Project
+from spec.properties import PROPERTY_NAMES
+
+_UNREADABLE = ScheduleError, OSError, UnicodeError
+
+
+def signatures_to_explain(
+    bugs: Sequence[KnownBug], finding: RungFinding[Finding]
+) -> list[tuple[Signature, Sequence[SettingValue]]]:
+    """Return the signatures by which ``finding`` is named, with the settings of its run."""
+    settings = settings_of(finding.counterexample.run.initial)
+    signatures = finding.signatures.of_finding
+    if finding.is_shortened:  # a longer run may pass a known bug by chance
+        signatures = without_consequences(bugs, finding.signatures, settings)
+    return [(signature, settings) for signature in signatures]
+
+
+@dataclass
+class BugsOfRelease(KnownBugs):
+    """The ``bugs`` of one release of a ``library``, or of one revision of a project."""
+
+    library: Library | Project
+    bugs: Sequence[KnownBug]
+    release: tuple[str, ...] = ()
+    """The command of that release's adapter; empty if the release itself is checked."""
+    uses_stored_runs: bool = True
+    _compared: list[tuple[Finding, bool]] = field(default_factory=list)
+    """The findings that were tried on the release, and whether it has shown them."""
+
+    def includes(
+        self, finding: RungFinding[Finding], subject: ForeignSubject, deadline: Deadline
+    ) -> bool:
+        """Return whether the entries of the bugs fit ``finding``, and the release shows it."""
+        matches = matching_bugs(self.bugs, signatures_to_explain(self.bugs, finding))
+        return bool(matches) and self._release_shows(finding, subject, deadline)
+
+    def stored_finding(
+        self, run: Run[ForeignMessage], subject: ForeignSubject, deadline: Deadline
+    ) -> RungFinding[Finding] | None:
+        """Return the finding of the stored run that stands in for ``run``. Return None unless
+        exactly one known bug fits, and has a stored run to the same violation."""
+        signatures = _last_signatures(run) if self.uses_stored_runs else []
+        if len({kind_of(signature) for signature in signatures}) != 1:
+            return None
+        found = [(signature, run.servers.settings) for signature in signatures]
+        bugs = [bug for bug in self.bugs if any(matching_bugs([bug], [each]) for each in found)]
+        if len(bugs) != 1 or not matching_bugs(bugs, found):
+            return None
+        if not (stored := self._replayed(bugs[0], run, signatures[0], subject, deadline)):
+            return None
+        if self.release:
+            own = subject.with_signatures(subject.confirmed(run))
+            if not self._release_shows(own, subject, deadline):
+                return None
+        return stored
+
+    def damaged_runs(self) -> Iterator[tuple[Path, Exception]]:
+        """Yield the stored runs that cannot be used, each with its error."""
+        for path in chain.from_iterable(map(self._runs_of, self.bugs)):
+            try:
+                age = _schedule_in(path).age
+            except _UNREADABLE as error:
+                yield path, error
+                continue
+            if age and max(age.term, age.index) < OLD:
+                yield path, ValueError(f"its age needs a term or an index of at least {OLD}")
+
+    def _runs_of(self, bug: KnownBug) -> list[Path]:
+        paths = shipped_schedules(self.library)
+        return [paths[name] for name in (bug.name, *bug.more_schedules) if name in paths]
+
+    def _release_shows(
+        self, finding: RungFinding[Finding], subject: ForeignSubject, deadline: Deadline
+    ) -> bool:
+        if not self.release:
+            return True
+        for earlier, is_shown in self._compared:
+            if earlier is finding.counterexample:
+                return is_shown
+        is_shown = False
+        # If the release cannot be asked, the finding gets the full work.
+        with suppress(AdapterFailed), closing(comparison_with(self.release)) as release:
+            release.begin(deadline, presumes=False)
+            is_shown = subject.is_shown_by(release, finding, with_breaches=True)
+        self._compared.append((finding.counterexample, is_shown))
+        return is_shown
+
+    def _replayed(
+        self,
+        bug: KnownBug,
+        like: Run[ForeignMessage],
+        found: Signature,
+        subject: ForeignSubject,
+        deadline: Deadline,
+    ) -> RungFinding[Finding] | None:
+        """Return the first finding in the stored runs of ``bug`` that ends as the run ``like``
+        does, and for the same reason: the violation and key of ``found``."""
+        for path in self._runs_of(bug):
+            # If a schedule is damaged, or no longer fits a checkout, the found run is shown.
+            with suppress(AdapterFailed, *_UNREADABLE):
+                if finding := _finding_in(_schedule_in(path), like, subject, deadline):
+                    (own, *_) = subject.with_signatures(finding).signatures.of_finding
+                    # Another broken rule would count as found, although no search has found it.
+                    is_alone = {*finding.labels} <= {like.label, found.violates}
+                    if is_alone and kind_of(own) == kind_of(found):
+                        return replace(finding, stored_run=path.stem)
+        return None
+
+
+def _schedule_in(path: Path) -> TextSchedule:
+    return parse_text_schedule(path.read_text(encoding="utf-8-sig"))
+
+
+def _last_signatures(run: Run[ForeignMessage]) -> list[Signature]:
+    """Return the signature of the crash, stall, broken promise or broken rule that ends ``run``.
+    For a violated property, return the signatures of all broken rules that can explain it."""
+    checker = run.checker
+    if not isinstance(checker, ContinuingChecker):
+        return []
+    if run.ending is None and run.is_checked:
+        if run.label in PROPERTY_NAMES:
+            return checker.known.of_property(run.label)
+        if breach := checker.breaches.get(run.label):
+            return [breach]
+    if checker.is_harmed:  # even correct code then fails in many ways
+        return []
+    for promise in run.servers.promises.values():
+        if promise.label == run.label:
+            return [checker.known.of_promise(promise)]
+    return [run.ending] if run.ending else []
+
+
+def _finding_in(
+    schedule: TextSchedule, like: Run[ForeignMessage], subject: ForeignSubject, deadline: Deadline
+) -> RungFinding[Finding] | None:
+    """Play ``schedule`` up to the violation of the run ``like``, and return its finding, if any."""
+    bounds = Bounds(servers=schedule.servers, voters=schedule.voters)
+    setup = subject.searches.setup_for(bounds, frozenset()).aged(schedule.age)
+    if schedule.network.name != setup.space.network:
+        return None
+    adapter = replace(setup.adapter, options=(*schedule.options.items(),))
+    played = play_once(replace(setup, adapter=adapter), schedule).replay.uncut
+    # A finding is saved with the age that its states show, and a low age looks like a new cluster.
+    if schedule.age and schedule.age != age_of(played.initial):
+        return None
+    stall = played.violation if isinstance(played.violation, Stall) else None
+    moments = played.moments[: stall.begins if stall else None]
+    actions: list[Any] = [moment.action for moment in moments]
+    settings = settings_of(played.initial)  # an adapter without any may refuse their option
+    adapter = replace(setup.adapter, settings=options_for(settings) if settings else ())
+    with closing(AdapterServers(replace(setup, adapter=adapter))) as servers:
+        run = with_phase_of(stall if like.stall else None, Run.of(servers, actions, like.violated))
+        if run.label != like.label:
+            return None
+        if BASE not in schedule.options:  # most of the adapter's fixed settings are needless
+            run, _ = shortened_within(run, deadline, is_hasty=True)
+    return subject.confirmed(run)

@@ -1,0 +1,404 @@
+"""The JSON reports of plain ``raft-ref check`` and ``raft-ref conform``: their types and builders.
+
+Both commands run a fixed plan of searches, the *ladder*, in which each search is a *rung*. The
+system under test (the *subject*) is a Python step function (a *core*) or an external (*foreign*)
+implementation. Findings are grouped into *causes*, or presumed bugs, and the `Cost` of a cause is
+the consequences that were found for it.
+
+The docstrings of the classes and their fields become the descriptions in the JSON schemas.
+
+In them, *guided* runs are coverage-guided random runs, and *played* runs follow prepared schedules.
+*Simulated* runs are those that an implementation's adapter takes by itself. ``detection`` lists the
+catalogue's planted bugs that a check like this one finds and misses. A cause's ``needs`` are
+conditions such as "restart". A rung's ``remark`` is a caveat such as "only the first 1,000 states".
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Mapping, Sequence
+from functools import partial
+from typing import Literal, TypeVar
+
+import msgspec
+from msgspec import UNSET, UnsetType
+
+from model_check.findings.availability import AvailabilityLimit
+from model_check.findings.cost import Cost, CostKind
+from model_check.findings.known import KnownMatch
+from model_check.kernel.explore import Exploration, Verdict
+from model_check.plan.detection import Detection
+from model_check.plan.results import CounterexampleT, RungResult
+from model_check.plan.rungs import Depth
+from model_check.plan.text import CORE_VERDICTS, milestone_names, notes_on_ladder
+from model_check.plan.verdict import PlanResult
+from model_check.present.json.against import AgainstPart
+from model_check.present.json.check import CheckReport, report
+from model_check.present.json.conform import (
+    AdapterCommand,
+    AdapterName,
+    AdapterOptions,
+    CheckedLibrary,
+    FindingPart,
+    Judged,
+    Judgement,
+    KnownPart,
+    ProfileName,
+    Unjudged,
+    finding_part,
+    known_parts,
+)
+from model_check.present.json.report import (
+    BoundsPart,
+    Count,
+    Duration,
+    Positive,
+    Report,
+    ReportPart,
+    part_from,
+)
+from model_check.present.text.verdict_text import VerdictText
+from model_check.raft.bounds import Bounds
+from model_check.raft.check import CheckResult, Setup
+from model_check.raft.setup import NetworkName
+from model_check.runs.guided.extent import RunExtent
+from model_check.stepped.confirming.finding import Finding
+from model_check.stepped.play.campaign import Campaign
+from model_check.stepped.play.plan import ScheduleKind
+from model_check.targets.catalogue import choice_of
+from model_check.targets.coverage.meter import CodeCoverage
+from model_check.targets.locating.location import CauseLocation
+
+_FindingPartT = TypeVar("_FindingPartT", CheckReport, FindingPart)
+_CausePartT = TypeVar("_CausePartT", bound="CausePart")
+
+
+class RungPart(ReportPart, frozen=True, kw_only=True):
+    """The result of one search of the plan."""
+
+    name: str
+    looks_for: str
+    bounds: BoundsPart | None
+    """The bounds of an exhaustive search; null for guided or played runs. Terms and logs count from
+    their initial values."""
+    size: Count
+    """The states explored, of a space that may be reduced; or the steps taken and checked."""
+    simulated_steps: Count | UnsetType = UNSET
+    """The steps that the adapter has taken by itself, without the rules; missing for none."""
+    seconds: Duration
+    violated: Sequence[str]
+    """The properties and rules that this rung was the first to find violated."""
+    incomplete: str | None
+    """Why the rung does not count as completed."""
+    remark: str | None = None
+    """How a completed rung falls short of its bounds."""
+
+
+class PlanPart(ReportPart, frozen=True, kw_only=True):
+    """The planned work, and how much of it is left."""
+
+    depth: Depth
+    seed: Count
+    features: Sequence[str]
+    left: Sequence[str]
+    """The rungs that were cut short or not begun. There are none in a positive verdict."""
+    seconds_left: Duration
+    """An estimate of the time that the rungs in `left` would take."""
+    fitting_depth: Depth | None
+    """If rungs are left, a lesser depth that is estimated to fit into the budget."""
+
+
+class CoveragePart(ReportPart, frozen=True, kw_only=True):
+    """The coverage of the system under test, including that by rungs that were cut short."""
+
+    steps: Count
+    """The fully checked steps: those of guided runs, and of the replays of simulated runs."""
+    simulated_steps: Count | UnsetType = UNSET
+    """The steps that the adapter has taken by itself, without the rules; missing for none."""
+    reached: Sequence[str]
+    not_reached: Sequence[str]
+    """The milestones (notable events, such as a commit) that are not among those `reached`."""
+    situations: Count
+    """The number of different situations (classes of steps) in guided runs."""
+    missed_situations: Sequence[str]
+    """The situations that the reference often reaches with the same features, and the system under
+    test did not. Empty unless the plan was completed without a finding."""
+    custom_events: Mapping[str, Count] | UnsetType = UNSET
+    """How often guided runs have caused each event that the adapter declares itself."""
+    healed: Count = 0
+    """The number of fault-free phases, at the end of runs, in which the cluster fully recovered."""
+    undecided_healing: Mapping[str, Count] = {}
+    """By reason, the number of fault-free phases in which even a correct Raft need not recover."""
+    sizes: RunExtent = msgspec.field(default_factory=RunExtent)
+
+
+class CausePart(ReportPart, frozen=True, kw_only=True):
+    """The findings of one presumed bug, and its consequences."""
+
+    kind: CostKind
+    """The worst consequence. `safety`: a property is violated. `failure`: a server fails on a
+    step. `progress`: the cluster does not recover. `unknown`: the search was not completed.
+    `none`: it found nothing."""
+    consequence: str
+    """The worst consequence, in words."""
+    violated: Sequence[str]
+    """The names of all consequences that have a run, the worst first."""
+    rules: Sequence[str]
+    """The rules that are to blame."""
+    findings: Sequence[Count]
+    """The positions of its findings in the `findings` of the report, from 0."""
+    steps: Count
+    """The steps of the search for consequences."""
+    stopped_by: str | None
+    """Why that search was not completed."""
+    fails: bool
+    """Whether it is bad enough for `--fail-on`."""
+    needs: Sequence[str] = ()
+    """Behind an adapter, the conditions that all its runs have, as a baseline names them."""
+
+
+class CoreCausePart(CausePart, frozen=True, kw_only=True):
+    """A cause of findings in a core."""
+
+    runs: Sequence[CheckReport]
+    """The runs that the search for consequences has found, the worst first."""
+
+
+class ForeignCausePart(CausePart, frozen=True, kw_only=True):
+    """A cause of findings in an implementation."""
+
+    runs: Sequence[FindingPart]
+    """The runs that the search for consequences has found, the worst first. Each was repeated on a
+    fresh process."""
+    known: Sequence[KnownMatch] = ()
+    """Its names among the library's known bugs. Such causes come after the others."""
+    recorded_harm: Sequence[str] = ()
+    """The harm that is on record for those bugs, if it was not searched for again."""
+
+
+class LadderReport(Report, frozen=True, kw_only=True):
+    """The fields that the reports of both commands have."""
+
+    plan: PlanPart
+    coverage: CoveragePart
+    detection: Detection
+    profile: ProfileName
+    notes: Sequence[str]
+    rungs: Sequence[RungPart]
+    not_begun: Sequence[str]
+    stopped_by: str | None
+    reason: str | None
+    """Why the verdict is `inconclusive`."""
+
+
+class CoreLadderReport(LadderReport, frozen=True, kw_only=True):
+    """The result of the plan on a core. `holds`: all of it was done, and all features had an
+    effect."""
+
+    command: Literal["check ladder"] = "check ladder"
+    verdict: Verdict
+    findings: Sequence[CheckReport]
+    """A finding for each property or rule that a rung has found violated, the worst first.
+    `raft-ref check replay` takes the first."""
+    causes: Sequence[CoreCausePart] = ()
+    """The presumed bugs, the worst first. Each finding belongs to exactly one cause."""
+    representative: CheckReport
+    """One exploration in full: the first finding, or else the largest rung that was completed."""
+
+
+class PlayedPart(ReportPart, frozen=True, kw_only=True):
+    """The sums over the rungs that play runs as `raft-ref conform play` does."""
+
+    servers: Positive
+    """The servers in the first of these rungs; others may have more."""
+    seed: Count
+    """The seed of the first of these rungs."""
+    schedules: Sequence[ScheduleKind]
+    """The kinds of runs."""
+    walks: Count
+    """The number of random runs requested."""
+    runs: Mapping[ScheduleKind, Count]
+    """The number of runs played, by kind."""
+    actions: Count
+    """Actions of the reference core in these runs."""
+    left_out: Count
+    """Actions skipped because no message in flight matched."""
+    steps_judged: Count
+    seconds: Duration
+    properties: Judged
+
+
+class ForeignLadderReport(LadderReport, frozen=True, kw_only=True):
+    """The result of the plan on an implementation. `conforms` means what `holds` does for a
+    core."""
+
+    command: Literal["conform ladder"] = "conform ladder"
+    verdict: Judgement
+    adapter: AdapterCommand
+    options: AdapterOptions
+    name: AdapterName
+    library: CheckedLibrary = None
+    project_file: str | None = None
+    """The project file from which the check had its adapter or some settings."""
+    network: NetworkName
+    unjudged: Unjudged
+    findings: Sequence[FindingPart]
+    """A finding for each property or rule that a rung has found violated, the worst first. Each was
+    repeated on a fresh process."""
+    causes: Sequence[ForeignCausePart] = ()
+    """The presumed bugs, the worst first. Each finding belongs to exactly one cause."""
+    availability_limits: Sequence[AvailabilityLimit] = ()
+    played: PlayedPart
+    baseline: Sequence[KnownPart] = ()
+    against: AgainstPart | None = None
+    locations: Sequence[CauseLocation] = ()
+    code_coverage: CodeCoverage | None = None
+
+
+def core_ladder_report(result: PlanResult[CheckResult]) -> CoreLadderReport:
+    """The report of a ladder on a core."""
+    findings = _finding_parts(result, report, of_rungs=True)
+    return part_from(
+        CoreLadderReport,
+        None,
+        **_common_fields(result),
+        verdict=CORE_VERDICTS[result.outcome],
+        notes=[*notes_on_ladder(result)],
+        findings=findings,
+        causes=[_cause_part(CoreCausePart, result, cost, report) for cost in result.costs],
+        representative=findings[0] if findings else report(_largest_exploration(result)),
+    )
+
+
+def _largest_exploration(result: PlanResult[CheckResult]) -> CheckResult:
+    """Return the largest exploration, preferably complete; an empty result if none was begun."""
+    rungs = result.completed or result.results
+    explored = (
+        rung_result.source for rung_result in rungs if isinstance(rung_result.source, CheckResult)
+    )
+    empty = CheckResult(
+        Setup(bounds=Bounds()), "reference", Exploration(stopped_by=result.stopped_by), None
+    )
+    return max(explored, key=lambda checked: checked.exploration.states, default=empty)
+
+
+def foreign_ladder_report(result: PlanResult[Finding], text: VerdictText) -> ForeignLadderReport:
+    """The report of a ladder on an implementation."""
+    part_of = partial(finding_part, text.setup)
+    return part_from(
+        ForeignLadderReport,
+        text,
+        **_common_fields(result),
+        adapter=text.setup.adapter.command,
+        library=choice_of(text.setup.adapter),
+        project_file=text.setup.adapter.project_file or None,
+        options=dict(text.setup.adapter.options),
+        network=text.setup.space.network,
+        findings=_finding_parts(result, part_of, of_rungs=True),
+        causes=[_cause_part(ForeignCausePart, result, cost, part_of) for cost in result.costs],
+        baseline=known_parts(text.setup.baseline, text.known),
+        played=_played_part(result, text.setup.adapter.servers),
+    )
+
+
+def _played_part(result: PlanResult[Finding], servers: int) -> PlayedPart:
+    played = [
+        rung_result.source
+        for rung_result in result.results
+        if isinstance(rung_result.source, Campaign)
+    ]
+    progress = [batch.progress for batch in played]
+    return PlayedPart(
+        servers=played[0].setup.adapter.servers if played else servers,
+        seed=played[0].plan.seed if played else 0,
+        schedules=list(dict.fromkeys(kind for batch in played for kind in batch.plan.kinds)),
+        walks=sum(batch.plan.walks for batch in played if "random" in batch.plan.kinds),
+        runs=dict(sum((counts.runs for counts in progress), Counter[ScheduleKind]())),
+        actions=sum(counts.actions for counts in progress),
+        left_out=sum(counts.left_out for counts in progress),
+        steps_judged=sum(counts.steps for counts in progress),
+        seconds=round(sum(counts.seconds for counts in progress), 3),
+        properties=list(dict.fromkeys(name for batch in played for name in batch.judged)),
+    )
+
+
+def _common_fields(result: PlanResult[CounterexampleT]) -> dict[str, object]:
+    return {
+        "plan": PlanPart(
+            depth=result.depth,
+            seed=result.subject.seed,
+            features=sorted(result.subject.features),
+            left=[rung.name for rung in result.unfinished_rungs],
+            seconds_left=round(max(result.seconds_left, 0), 1),
+            fitting_depth=result.fitting_depth if result.unfinished_rungs else None,
+        ),
+        "coverage": CoveragePart(
+            steps=result.steps,
+            simulated_steps=result.simulated_steps or UNSET,
+            reached=milestone_names(result, reached=True),
+            not_reached=milestone_names(result, reached=False),
+            situations=len(result.situations),
+            missed_situations=[*map(str, result.missed_situations)],
+            custom_events=result.custom_events or UNSET,
+            healed=result.healed.phases,
+            undecided_healing=dict(result.healed.undecided),
+            sizes=result.extent,
+        ),
+        "detection": result.detection,
+        "profile": result.subject.profile.name,
+        "rungs": [_rung_part(rung_result) for rung_result in result.results],
+        "not_begun": [rung.name for rung in result.planned[len(result.results) :]],
+        "stopped_by": result.stopped_by,
+        "reason": None if result.rung_findings else result.inconclusive_reason,
+    }
+
+
+def _finding_parts(
+    result: PlanResult[CounterexampleT],
+    part_of: Callable[[CounterexampleT], _FindingPartT],
+    *,
+    of_rungs: bool,
+) -> list[_FindingPartT]:
+    """The findings ``of_rungs``, or else those of the searches for consequences."""
+    parts = []
+    for finding in result.findings:
+        if result.is_found_by_rung(finding) == of_rungs:
+            cost = (
+                {"cause": finding.cost.cause, "consequence": str(finding.cost)}
+                if finding.cost
+                else {}
+            )
+            parts.append(msgspec.structs.replace(part_of(finding.counterexample), **cost))
+    return parts
+
+
+def _cause_part(
+    kind: type[_CausePartT],
+    result: PlanResult[CounterexampleT],
+    cost: Cost,
+    part_of: Callable[[CounterexampleT], _FindingPartT],
+) -> _CausePartT:
+    of_rungs = enumerate(filter(result.is_found_by_rung, result.findings))
+    runs = _finding_parts(result, part_of, of_rungs=False)
+    return part_from(
+        kind,
+        cost,
+        findings=[position for position, finding in of_rungs if finding.cost == cost],
+        runs=[run for run in runs if run.cause == cost.cause],
+    )
+
+
+def _rung_part(result: RungResult[CounterexampleT]) -> RungPart:
+    rung = result.rung
+    bounds = msgspec.convert(Setup(bounds=rung.bounds).described_bounds(), BoundsPart)
+    return RungPart(
+        name=rung.name,
+        looks_for=rung.looks_for,
+        bounds=bounds if rung.is_exploration else None,
+        size=result.size,
+        simulated_steps=(result.coverage.simulated_steps if result.coverage else 0) or UNSET,
+        seconds=round(result.seconds, 3),
+        violated=result.violated,
+        incomplete=result.incomplete,
+        remark=result.remark,
+    )

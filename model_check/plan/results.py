@@ -1,0 +1,131 @@
+"""The result of one search, or *rung*, of a check's fixed plan, and the findings in it.
+
+The *subject* is the system under test; see `model_check.plan.subject`. A violation does not count
+if it is in the *baseline*, the user's list of known bugs, or if the *base*, the build before a
+change, shows it too. Its *signature* is its name with the conditions of its run.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Generic, Self, TypeVar
+
+from model_check.findings.availability import AvailabilityLimit
+from model_check.findings.base import OldViolations
+from model_check.findings.cost import Cost, risks_no_data
+from model_check.findings.signature import RunSignatures
+from model_check.plan.rungs import Rung
+from model_check.raft.check import CheckResult
+from model_check.runs.failures import is_known
+from model_check.runs.guided.search import SearchCoverage
+from spec.monitor.run import RuleViolation
+
+if TYPE_CHECKING:
+    from model_check.stepped.play.campaign import Campaign
+
+CounterexampleT = TypeVar("CounterexampleT")
+"""The type of a violating run with its settings, which depends on the kind of subject."""
+
+
+@dataclass(frozen=True)
+class RungFinding(Generic[CounterexampleT]):
+    """A violated property, a broken rule, or a failed step."""
+
+    names: tuple[str, ...]
+    """The name of what the last action violates; then the rule broken first, if that differs."""
+    actions: int
+    """The length of the run."""
+    counterexample: CounterexampleT
+    is_shortened: bool = True
+    cost: Cost | None = None
+    """The consequences of the bug behind it, which are searched for after the last rung."""
+    failure: str | None = None
+    """The label that tells it from others of the same name, if it is a failed step (a crash or a
+    hang), a lack of progress, or a broken promise of the library's documentation."""
+    signatures: RunSignatures = field(default_factory=RunSignatures)
+    """The signatures of the violations in its run, which `Subject.with_signatures` adds."""
+    is_old: bool = False
+    """Whether the base shows it too."""
+    accepted_breaches: tuple[RuleViolation, ...] = ()
+    """The breaches of rules in its run that are in the baseline, or that the base shows too."""
+    stored_run: str | None = None
+    """The name of a known bug's schedule, if it stands in for the run that the search found."""
+
+    @property
+    def labels(self) -> tuple[str, ...]:
+        """The keys by which duplicates are recognized: `names`, with the kind of a failed step."""
+        return self.failure or self.names[0], *self.names[1:]
+
+    @property
+    def is_safe(self) -> bool:
+        """Whether it breaks only rules that risk no data."""
+        return all(map(risks_no_data, self.names))
+
+    @property
+    def may_precede_worse(self) -> bool:
+        """Whether it `is_safe`, but may be the first sign of a worse bug. A wrong timer is not,
+        since safety depends on no timing."""
+        return self.is_safe and not all(name.startswith("TIMER-") for name in self.names)
+
+    def is_new(self, known: Collection[str]) -> bool:
+        """Whether it adds something to the findings with the ``known`` labels."""
+        return not all(is_known(label, known) for label in self.labels)
+
+
+@dataclass(frozen=True, kw_only=True)
+class RungResult(Generic[CounterexampleT]):
+    """The result of one rung."""
+
+    rung: Rung
+    findings: tuple[RungFinding[CounterexampleT], ...] = ()
+    incomplete: str | None = None
+    """Why the rung does not count as completed."""
+    is_skipped: bool = False
+    """Whether it does not apply to the subject. No amount of time would complete it."""
+    has_gone_on: bool = False
+    """Whether the search went on after its findings, so that they hide no others."""
+    inconclusive_reason: str | None = None
+    """A potential violation that there was no time to confirm or refute."""
+    remark: str | None = None
+    """How a completed rung falls short of an exhaustive search."""
+    size: int = 0
+    """The states explored, or the steps taken."""
+    reached: Mapping[str, int] = field(default_factory=dict)
+    """The notable events reached, such as a commit, each with the length of a run to it."""
+    coverage: SearchCoverage | None = None
+    """The coverage of its guided runs."""
+    unjudged: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    """The rules and properties that could not be checked, each with what was not observable."""
+    provided: frozenset[str] = frozenset()
+    """The fields and events that an adapter has provided with the drawn settings."""
+    sent: frozenset[str] = frozenset()
+    """The kinds of the messages that an adapter's servers have sent."""
+    known: frozenset[int] = frozenset()
+    """The positions of the baseline entries that matched a violation."""
+    old: OldViolations = field(default_factory=Counter)
+    """The violations that the subject's base shows too."""
+    deferred: frozenset[str] = frozenset()
+    """The labels of the violations that it has left to an earlier rung on another worker."""
+    availability_limits: tuple[AvailabilityLimit, ...] = ()
+    survived: Mapping[str, int] = field(default_factory=dict)
+    """The number of runs with progress under a lasting fault, by the kind of the fault."""
+    seconds: float = 0.0
+    source: CheckResult | Campaign | None = None
+    """The origin of these figures: an exploration of Python code, or a batch of prepared runs."""
+
+    @classmethod
+    def skipped(cls, rung: Rung, why: str) -> Self:
+        """The result of a rung that does not apply."""
+        return cls(rung=rung, incomplete=f"skipped: {why}", is_skipped=True)
+
+    @property
+    def violated(self) -> list[str]:
+        """The names of its findings."""
+        return [*dict.fromkeys(name for finding in self.findings for name in finding.names)]
+
+    @property
+    def is_done(self) -> bool:
+        """Whether the rung was completed, or does not apply."""
+        return self.incomplete is None or self.is_skipped

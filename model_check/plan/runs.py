@@ -1,0 +1,213 @@
+"""The table of the searches in the default check that take single runs, and are not exhaustive.
+
+Each search is one `Rung` of the fixed plan, with a name, the bugs that it looks for, its kind and
+its cluster. There are three servers unless the bounds say otherwise. The *catalogue* is the list of
+known bugs, which are mutants of the reference Raft with a recorded run each.
+
+A rung *plays* prepared schedules, takes coverage-*guided* random runs, or *simulates*: the adapter
+of an external implementation takes random runs by itself, and the checker replays the unusual ones.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from itertools import cycle
+
+from model_check.plan.rungs import Depth, Rung, SchedulesToPlay, SubjectKind
+from model_check.raft.bounds import Bounds
+
+PLAYS = (
+    Rung(
+        "partitions",
+        "logs that diverge over several terms",
+        "play",
+        Bounds(),
+        SchedulesToPlay(kinds=("partitions",), walks=200),
+    ),
+    Rung(
+        "partitions-of-five",
+        "majorities that hardly overlap",
+        "play",
+        Bounds(servers=5),
+        SchedulesToPlay(kinds=("partitions",), walks=100),
+    ),
+    Rung(
+        "known-runs",
+        "the bugs of the catalogue",
+        "play",
+        Bounds(),
+        SchedulesToPlay(kinds=("mutants",)),
+    ),
+    Rung(
+        "known-runs-of-five",
+        "known bugs that need five servers",
+        "play",
+        Bounds(servers=5),
+        SchedulesToPlay(kinds=("mutants",)),
+    ),
+    Rung(
+        "known-changes-of-four",
+        "the bug of 2015, and others that need four voters",
+        "play",
+        Bounds(servers=4, membership="single"),
+        SchedulesToPlay(kinds=("mutants",)),
+    ),
+    Rung(
+        "walks",
+        "rare orders of events",
+        "play",
+        Bounds(),
+        SchedulesToPlay(kinds=("random",), walks=100),
+    ),
+    Rung(
+        "more-walks",
+        "anything in many random runs",
+        "play",
+        Bounds(),
+        SchedulesToPlay(kinds=("cover", "random", "partitions"), walks=500, seed=1),
+    ),
+    # As one rung, these runs would keep one worker busy long after the others have ended.
+    *(
+        Rung(
+            f"more-walks-{number}",
+            "anything in many random runs",
+            "play",
+            Bounds(),
+            SchedulesToPlay(kinds=("random", "partitions"), walks=500, seed=1000 * number),
+        )
+        for number in range(2, 11)
+    ),
+)
+"""The rungs that play recorded or generated schedules on an external implementation. The kind
+``mutants`` is the catalogue's runs, and ``cover`` takes each local step of the reference. The bug
+of 2015 is that of the dissertation's single-server membership changes."""
+
+AGED = tuple(
+    Rung(
+        name,
+        "the bugs of the catalogue, in old clusters",
+        "guided",
+        Bounds(servers=servers),
+        steps=steps,
+        depth="standard",
+        is_aged=True,
+    )
+    for name, servers, steps in (("old-known-runs", 3, 5_000), ("old-known-runs-of-five", 5, 1_000))
+)
+"""The rungs that follow the runs of known bugs at terms and indexes that are about to overflow."""
+
+RIVALS = Rung(
+    "rivals-of-five",
+    "replies that reach a leader in a later term",
+    "guided",
+    Bounds(servers=5),
+    steps=800,
+    depth="quick",
+    has_rivals=True,
+)
+"""The scripted part of the guided searches, on five voters."""
+
+_LASTING: Sequence[tuple[str, Depth, int, int]] = (
+    ("lasting-faults", "quick", 3, 5_000),
+    ("lasting-faults-of-five", "standard", 5, 25_000),
+    ("more-lasting-faults", "deep", 3, 60_000),
+    ("lasting-faults-of-four", "deep", 4, 40_000),
+)
+LASTING = tuple(
+    Rung(
+        name,
+        "stalls while a fault lasts",
+        "guided",
+        Bounds(servers=servers),
+        steps=steps,
+        depth=depth,
+        has_lasting_faults=True,
+    )
+    for name, depth, servers, steps in _LASTING
+)
+"""The rungs in which a healthy majority must commit despite cut links, or a faulty disk or
+clock."""
+
+_SHAPES = (
+    *((3, None), (5, 3), (2, None), (4, None), (1, None), (3, 2), (5, None), (3, None)),
+    *((4, 3), (7, 5), (3, None), (3, 1), (5, None), (4, 2), (3, None), (6, None)),
+)
+"""The clusters of the random searches, as (servers, initial voters). All servers vote if the second
+number is None, or if the members cannot change."""
+
+
+_BATCHES: Mapping[Depth, int] = {"quick": 6, "standard": 10, "deep": 96}
+"""The number of random searches that each ``--depth`` adds."""
+
+_STEPS: Mapping[SubjectKind, Mapping[Depth, int]] = {
+    "core": {"quick": 10_000, "standard": 8_000, "deep": 40_000},
+    "adapter": {"quick": 10_000, "standard": 15_000, "deep": 40_000},
+}
+"""The steps of one random search. At ``standard``, a Python core gets fewer than an external
+implementation, since its plan spends more time on exhaustive searches."""
+
+
+def guided(kind: SubjectKind) -> Iterator[Rung]:
+    """Yield the rungs of coverage-guided random runs, which cycle through `_SHAPES`."""
+    batches = (
+        (depth, _STEPS[kind][depth]) for depth, count in _BATCHES.items() for _ in range(count)
+    )
+    for number, ((depth, steps), (servers, voters)) in enumerate(
+        zip(batches, cycle(_SHAPES)), start=1
+    ):
+        yield Rung(
+            f"random-{number}",
+            "anything, in guided random runs",
+            "guided",
+            Bounds(servers=servers, voters=voters),
+            steps=steps // 5 if servers == 1 else steps,
+            depth=depth,
+        )
+
+
+_SIMULATED_SHAPES = (3, None), (5, 3), (3, 2), (4, 3), (5, None), (2, None), (3, None), (4, None)
+_SIMULATIONS: Mapping[Depth, tuple[int, float, int]] = {
+    "quick": (3, 8, 7_000),
+    "standard": (5, 16, 14_000),
+    "deep": (16, 100, 60_000),
+}
+"""For each ``--depth``: the number of searches that it adds, and the seconds of simulation and the
+replayed steps of each. They are few and long, since each learns anew which steps are common."""
+_FIRST_SIMULATIONS: Sequence[tuple[tuple[Depth, float, int], tuple[int, int | None]]] = (
+    (("quick", 0.5, 500), (1, None)),
+    (("quick", 2, 2_500), (2, 1)),
+)
+"""Brief searches on tiny clusters. Each is ((depth, seconds, replayed steps), (servers, voters)).
+They meet most bugs in runs that are cheap to shorten."""
+_GUIDED_BESIDE_SIMULATIONS = 1, 3, 5, 7, 8, 9, 10, 12, 16, 17, 18, 20
+"""The numbers of the guided searches that simulations do not replace. These check every step, have
+bursts of repeated actions, and keep each size of a cluster in the plan."""
+
+
+def is_plain_guided(rung: Rung) -> bool:
+    """Return whether ``rung`` is among those of `guided`."""
+    return rung.name.startswith("random-")
+
+
+def is_replaced_by_simulations(rung: Rung) -> bool:
+    """Return whether ``rung`` only adds random steps, which a simulating adapter takes faster."""
+    number = rung.name.rpartition("-")[2]
+    is_guided = is_plain_guided(rung) and int(number) not in _GUIDED_BESIDE_SIMULATIONS
+    return is_guided or rung.name.startswith("more-walks")
+
+
+def simulations() -> Iterator[Rung]:
+    """Yield the rungs in which an adapter takes random runs by itself."""
+    sizes = [(depth, *size[1:]) for depth, size in _SIMULATIONS.items() for _ in range(size[0])]
+    for number, ((depth, seconds, steps), (servers, voters)) in enumerate(
+        (*_FIRST_SIMULATIONS, *zip(sizes, cycle(_SIMULATED_SHAPES))), start=1
+    ):
+        yield Rung(
+            f"simulated-{number}",
+            "rare steps, in the adapter's own random runs",
+            "guided",
+            Bounds(servers=servers, voters=voters),
+            steps=steps,
+            depth=depth,
+            simulation_seconds=seconds,
+        )

@@ -1,0 +1,69 @@
+"""Decides when a search on an external Raft implementation may restore states by shortcuts.
+
+A process cannot be put into an earlier state; it must be reset and given events again. A *shortcut*
+is the shortest known sequence of events to a state with the same fingerprint, in place of the whole
+run (`model_check.stepped.servers.shortcuts`). That is faster, but wrong if the fingerprint omits
+part of the state, and the adapter that drives the implementation then seems to fail.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+
+from model_check.plan.results import RungResult
+from model_check.plan.rungs import Rung
+from model_check.stepped.confirming.determinism import (
+    FEW_PROCESSES,
+    NotRepeated,
+    shown_nondeterminism,
+)
+from model_check.stepped.confirming.finding import Finding
+from model_check.stepped.protocol.process import AdapterFailed
+
+
+def repeats_whole_runs(rung: Rung) -> bool:
+    """Whether ``rung``, one search of the fixed plan, must take no shortcuts.
+
+    Shortcuts lose whatever fingerprints omit, such as a count of stale messages. To find bugs in
+    such state, large runs (``strata``) take none, nor do searches on three servers beyond
+    ``--depth quick``. A rung that replays the adapter's own random runs (``simulation_seconds``)
+    restores no state.
+    """
+    return bool(rung.strata or rung.simulation_seconds) or (
+        rung.depth != "quick" and rung.bounds.servers == 3
+    )
+
+
+def with_shortcuts(search: Callable[..., RungResult[Finding]]) -> RungResult[Finding]:
+    """Return the result of ``search`` with shortcuts, or without them if they make the adapter
+    fail.
+
+    If the search without shortcuts finds nothing, a third search takes them again. A failure at the
+    same request shows that the shortcuts were to blame, since they mislead a search the same way
+    each time.
+
+    Raises:
+        AdapterFailed: if the adapter fails without shortcuts, too, or fails unrepeatably.
+    """
+    try:
+        return search(shortcuts=True)
+    except AdapterFailed as failed:
+        first_failure = failed
+    if shown := shown_nondeterminism(first_failure, FEW_PROCESSES):
+        raise shown
+    exact = search(shortcuts=False)
+    if exact.findings or exact.incomplete or not exact.size:
+        return exact
+    try:
+        again = search(shortcuts=True)
+    except AdapterFailed as failed:
+        if failed.request == first_failure.request:
+            return exact
+    else:
+        if again.findings or again.incomplete or not again.size:
+            return again
+    # The same shortcuts have not failed in the same way, so only nondeterminism explains it.
+    if isinstance(first_failure, NotRepeated):
+        raise replace(first_failure, is_certain=True)
+    raise first_failure

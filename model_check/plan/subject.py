@@ -1,0 +1,378 @@
+"""The interface between the fixed plan of searches and the system under test, the *subject*.
+
+Each search of the plan is a *rung*. `Subject.complete` runs a rung and returns a `RungResult`, with
+a `RungFinding` for each violation. Subclasses supply the search itself, for Raft as a Python step
+function (a *core*) or for an external implementation. This module repeats searches so that one
+finding hides no other, and filters out three kinds of findings:
+
+- Harmless deviations from the paper's rules. The *profile* is the set of deviations that are
+  allowed now. The *fallbacks* are deviations that are added to it automatically when a run shows
+  them, which *clears* the finding.
+- Known bugs, which the user lists in a *baseline*. They are matched by *signature*: the name of the
+  violation, with the conditions of its run.
+- *Old* violations, which the *base*, the build before the user's change, shows too.
+"""
+
+from __future__ import annotations
+
+import time
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import nullcontext
+from dataclasses import replace
+from functools import partial
+from typing import Any, Generic, NamedTuple, Self
+
+from model_check.findings.conditions import LEADER_WITHOUT_VOTE
+from model_check.findings.cost import CLIENT_ANSWERS, SPOILS_ANSWERS
+from model_check.findings.signature import Baseline, Signature, covering
+from model_check.kernel.counterexample import Replay
+from model_check.kernel.deadline import Deadline, enforced
+from model_check.kernel.monitor import TOTALITY
+from model_check.kernel.node import ExternalFailure
+from model_check.plan.claims import FindingClaims
+from model_check.plan.garbage import COLLECTOR
+from model_check.plan.plan import ladder, with_servers
+from model_check.plan.results import CounterexampleT, RungFinding, RungResult
+from model_check.plan.rungs import Depth, Rung, SubjectKind
+from model_check.raft.mutants import MUTANTS
+from model_check.raft.setup import NetworkName
+from model_check.runs.against.comparison import BaseComparison
+from model_check.runs.consequences.guides import ClusterShape
+from model_check.runs.guided.variants import VariantRun
+from model_check.runs.run import Run
+from model_check.runs.servers import Servers
+from model_check.runs.shorten import shortened_within
+from spec.extensions.membership.rules import removed_leader
+from spec.milestones import RaftMilestone
+from spec.monitor.checker import RuleChecker
+from spec.monitor.fallbacks import FALLBACKS, Accusation, Fallbacks, clearing
+from spec.monitor.profiles import PAPER, Profile
+from spec.monitor.run import MonitoredStep, rule_violations
+
+NONDETERMINISM = "nondeterminism"
+"""The reason why a check has ended early, as in "stopped by ..."."""
+SHARE_AFTER_HARMLESS = 0.05
+"""The share of a simulation in which ``stop_at_first`` looks for a worse finding, after a finding
+that risks no data. The check then ends, so no pass rests on the shorter search."""
+
+
+class ObservedRun(NamedTuple):
+    """A run, its steps, and the checker of all rules that bind its servers."""
+
+    run: Replay[Any, Any, Any, Any]
+    steps: Sequence[MonitoredStep | None]
+    checker: RuleChecker
+
+
+class Subject(ABC, Generic[CounterexampleT]):
+    """A system under test. Workers get copies of it, which `learn_from` merges back."""
+
+    kind: SubjectKind
+    profile: Profile = PAPER
+    features: frozenset[str] = frozenset()
+    """The features that it is checked with; ``async_disk`` counts as one."""
+    seed: int = 0
+    simulates: bool = False
+    """Whether its adapter takes random runs by itself; see `model_check.stepped.simulation`."""
+    minor_promises: frozenset[str] = frozenset()
+    """The labels of its library's promises whose breach risks no data."""
+    fixed_servers: int | None = None
+    """The only number of servers with which it may be started; None for any."""
+    is_unit_test: bool = False
+    """Whether a failure should come soon: ``stop_at_first`` also ends the check at a finding that
+    risks no data, and ``quick`` searches only briefly for consequences."""
+    why_unsearchable: str | None = None
+    """The reason why no search could test it, if that is known beforehand."""
+    network: NetworkName = "replayable"
+    fallbacks: Fallbacks = FALLBACKS
+    baseline: Baseline = ()
+    base: BaseComparison | None = None
+    """The comparison with the build from before a change, whose violations do not count."""
+    claims: FindingClaims | None = None
+    """The violations that parallel rungs are about to report; set only in a worker's copy."""
+    tolerated: tuple[RungFinding[CounterexampleT], ...] = ()
+    """The findings that caused fallbacks to be added to `profile`."""
+    uncombined: tuple[tuple[str, Profile], ...] = ()
+    """The violations that a profile would allow alone, but that are not known to be safe together
+    with the fallbacks in force; each with that profile."""
+    is_deterministic: bool = True
+    """False once the same inputs have had different results, which ends the check."""
+    _initial_profile: Profile | None = None
+    """The profile before the first fallback was added; None until then."""
+
+    @abstractmethod
+    def search(
+        self, rung: Rung, ignored: frozenset[str], deadline: Deadline, *, goes_on: bool = False
+    ) -> RungResult[CounterexampleT]:
+        """Run ``rung`` once, without reporting the ``ignored`` labels.
+
+        The search ends at the first finding. If it ``goes_on`` and its kind allows that, it runs to
+        its end, or until a fallback is added.
+        """
+
+    @abstractmethod
+    def obeys(self, counterexample: CounterexampleT, profile: Profile) -> bool:
+        """Whether ``profile`` fits the subject, and tolerates what ``counterexample`` violates."""
+
+    def shortest(
+        self, finding: RungFinding[CounterexampleT], deadline: Deadline
+    ) -> RungFinding[CounterexampleT]:
+        """Return an exploration's ``finding`` with the shortest run that a small search finds."""
+        return finding
+
+    def with_signatures(
+        self, finding: RungFinding[CounterexampleT]
+    ) -> RungFinding[CounterexampleT]:
+        """Return ``finding`` with its signatures. The findings of a core have none."""
+        return finding
+
+    def accepting_entries(self, finding: RungFinding[CounterexampleT]) -> frozenset[int]:
+        """Return the positions of the baseline entries that together cover all signatures of
+        ``finding``. The set is empty if the finding is new."""
+        entries = [
+            covering(self.baseline, signature) for signature in finding.signatures.of_finding
+        ]
+        return frozenset[int]().union(*entries) if all(entries) else frozenset()
+
+    def accepts(self, finding: RungFinding[CounterexampleT]) -> bool:
+        """Return whether ``finding`` is in the baseline, or the base shows it too."""
+        return finding.is_old or bool(self.accepting_entries(finding))
+
+    def finding_of(
+        self, variant: VariantRun, known: Sequence[Signature], deadline: Deadline
+    ) -> RungFinding[CounterexampleT] | None:
+        """Return the shortened and confirmed finding of ``variant``, another run to a reported
+        violation; None if ``known`` covers it, or the subject has no signatures."""
+        return None
+
+    def stop_if_nondeterministic(self, failed: ExternalFailure, deadline: Deadline) -> None:
+        """End ``deadline``, and so the check, if ``failed`` is due to nondeterminism."""
+        return
+
+    def learn_from(self, other: Self) -> None:
+        """Take over what a copy has found out about the subject while it ran a rung."""
+        for finding in other.tolerated:
+            self.clears(finding)
+        self.uncombined = tuple(dict((*self.uncombined, *other.uncombined)).items())
+
+    def adopted(
+        self, result: RungResult[CounterexampleT], other: Self
+    ) -> RungResult[CounterexampleT]:
+        """Merge the worker's copy ``other``, and return its ``result``. A finding that the copy has
+        cleared is put back if its fallback is not known to be safe with those in force here."""
+        self.learn_from(other)
+        findings = (
+            self.with_signatures(finding) for finding in other.tolerated if not self.clears(finding)
+        )
+        return replace(result, findings=(*findings, *result.findings))
+
+    def plan(self, depth: Depth) -> tuple[Rung, ...]:
+        """Return the rungs of its check at ``depth``."""
+        if self.why_unsearchable:
+            return ()
+        rungs = ladder(self.kind, depth, self.features, simulates=self.simulates)
+        return with_servers(rungs, self.fixed_servers) if self.fixed_servers else rungs
+
+    # --- what a verdict needs ------------------------------------------------------------------
+
+    @property
+    def is_reference(self) -> bool:
+        """Whether it is the unchanged core."""
+        return False
+
+    @property
+    def milestones(self) -> Sequence[RaftMilestone]:
+        """The notable events, such as a commit, that runs of the subject can reach."""
+        return ()
+
+    @property
+    def events(self) -> frozenset[type]:
+        """The event types that must have an effect in some run, or a pass is inconclusive."""
+        return frozenset()
+
+    @property
+    def features_to_exercise(self) -> frozenset[str]:
+        """The features that must have an effect in some run, or a pass is inconclusive."""
+        return frozenset()
+
+    def remedy_for(self, name: str) -> str | None:
+        """Return what the user can do if the event or feature ``name`` has no effect, if known."""
+        return None
+
+    def shortfalls(self) -> Iterator[str]:
+        """Yield any further reasons why a check without findings is inconclusive."""
+        return iter(())
+
+    def invisible(self) -> frozenset[str]:
+        """Return the catalogued bugs that the rungs could miss in this subject, since its profile
+        weakens the rule by which they are found."""
+        weakened = self.profile.weakened
+        return frozenset(bug.id for bug in MUTANTS.values() if bug.breaks in weakened)
+
+    # --- what a search for consequences needs ---------------------------------------------------
+
+    @abstractmethod
+    def observed(self, counterexample: CounterexampleT) -> ObservedRun:
+        """The run of ``counterexample`` as the rules see it."""
+
+    def tolerated_in(self, finding: RungFinding[CounterexampleT]) -> tuple[str, ...]:
+        """The rules that the run of ``finding`` breaks in a way that the profile allows."""
+        run, steps, checker = self.observed(finding.counterexample)
+        reported = [*rule_violations(run.initial, steps, checker)]
+        strict = rule_violations(run.initial, steps, replace(checker, profile=PAPER))
+        names = {breach.rule.id for breach in strict if breach not in reported}
+        # The rule lets a removed leader stay until its next heartbeat, which a shortened run lacks.
+        if any(
+            LEADER_WITHOUT_VOTE in signature.needs for signature in finding.signatures.of_finding
+        ):
+            names.add(removed_leader.id)
+        return tuple(sorted(names & self.profile.weakened))
+
+    def servers_like(
+        self, counterexample: CounterexampleT, shape: ClusterShape
+    ) -> Servers[Any] | None:
+        """Return a cluster of the size ``shape`` with the settings of ``counterexample`` and all
+        checks; None if it does not start."""
+        return None
+
+    @abstractmethod
+    def confirmed(self, run: Run[Any]) -> RungFinding[CounterexampleT]:
+        """Return the finding of a run on `servers_like`, after an independent replay."""
+
+    def shortened_finding(
+        self,
+        run: Run[Any],
+        deadline: Deadline,
+        confirmed: Callable[[Run[Any]], RungFinding[CounterexampleT]],
+        *,
+        is_hasty: bool = False,
+    ) -> RungFinding[CounterexampleT]:
+        """Return the finding of ``run``, shortened until the deadline and then ``confirmed``."""
+        shortest, is_minimal = shortened_within(run, deadline, is_hasty=is_hasty)
+        with deadline.finishing():
+            return replace(confirmed(shortest), is_shortened=is_minimal)
+
+    def is_known(self, finding: RungFinding[CounterexampleT], deadline: Deadline) -> bool:
+        """Whether ``finding`` is a documented bug, and this check gives such bugs less time."""
+        return False
+
+    def is_accepted_harm(self, finding: RungFinding[CounterexampleT], deadline: Deadline) -> bool:
+        """Whether a part of the run of ``finding`` does the same harm without its new breaches of
+        rules, and is a finding that the subject `accepts`."""
+        return False
+
+    # --- running a rung ------------------------------------------------------------------------
+
+    def run(
+        self, rung: Rung, ignored: frozenset[str], deadline: Deadline, *, goes_on: bool = False
+    ) -> RungResult[CounterexampleT]:
+        """Return the result of `search` without the findings that fallbacks clear. Those fallbacks
+        stay in force, and if no other finding is left, the search is repeated under them."""
+        # After a violation such as two leaders, wrong answers to clients are no separate finding.
+        ignored = ignored if ignored.isdisjoint(SPOILS_ANSWERS) else ignored | {CLIENT_ANSWERS}
+        while True:
+            profile, result = self.profile, self.search(rung, ignored, deadline, goes_on=goes_on)
+            with deadline.finishing() if result.findings else nullcontext():
+                findings = tuple(filter(None, map(self.uncleared, result.findings)))
+            if self.profile == profile:
+                return result
+            if findings:
+                return replace(result, findings=findings, has_gone_on=False)
+
+    def may_clear(self, name: str) -> bool:
+        """Whether a fallback weakens the property or rule of this name."""
+        return name in Profile("", (*self.fallbacks,)).weakened
+
+    def takes_fallback(self, finding: RungFinding[CounterexampleT]) -> bool:
+        """Add the fallbacks that ``finding`` needs, and return whether the profile has changed."""
+        profile = self.profile
+        self.uncleared(finding)
+        return self.profile != profile
+
+    def uncleared(
+        self, finding: RungFinding[CounterexampleT]
+    ) -> RungFinding[CounterexampleT] | None:
+        """Add the fallbacks that ``finding`` needs. Return None if they clear it, else the
+        finding."""
+        return None if self.clears(finding) else finding
+
+    def clears(self, finding: RungFinding[CounterexampleT]) -> bool:
+        """Try to switch to a profile that allows ``finding`` and all findings cleared before, and
+        return whether there is such a profile. If only the combination fails, note it in
+        `uncombined`."""
+        if not (self.may_clear(finding.names[0]) or finding.names[0] in self.profile.weakened):
+            # No deviation concerns this violation, so the search for a profile is skipped.
+            return False
+        start, findings = self._initial_profile or self.profile, (*self.tolerated, finding)
+        violations = [*map(self._accusation, findings)]
+        found = clearing(start, self.fallbacks, violations)
+        if found is not None and found != self.profile:
+            self._initial_profile, self.profile, self.tolerated = start, found, findings
+        name = finding.names[0]
+        is_unexplained = found is None and self.tolerated and name not in dict(self.uncombined)
+        alone = clearing(start, self.fallbacks, violations[-1:]) if is_unexplained else None
+        # If the initial profile allows the finding, it breaks only a side condition of a fallback.
+        if alone is not None and alone != start:
+            self.uncombined += ((name, alone),)
+        return found is not None
+
+    def would_clear(self, finding: RungFinding[CounterexampleT]) -> bool:
+        """Whether `clears` would allow ``finding``. The profile stays as it is."""
+        if not self.may_clear(finding.names[0]):
+            return False
+        violations = [*map(self._accusation, (*self.tolerated, finding))]
+        start = self._initial_profile or self.profile
+        return clearing(start, self.fallbacks, violations) is not None
+
+    def _accusation(self, finding: RungFinding[CounterexampleT]) -> Accusation:
+        return Accusation(finding.names[0], partial(self.obeys, finding.counterexample))
+
+    def complete(
+        self, rung: Rung, known: frozenset[str], deadline: Deadline, *, stop_at_first: bool
+    ) -> RungResult[CounterexampleT]:
+        """Run ``rung``, and return all its findings that are neither ``known`` nor in the baseline.
+
+        A search that ends at a finding is `run` again with that finding ignored, so that it hides
+        no other. An interrupt or the deadline gives an incomplete result.
+        """
+        started, planned = time.monotonic(), rung
+        last: RungResult[CounterexampleT] = RungResult(rung=rung)
+        findings: list[RungFinding[CounterexampleT]] = []
+        try:
+            with enforced(deadline):
+                while True:
+                    COLLECTOR.collect_if_grown()
+                    last = self.run(rung, known, deadline, goes_on=not stop_at_first)
+                    with deadline.finishing():
+                        new = [
+                            self.with_signatures(finding)
+                            for finding in last.findings
+                            if finding.is_new(known)
+                        ]
+                        findings += new
+                    known = known.union(*(finding.labels for finding in last.findings))
+                    final = (finding for finding in new if not finding.may_precede_worse)
+                    ending = new if self.is_unit_test else final
+                    is_found = stop_at_first and not all(map(self.accepts, ending))
+                    if is_found or last.has_gone_on or not new:
+                        break
+                    deadline.check()
+                    if stop_at_first and rung.simulates_quorums and not all(map(self.accepts, new)):
+                        rung = planned.simulating(SHARE_AFTER_HARMLESS)
+                        known |= self.minor_promises  # only a worse finding is wanted
+                if not rung.steps:
+                    findings = [self.shortest(finding, deadline) for finding in findings]
+        except KeyboardInterrupt as interrupt:
+            last = replace(last, incomplete=f"stopped by {deadline.interrupted(interrupt)}")
+        if last.findings and not last.has_gone_on and deadline.ended is None:
+            is_failure = last.findings[0].names[0] == TOTALITY
+            why = "a server failed on a step" if is_failure else "stopped at the first finding"
+            last = replace(last, incomplete=why)
+        # Random runs pass over accepted violations, but explorations report them: drop them here.
+        return replace(
+            last,
+            findings=tuple(finding for finding in findings if not self.accepts(finding)),
+            known=last.known.union(*map(self.accepting_entries, findings)),
+            seconds=time.monotonic() - started,
+        )

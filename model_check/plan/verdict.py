@@ -1,0 +1,370 @@
+"""The combined result of the fixed plan of searches, and the verdict that follows from it.
+
+Each search is a *rung*, and the system under test is the *subject*. The check has *failed* if a
+rung found a violation (a *finding*). It has *passed* only if all rungs are done, and the runs
+exercised the subject: a leader was elected, an entry was committed, and every event and feature had
+an effect. Otherwise it is *inconclusive*, and the result says why.
+
+A *milestone* is a notable event that shows such an effect, such as a compaction.
+
+*Guided* runs are the checker's coverage-guided random runs. *Simulated* runs are those that the
+adapter of an external implementation takes by itself; the checker replays the unusual ones.
+
+The check is also inconclusive if an adapter returns more kinds of failure than can be replayed, or
+if a step of a user's core has not returned after 10 seconds of processor time.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from functools import cached_property
+from itertools import product
+from typing import Any, Generic, Literal
+
+from model_check.findings.availability import AvailabilityLimit, distinct_limits
+from model_check.findings.base import OldViolations
+from model_check.findings.cost import Cost
+from model_check.kernel.stop_reason import limit_of
+from model_check.plan.detection import Detection, detection
+from model_check.plan.plan import estimated_seconds
+from model_check.plan.results import CounterexampleT, RungFinding, RungResult
+from model_check.plan.rungs import DEPTHS, Depth, Rung
+from model_check.plan.subject import Subject
+from model_check.raft.bounds import ASYNC_DISK
+from model_check.raft.situations import Situation
+from model_check.raft.vacuity import NO_COMMIT, NO_LEADER
+from model_check.runs.guided.extent import RunExtent, greatest
+from model_check.runs.healing.exemptions import REMEDIES
+from model_check.runs.healing.healed import Healed
+from raft_ref import Compact
+from raft_ref.event_kinds import EVENT_KINDS
+from raft_ref.features import FEATURES
+from spec.milestones import DESCRIPTIONS
+
+EFFECTS: Mapping[str, str] = {
+    **{name: feature.milestone for name, feature in FEATURES.items() if feature.milestone},
+    ASYNC_DISK: "outstanding_write",
+}
+"""For each feature that has rules, the milestone which shows that it has had an effect."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class PlanResult(Generic[CounterexampleT]):
+    """The results of the rungs so far, with their coverage, the work left and the verdict."""
+
+    subject: Subject[CounterexampleT]
+    planned: Sequence[Rung]
+    depth: Depth = "standard"
+    workers: int = 1
+    budget: float | None = None
+    """The time limit of the check, in seconds."""
+    results: tuple[RungResult[CounterexampleT], ...] = ()
+    """The results of the rungs that were begun, in the order of ``planned``."""
+    stopped_by: str | None = None
+    missed_situations: Sequence[Situation] = ()
+    """The classes of steps that the reference Raft often reaches, and the subject did not."""
+    costed: tuple[RungFinding[CounterexampleT], ...] = ()
+    """The rungs' findings, and further runs that show their consequences, each with its `Cost`.
+    Empty until `model_check.plan.costs` has searched for the consequences."""
+
+    @property
+    def findings(self) -> tuple[RungFinding[CounterexampleT], ...]:
+        """All findings to report, the worst first once their consequences are known."""
+        return self.costed or self.rung_findings
+
+    def is_found_by_rung(self, finding: RungFinding[CounterexampleT]) -> bool:
+        """Whether a rung has found ``finding``, rather than a search for consequences."""
+        return any(found.counterexample is finding.counterexample for found in self.rung_findings)
+
+    @property
+    def costs(self) -> list[Cost]:
+        """The consequences of each presumed bug, the worst first."""
+        return [*dict.fromkeys(finding.cost for finding in self.costed if finding.cost)]
+
+    @property
+    def rung_findings(self) -> tuple[RungFinding[CounterexampleT], ...]:
+        """The findings of the rungs, in their order."""
+        return tuple(finding for result in self.results for finding in result.findings)
+
+    @property
+    def known(self) -> frozenset[int]:
+        """The positions of the entries in the user's list of known bugs that were met."""
+        return frozenset[int]().union(*(result.known for result in self.results))
+
+    @property
+    def old(self) -> OldViolations:
+        """The violations that the build before the user's change (``--against``) shows too."""
+        return sum((result.old for result in self.results), Counter())
+
+    @property
+    def availability_limits(self) -> tuple[AvailabilityLimit, ...]:
+        """The stalls under lasting faults that are no findings, one for each mechanism."""
+        return distinct_limits(it for result in self.results for it in result.availability_limits)
+
+    @property
+    def survived(self) -> Counter[str]:
+        """The number of runs with progress under a lasting fault, by the kind of the fault."""
+        return sum((Counter(result.survived) for result in self.results), Counter[str]())
+
+    @property
+    def completed(self) -> tuple[RungResult[CounterexampleT], ...]:
+        """The rungs that were run to their end."""
+        return tuple(result for result in self.results if result.incomplete is None)
+
+    @property
+    def unjudged(self) -> dict[str, tuple[str, ...]]:
+        """The properties and rules that some rung could not check, with what it did not observe,
+        unless they were found violated."""
+        violated = {name for finding in self.findings for name in finding.names}
+        violated.update(name for cost in self.costs for name in cost.rules)
+        found = (item for result in self.results for item in result.unjudged.items())
+        return {name: why for name, why in found if name not in violated}
+
+    # --- what was reached, also by rungs that were cut short -----------------------------------
+
+    @cached_property
+    def reached(self) -> dict[str, int]:
+        """The milestones, each with the fewest actions that a rung took to it."""
+        found = (item for result in self.results for item in result.reached.items())
+        # The least number comes last, and so overwrites the others.
+        reached = dict(sorted(found, key=lambda item: -item[1]))
+        # Rungs count no milestones in fault-free phases, or in the search for consequences.
+        unreached = [each for each in self.subject.milestones if each.name not in reached]
+        for finding in self.costed if unreached else ():
+            steps: Sequence[Any] = self.subject.observed(finding.counterexample).steps
+            for (actions, step), milestone in product(enumerate(steps, start=1), unreached):
+                if step is not None and milestone.reached_by(step):
+                    reached.setdefault(milestone.name, actions)
+        return reached
+
+    @cached_property
+    def situations(self) -> Counter[Situation]:
+        """How often the guided random runs took each class of step."""
+        total = Counter[Situation]()
+        for result in self.results:
+            total.update(result.coverage.situations if result.coverage else ())
+        return total
+
+    @property
+    def sent(self) -> frozenset[str]:
+        """The kinds of the messages that an adapter's servers have sent."""
+        return frozenset[str]().union(*(result.sent for result in self.results))
+
+    @property
+    def steps(self) -> int:
+        """The fully checked steps: of guided runs, and of the replays of simulated runs."""
+        return sum(result.coverage.steps for result in self.results if result.coverage)
+
+    @property
+    def simulated_steps(self) -> int:
+        """The further steps that the adapter has taken by itself, which no rule has checked."""
+        return sum(result.coverage.simulated_steps for result in self.results if result.coverage)
+
+    @property
+    def extent(self) -> RunExtent:
+        """How large the guided runs have become."""
+        return greatest(result.coverage.extent for result in self.results if result.coverage)
+
+    @property
+    def healed(self) -> Healed:
+        """The totals of the fault-free phases, which check that a cluster recovers after a run."""
+        parts = [result.coverage.healed for result in self.results if result.coverage]
+        return Healed(
+            phases=sum(part.phases for part in parts),
+            steps=sum(part.steps for part in parts),
+            undecided=sum((part.undecided for part in parts), Counter[str]()),
+        )
+
+    @property
+    def detection(self) -> Detection:
+        """The catalogued bugs that a check with these completed rungs and this coverage finds."""
+        measured = (result for result in self.completed if not result.rung.is_resized)
+        rungs, subject = {result.rung.name: result.unjudged for result in measured}, self.subject
+        return detection(
+            subject.kind, rungs, subject.invisible(), subject.features, self.situations
+        )
+
+    # --- what is left --------------------------------------------------------------------------
+
+    @property
+    def unfinished_rungs(self) -> tuple[Rung, ...]:
+        """The rungs that are not done."""
+        begun = (result.rung for result in self.results if not result.is_done)
+        return (*begun, *self.planned[len(self.results) :])
+
+    def _seconds_for(self, rungs: Sequence[Rung]) -> float:
+        """Return the wall-clock time of ``rungs`` at the speed seen so far."""
+        simulated = [rung for rung in rungs if rung.simulation_seconds]
+        others = [rung for rung in rungs if not rung.simulation_seconds]
+        return sum(
+            estimated_seconds(self.subject.kind, group) * self._pace_of(group[0])
+            for group in (simulated, others)
+            if group
+        )
+
+    def _pace_of(self, rung: Rung) -> float:
+        """Return the wall-clock time for each of the `estimated_seconds` of ``rung``. Simulations
+        are timed apart from other rungs, since their time depends on the declared speed."""
+        timed = [result for result in self.results if self._work_in(result)]
+        simulates = bool(rung.simulation_seconds)
+        timed = [
+            result for result in timed if bool(result.rung.simulation_seconds) == simulates
+        ] or timed
+        return (
+            _usual_pace([(result.seconds, self._work_in(result)) for result in timed])
+            / self.workers
+        )
+
+    def _work_in(self, result: RungResult[CounterexampleT]) -> float:
+        """Return the work that a rung has done, in `estimated_seconds`."""
+        # A simulating rung may replay more or fewer steps than planned, and still be complete.
+        if result.rung.simulation_seconds:
+            share = min(result.size / result.rung.steps, 1) if result.incomplete else 1
+        elif result.rung.steps:
+            share = result.size / result.rung.steps
+        else:
+            share = 1 if result.incomplete is None else 0
+        return share * estimated_seconds(self.subject.kind, [result.rung])
+
+    @property
+    def seconds_left(self) -> float:
+        """An estimate of the time that the rest of the plan takes."""
+        begun = (result for result in self.results if not result.is_done)
+        done = sum(self._work_in(result) * self._pace_of(result.rung) for result in begun)
+        return self._seconds_for(self.unfinished_rungs) - done
+
+    @property
+    def seconds_to_go(self) -> float:
+        """An estimate of the time that this check still takes. Unlike `seconds_left`, it leaves out
+        the rungs that ended early, which are not run again."""
+        return self._seconds_for(self.planned[len(self.results) :])
+
+    @property
+    def seconds_to_next(self) -> float:
+        """An estimate of the time that the next rung takes on its one worker."""
+        return self.workers * self._seconds_for(self.planned[len(self.results) :][:1])
+
+    @property
+    def fitting_depth(self) -> Depth | None:
+        """The greatest of the lesser depths that is estimated to fit into the budget."""
+        for depth in reversed(DEPTHS[: DEPTHS.index(self.depth)]):
+            needed = self._seconds_for(self.subject.plan(depth))
+            if self.budget is not None and ESTIMATE_MARGIN * needed + STARTUP_SECONDS < self.budget:
+                return depth
+        return None
+
+    # --- the verdict ---------------------------------------------------------------------------
+
+    @property
+    def inconclusive_reason(self) -> str | None:
+        """The reason why a check without findings is inconclusive; None if it would pass."""
+        if self.subject.why_unsearchable:
+            return self.subject.why_unsearchable
+        if self.unfinished_rungs or self.stopped_by:
+            return self._describe_unfinished()
+        for result in self.results:
+            if result.inconclusive_reason is not None:
+                return f"rung {result.rung.name}: {result.inconclusive_reason}"
+        # A run without progress that could not be judged counts only if the user can remedy that.
+        stalls = (
+            f"a run stalled, and cannot be judged: {why} ({REMEDIES[why]})"
+            for why in self.healed.undecided
+            if why in REMEDIES
+        )
+        return "; ".join([*self._without_effect(), *self.subject.shortfalls(), *stalls]) or None
+
+    def _describe_unfinished(self) -> str:
+        """Say why the plan was not finished, what is left, and which depth would fit the budget."""
+        reasons = (result.incomplete for result in self.results if not result.is_done)
+        why = f"stopped by {self.stopped_by}" if self.stopped_by else next(reasons, "not finished")
+        text = (
+            f"{why}: {len(self.unfinished_rungs)} of the {len(self.planned)} searches "
+            f"of --depth {self.depth} are left, "
+            f"which would take about {duration_text(self.seconds_left)} more"
+        )
+        if self.budget is None or limit_of(self.stopped_by) != "time":
+            return text
+        depth = self.fitting_depth
+        return f"{text}; " + (f"--depth {depth} would fit" if depth else "no depth would fit")
+
+    @property
+    def custom_events(self) -> dict[str, int]:
+        """How often guided runs have caused each event that the adapter declares itself."""
+        total = Counter[str]()
+        for result in self.results:
+            total.update(result.coverage.custom_events if result.coverage else ())
+        return dict(total)
+
+    def _without_effect(self) -> Iterator[str]:
+        """Yield a message for each part of the subject that no run has exercised."""
+        if "election" not in self.reached:
+            yield NO_LEADER
+            return
+        if "commit" not in self.reached:
+            yield NO_COMMIT
+            return
+        effective = {
+            kind for result in self.results if result.coverage for kind in result.coverage.effective
+        }
+        if "compaction" in self.reached:  # a server that compacts unasked may leave nothing to do
+            effective.add(Compact)
+        for name, kind in EVENT_KINDS.items():
+            if kind.type in self.subject.events - effective:
+                yield self._with_remedy(name, f"no {name} had any effect")
+        for name, milestone in EFFECTS.items():
+            if name in self.subject.features_to_exercise and milestone not in self.reached:
+                lack = f"in no run {DESCRIPTIONS[milestone]}"
+                yield self._with_remedy(name, f"the feature {name} had no effect: {lack}")
+
+    def _with_remedy(self, name: str, reason: str) -> str:
+        remedy = self.subject.remedy_for(name)
+        return f"{reason}: {remedy}" if remedy else reason
+
+    @property
+    def outcome(self) -> Literal["passed", "failed", "inconclusive"]:
+        """The verdict of the check."""
+        if self.rung_findings:
+            return "failed"
+        return "passed" if self.inconclusive_reason is None else "inconclusive"
+
+    @property
+    def is_tolerated(self) -> bool:
+        """Whether there are findings, and none is bad enough for ``--fail-on``."""
+        return bool(self.costs) and not any(cost.fails for cost in self.costs)
+
+    @property
+    def why_worse_may_be_missed(self) -> str | None:
+        """The reason why a finding bad enough for ``--fail-on`` may have been missed, or None."""
+        return self.inconclusive_reason or next(
+            filter(None, (cost.stopped_by for cost in self.costs)), None
+        )
+
+
+ESTIMATE_MARGIN = 1.2
+"""The safety factor on an estimated time."""
+STARTUP_SECONDS = 4.0
+"""The time that an estimate adds for starting the command."""
+MOST_OVER_MEDIAN = 3
+"""The factor by which one rung may count as slower than the median in an estimate."""
+
+
+def _usual_pace(timed: Sequence[tuple[float, float]]) -> float:
+    """Return the seconds for a unit of work, given the seconds and the work of some rungs.
+
+    Outliers are capped, since the time for shortening a finding, or for a hang, does not recur.
+    """
+    total, done = sum(work for _, work in timed), 0.0
+    for pace, share in sorted((seconds / work, work / total) for seconds, work in timed):
+        done += share
+        # This is the median of the paces, weighted by work.
+        if done >= 0.5:
+            most = MOST_OVER_MEDIAN * pace
+            return sum(min(seconds, most * work) for seconds, work in timed) / total
+    return 1
+
+
+def duration_text(seconds: float) -> str:
+    """A rough duration, such as ``40 s`` or ``3 min``."""
+    return f"{max(1, round(seconds))} s" if seconds < 100 else f"{round(seconds / 60)} min"

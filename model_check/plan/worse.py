@@ -1,0 +1,78 @@
+"""Looks briefly for a worse bug, if a check has stopped at a first finding that shows no real harm.
+
+A harmless bug mostly shows in the first steps of every run, and so ends a check with
+``--stop-at-first`` before a rarer, harmful bug can show. The searches here go on past each finding.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+
+from model_check.findings.cost import CASCADING_VIOLATIONS, DATA_DAMAGE, Cost
+from model_check.kernel.deadline import Deadline
+from model_check.plan.results import CounterexampleT
+from model_check.plan.rungs import Rung
+from model_check.plan.verdict import PlanResult
+
+RANDOM_STEPS = 2_000
+"""The steps of the random search."""
+_GRAVE = frozenset({*DATA_DAMAGE, *CASCADING_VIOLATIONS})
+
+
+def with_worse_bugs(
+    result: PlanResult[CounterexampleT],
+    costed: Callable[[PlanResult[CounterexampleT]], PlanResult[CounterexampleT]],
+    deadline: Deadline,
+    on_search: Callable[[], None],
+) -> PlanResult[CounterexampleT]:
+    """Return ``result`` with the consequences that ``costed`` adds. If these show no real harm, it
+    gets the findings of a brief further search, provided that they add harm or another cause."""
+    first = costed(result)
+    if not first.costs or any(map(_shows_harm, first.costs)):
+        return first
+    on_search()
+    if (further := _with_further_findings(result, deadline)) is result:
+        return first
+    further = costed(further)
+    is_worse = len(further.costs) > len(first.costs) or any(map(_shows_harm, further.costs))
+    return further if is_worse else first
+
+
+def _shows_harm(cost: Cost) -> bool:
+    """Whether a cause damages data, lets servers disagree, crashes a server or stops progress."""
+    return not _GRAVE.isdisjoint(cost.violated) or cost.kind in ("failure", "progress")
+
+
+def _with_further_findings(
+    result: PlanResult[CounterexampleT], deadline: Deadline
+) -> PlanResult[CounterexampleT]:
+    """Return ``result`` with the new findings of `_short_searches`, up to the first with harm.
+    They count for its last rung, so the plan remains as unfinished as it was."""
+    known = frozenset(label for finding in result.rung_findings for label in finding.labels)
+    for rung in _short_searches(result):
+        if deadline.ended or not result.subject.is_deterministic:
+            break
+        found = result.subject.complete(rung, known, deadline, stop_at_first=False).findings
+        if found:
+            *earlier, last = result.results
+            last = replace(last, findings=(*last.findings, *found))
+            result = replace(result, results=(*earlier, last))
+            known = known.union(*(finding.labels for finding in found))
+            if any(finding.names[0] in _GRAVE for finding in found):
+                break
+    return result
+
+
+def _short_searches(result: PlanResult[CounterexampleT]) -> list[Rung]:
+    """Return the unfinished searches of ``quick`` that follow scripts, and its first random one."""
+    finished = [done.rung for done in result.results if done.is_done]
+    prepared = [
+        rung for rung in result.planned if rung.depth == "quick" and (rung.plan or rung.has_rivals)
+    ]
+    random = [rung for rung in result.planned if rung.name == "random-1"]
+    return [
+        replace(rung, steps=min(rung.steps, RANDOM_STEPS))
+        for rung in (*prepared, *random)
+        if rung not in finished
+    ]

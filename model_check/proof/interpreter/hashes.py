@@ -1,0 +1,58 @@
+"""Recognizes the ``__hash__`` methods that need not be interpreted.
+
+Hashes are never computed. It is enough that they exist, and are the same for equal values.
+"""
+
+from __future__ import annotations
+
+import ast
+from types import FunctionType
+
+from model_check.proof.interpreter.classes import is_generated
+from model_check.proof.interpreter.source import definition_of
+from model_check.proof.interpreter.values import SymObject, SymSequence
+
+
+def has_plain_hash(value: SymObject) -> bool:
+    """Whether a dataclass hashes nothing but fields, and the lengths and ends of its tuples."""
+    if is_generated(value.kind, "__hash__"):
+        return True
+    method = vars(value.kind).get("__hash__")
+    if not isinstance(method, FunctionType) or not _has_plain_names(method):
+        return False
+    if not all(each.compare for each in vars(value.kind)["__dataclass_fields__"].values()):
+        return False
+    node = definition_of(method.__code__)
+    if not isinstance(node, ast.FunctionDef) or ast.unparse(node.args) != "self":
+        return False
+    known = {f"self.{name}" for name in value.fields}
+    tuples = {f"self.{name}" for name, it in value.fields.items() if isinstance(it, SymSequence)}
+    known |= {f"len({each})" for each in tuples}
+    for statement in node.body:
+        match statement:
+            case ast.Expr(ast.Constant()):
+                pass
+            case ast.Assign([ast.Name(name)], part) if name != "self":
+                if not _is_part(part, known, tuples):
+                    return False
+                known.add(name)
+            case ast.Return(ast.Call(ast.Name("hash"), [part], [])):
+                return statement is node.body[-1] and _is_part(part, known, tuples)
+            case _:
+                break
+    return False
+
+
+def _has_plain_names(method: FunctionType) -> bool:
+    code = method.__code__
+    return {"hash", "len"}.isdisjoint([*method.__globals__, *code.co_varnames, *code.co_freevars])
+
+
+def _is_part(node: ast.expr, known: set[str], tuples: set[str]) -> bool:
+    match node:
+        case ast.Tuple(parts):
+            return all(_is_part(each, known, tuples) for each in parts)
+        case ast.Subscript(whole, ast.Slice(ast.UnaryOp(_, ast.Constant(int())), None, None)):
+            return ast.unparse(whole) in tuples
+        case _:
+            return ast.unparse(node) in known

@@ -1,0 +1,376 @@
+"""Makes all runs of a student's built Raft, and decides the verdict.
+
+``raft-ref lab`` checks a student's solution of the Raft lab of MIT's course 6.5840. A *hook* that
+is compiled into it records each run's messages (the *wire*), and writes *notes*: ``stall`` if the
+servers reach no agreement, ``forgetful`` if they persist nothing, ``cut`` if the recording ends
+early. A run is one of the course's tests, or is *steered*: the hook injects random faults.
+
+Before steered runs comes a *calm* run, without faults. It shows whether the Raft works at all, and
+whether its messages are understood. The plan ends at the first run that fails, cannot be judged,
+or breaks a rule in a way that can do harm.
+
+The verdict on a wire has ``findings`` (broken rules), ``reasons`` why it could not be checked in
+full, and a ``reading`` of the recognised messages. *Virtual* time is a simulated clock, on which a
+seed can repeat its run.
+"""
+
+from __future__ import annotations
+
+import json
+import shutil
+from collections import Counter
+from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
+from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import closing
+from dataclasses import dataclass
+from itertools import islice
+from pathlib import Path
+from threading import Event
+from typing import NamedTuple
+
+from msgspec.structs import replace
+
+from model_check.findings.cost import risks_no_data
+from model_check.kernel.deadline import Deadline
+from model_check.recorded.lab.checkout import LabCheckout
+from model_check.recorded.lab.failures import failure_of, standstill_cause
+from model_check.recorded.lab.program import LabProgram
+from model_check.recorded.lab.reasons import NO_LEADER, InconclusiveReason, after_stop
+from model_check.recorded.lab.report import LabFailure, LabReport, LabRun, LabVerdictName
+from model_check.recorded.lab.statuses import is_proved, learnt_successes
+from model_check.recorded.runner.process import EndedRun, RunSpec, run_once
+from model_check.recorded.runner.series import (
+    RunProgress,
+    event_counts,
+    keep_directory,
+    results_in_order,
+)
+from model_check.recorded.wire.corrections import FieldCorrections
+from model_check.recorded.wire.elections import VOTE_FOR_WINNER
+from model_check.recorded.wire.files import check_wire_file
+from model_check.recorded.wire.report import WireFinding, WireVerdict
+from model_check.recorded.wire.text import wire_headline
+
+STEERED_RUNS = {"virtual": 100, "real": 16}
+"""The default number of steered runs, by clock."""
+TEST_RUNS = {"virtual": 20, "real": 4}
+"""The default number of runs of each test, by clock."""
+REAL_TIME_RUNS_PER_JOB = 4
+"""The number of steered runs that a job makes at once in real time, where runs mostly sleep."""
+
+_NOTES = {
+    "busy": "the loop at {} turns without sleeping; it was slowed down, so that time passes",
+    "unexported": "the field {} begins in lower case, so it is never sent",
+    "reused": "a reply of {} is decoded into a value that is not empty: gob sends no zero, so "
+    "a field that should be zero or false keeps its old value",
+    "parameter": "Make has a further parameter of type {}; steered runs give it the zero value",
+}
+"""The warning for the user, by the kind of the hook's note."""
+_HARMLESS = "with seed {}, {}. That breaks {}, but does no harm by itself, so the search went on"
+
+
+@dataclass(frozen=True, kw_only=True)
+class LabOptions:
+    """The options of ``raft-ref lab``."""
+
+    seed: int = 1
+    runs: int | None = None
+    test: str | None = None
+    is_real_time: bool = False
+    has_restarts: bool = True
+    has_snapshots: bool = True
+    has_duplicates: bool = False
+    corrections: FieldCorrections | None = None
+    """The user's statements on what the fields of messages mean, from ``--fields``."""
+    keep: Path | None = None
+    """The directory for the files of the run that is shown; by default, a new temporary one."""
+    jobs: int = 1
+
+
+class CheckedLabRun(NamedTuple):
+    """A run with its verdict."""
+
+    ended: EndedRun
+    wire: WireVerdict
+    failure: LabFailure | None
+
+    @property
+    def problems(self) -> list[str]:
+        """The rules that the run breaks, and the kind of its failure."""
+        kinds = [self.failure.kind] if self.failure else []
+        return [*(finding.rule for finding in self.wire.findings), *kinds]
+
+    @property
+    def is_harmful(self) -> bool:
+        """Whether it fails, or has a finding that can do harm."""
+        return bool(self.failure) or not all(map(is_harmless, self.wire.findings))
+
+
+def is_harmless(finding: WireFinding) -> bool:
+    """Return whether only liveness is at stake, or a second vote went to an elected leader."""
+    return risks_no_data(finding.rule) or finding.key == VOTE_FOR_WINNER
+
+
+class ClockStuck(Exception):
+    """Virtual time does not work for this solution. The argument says why."""
+
+
+class LabPlan:
+    """The runs of one built program, and the state from which their verdict is made."""
+
+    def __init__(
+        self, checkout: LabCheckout, program: LabProgram, options: LabOptions, notes: list[str]
+    ) -> None:
+        self._program, self._options, self._package = program, options, str(checkout.raft)
+        self._notes = list(notes)
+        clock = "virtual" if program.is_virtual else "real"
+        tests: Sequence[str | None] = (
+            [None] if options.test is None else checkout.tests(options.test)
+        )
+        count = options.runs or (STEERED_RUNS if options.test is None else TEST_RUNS)[clock]
+        seeds = range(options.seed, options.seed + count)
+        self._specs = (RunSpec(seed=seed, test=test) for seed in seeds for test in tests)
+        self._progress = RunProgress(planned=count * len(tests))
+        self._reached: Counter[str] = Counter()
+        self._fullest_reading: WireVerdict | None = None
+        """The verdict with the most kinds of messages. A pass shows how it read their fields."""
+        self._inconclusive_reason: InconclusiveReason | None = None
+        """The reason not to say ``conforms``. The first reason that a run shows is kept."""
+        self._inconclusive_run: CheckedLabRun | None = None
+        """The run that shows that reason, if any."""
+        self._harmless_run: CheckedLabRun | None = None
+        """The first run whose findings cannot do harm. The search goes on after it."""
+        self._corrections = options.corrections or FieldCorrections()
+        self._learnt: dict[str, str] = {}
+        """The guessed test for success, by the kind of reply that has a status and no flag."""
+        demands = checkout.demands
+        self._settings: dict[str, object] = {
+            "RESTARTS": int(options.has_restarts),
+            "SNAPSHOTS": int(options.has_snapshots and demands.has_snapshots),
+            "DUPLICATES": int(options.has_duplicates),
+            "ASKS_TO_INSTALL": int(demands.asks_to_install),
+            "ORDER": demands.order,
+            "AGREES": 1,
+        }
+        """The settings that the hook gets in each run."""
+
+    def carry_out(self, deadline: Deadline, on_progress: Callable[[str], None]) -> LabReport:
+        """Make the runs, and return the report. After an interrupt, it never says ``conforms``.
+
+        Raises:
+            LabError: if the hook does not fit the checkout.
+        """
+        try:
+            if self._options.test is None and (report := self._calm_run()):
+                return report
+            with closing(self._make_runs(self._specs)) as runs:
+                for run in self._progress.track(runs, deadline, on_progress):
+                    if report := self._weigh(run):
+                        return report
+        except KeyboardInterrupt as interrupt:
+            stopped_by = deadline.interrupted(interrupt)
+            self._inconclusive_reason = after_stop(stopped_by, self._inconclusive_reason)
+        if self._harmless_run:
+            if self._inconclusive_reason:
+                self._notes.append(str(self._inconclusive_reason))
+            return self._violation_report(self._harmless_run)
+        if self._inconclusive_reason:
+            return self._report("inconclusive", self._inconclusive_reason, self._inconclusive_run)
+        passes = "" if self._options.test is None else "the test passes, and "
+        return self._report("conforms", f"{passes}no run breaks a rule", None)
+
+    def _calm_run(self) -> LabReport | None:
+        """Make the calm run. Return the report if it decides the verdict, or else adapt the plan.
+
+        For example, a Raft that persists nothing yet is not restarted in later runs.
+        """
+        run = self._make_run(RunSpec(seed=self._options.seed, is_calm=True))
+        # The Raft works, but its wire was not fully checked: replies may have a status and no flag.
+        if run.wire.reasons and not run.problems and "stall" not in run.ended.notes:
+            run = self._reread_with_statuses(run)
+        notes, wire = run.ended.notes, run.wire
+        if run.is_harmful:
+            self._notes.append("this run had no faults: first check how the fields are read")
+        elif "stall" in notes and not wire.reading:
+            self._add_to_totals(run)
+            reason = InconclusiveReason(f"no server sends a request: {NO_LEADER}", "no requests")
+            return self._report("inconclusive", reason, run)
+        elif "stall" in notes and not wire.reasons and not wire.reached["leaders"]:
+            self._add_to_totals(run)
+            reason = InconclusiveReason(f"{NO_LEADER} on a calm network", "no leader")
+            return self._report("inconclusive", reason, run)
+        elif "stall" in notes:
+            self._settings["AGREES"] = 0  # await no agreement; elections can still be checked
+        if "forgetful" in notes and self._options.has_restarts and not run.is_harmful:
+            self._settings["RESTARTS"] = 0
+            self._notes.append("no server was restarted, since the calm run has persisted nothing")
+            if "stall" not in notes:
+                self._inconclusive_reason = InconclusiveReason(
+                    "the Raft persists nothing yet; --no-restarts accepts that", "nothing persisted"
+                )
+        return self._weigh(run)
+
+    def _reread_with_statuses(self, calm: CheckedLabRun) -> CheckedLabRun:
+        """Check the calm run again, with a guess at which status of a reply means success.
+
+        The guess, such as ``Err="OK"``, is adopted for all runs if the calm run then conforms.
+        """
+        learnt, given = learnt_successes(calm.ended.wire, calm.wire), self._corrections.fields
+        fields = {kind: {**given.get(kind, {}), "success": test} for kind, test in learnt.items()}
+        corrections = replace(self._corrections, fields={**given, **fields})
+        wire = check_wire_file(calm.ended.wire, corrections)
+        if wire.verdict != "conforms":
+            return calm
+        self._corrections, self._learnt = corrections, learnt
+        for kind, test in learnt.items():
+            toml = f"[fields.\"{kind}\"] with success = '{test}'"
+            self._notes.append(
+                f"the calm run shows what a success is; for --fields, that is {toml}"
+            )
+        return calm._replace(wire=wire)
+
+    def _violation_report(self, run: CheckedLabRun) -> LabReport:
+        """Return ``violates`` for a run with findings; ``inconclusive`` if they rest on a guess."""
+        reason = wire_headline(run.wire)
+        if is_proved(run.problems, self._learnt):
+            return self._report("violates", reason, run)
+        tests = " and ".join(dict.fromkeys(self._learnt.values()))
+        condition = f"if only {tests} means success: confirm that with --fields"
+        return self._report("inconclusive", f"{reason}, {condition}", run)
+
+    def _weigh(self, run: CheckedLabRun) -> LabReport | None:
+        """Take a run into account, and return the report if that run decides the verdict."""
+        self._add_to_totals(run)
+        ended, wire = run.ended, run.wire
+        if not all(map(is_harmless, wire.findings)):
+            return self._violation_report(run)
+        if run.failure:
+            return self._report("failed", run.failure.summary, run)
+        if wire.findings and self._harmless_run is None:
+            first, self._harmless_run = wire.findings[0], run
+            self._notes.append(_HARMLESS.format(ended.spec.seed, first.summary, first.rule))
+            return None
+        if wire.reasons:
+            unjudged = f"a run cannot be judged: {wire.reasons[0]}"
+            if self._harmless_run is None:
+                return self._report("inconclusive", unjudged, run)
+            self._notes.append(unjudged)
+            return self._violation_report(self._harmless_run)
+        if (reason := _inconclusive_reason_of(ended)) and self._inconclusive_run is None:
+            self._inconclusive_reason, self._inconclusive_run = reason, run
+        else:
+            ended.discard()
+        return None
+
+    def _add_to_totals(self, run: CheckedLabRun) -> None:
+        self._reached.update(event_counts(run.wire))
+        if self._fullest_reading is None or len(run.wire.reading) > len(
+            self._fullest_reading.reading
+        ):
+            self._fullest_reading = run.wire
+        for kind, sentence in _NOTES.items():
+            self._notes += map(sentence.format, run.ended.notes.get(kind, ()))
+
+    def _make_runs(self, specs: Iterable[RunSpec]) -> Generator[CheckedLabRun, None, None]:
+        """Yield the checked runs in order, while the next are made. Closing the generator kills the
+        unfinished runs."""
+        program, jobs, stop = self._program, self._options.jobs, Event()
+        if not (program.is_virtual or program.is_test):
+            jobs *= REAL_TIME_RUNS_PER_JOB
+
+        def start(spec: RunSpec) -> Future[EndedRun]:
+            return pool.submit(run_once, program, spec, self._settings, program.binary.parent, stop)
+
+        with ThreadPoolExecutor(jobs) as pool:
+            try:
+                yield from map(self._check, results_in_order(start, specs, jobs))
+            finally:
+                stop.set()
+
+    def _make_run(self, spec: RunSpec) -> CheckedLabRun:
+        (run,) = self._make_runs([spec])
+        return run
+
+    def _check(self, ended: EndedRun) -> CheckedLabRun:
+        """Check a run's messages and its end. Raise `ClockStuck` if it has only hung the clock."""
+        wire = check_wire_file(ended.wire, self._corrections)
+        wire = replace(wire, findings=sorted(wire.findings, key=is_harmless))
+        run = CheckedLabRun(ended, wire, failure_of(ended, self._program.solution))
+        if ended.is_clock_stuck and not run.is_harmful:
+            cause = standstill_cause(ended, self._program.solution)
+            raise ClockStuck(f"{cause}, which stops a virtual clock")
+        return run
+
+    def _report(self, verdict: LabVerdictName, reason: str, run: CheckedLabRun | None) -> LabReport:
+        """Return the report with this verdict. ``run`` is the run to show, whose files are kept."""
+        kept, wire = None, None
+        if run is not None:
+            kept = self._keep(run)
+            wire = replace(run.wire, file=kept.recording)
+        elif self._fullest_reading is not None:  # its recording is deleted, so no line may be cited
+            wire = replace(self._fullest_reading, file="", hints=())
+        return LabReport(
+            verdict=verdict,
+            reason=reason,
+            package=self._package,
+            time="virtual" if self._program.is_virtual else "real",
+            seed=self._options.seed,
+            runs=self._progress.done,
+            planned=self._progress.planned,
+            reached=dict(self._reached),
+            notes=list(dict.fromkeys(self._notes)),
+            run=kept,
+            wire=wire,
+        )
+
+    def _keep(self, run: CheckedLabRun) -> LabRun:
+        """Copy a run's files out of the build directory, and return its part of the report."""
+        ended = run.ended
+        directory = keep_directory(self._options.keep, "raft-ref-lab-")
+        recording, output = directory / ended.wire.name, directory / ended.printed.name
+        shutil.copyfile(ended.wire, recording)
+        output.write_text(ended.output(), "utf-8")
+        return LabRun(
+            seed=ended.spec.seed,
+            test=ended.spec.test,
+            recording=str(recording),
+            output=str(output),
+            failure=run.failure,
+            places=dict(_source_places(recording, run.wire)),
+            repeats=self._repeats(run),
+        )
+
+    def _repeats(self, run: CheckedLabRun) -> bool | None:
+        """Return whether the run's seed gives the same problems again; None if that is unknown."""
+        if not run.problems or not self._program.is_virtual:
+            return None
+        try:
+            return self._make_run(run.ended.spec).problems == run.problems
+        except (KeyboardInterrupt, ClockStuck):  # the finding must not be lost
+            return None
+
+
+def _inconclusive_reason_of(ended: EndedRun) -> InconclusiveReason | None:
+    """Return why a run without findings is no pass: it was cut short, or it has stalled."""
+    if ended.stopped_by or "cut" in ended.notes:
+        cause = ended.stopped_by or ended.notes["cut"][0]
+        return InconclusiveReason(f"a run was cut short: {cause}", "run cut short")
+    if "stall" not in ended.notes:
+        return None
+    waited, _, indexes = ended.notes["stall"][0].partition("\t")
+    when = "on a calm network" if ended.spec.is_calm else "after the faults have ended"
+    return InconclusiveReason(
+        f"no rule is broken, but {when}, no command reaches all servers in {waited}: they have "
+        f"applied up to the indexes {', '.join(indexes.strip('[]').split())}",
+        "no agreement",
+    )
+
+
+def _source_places(recording: Path, wire: WireVerdict) -> Iterator[tuple[str, str]]:
+    """Yield the number of each quoted line of a recording, with a text like ``sent at
+    raft.go:9``."""
+    wanted = {message.line for finding in wire.findings for message in finding.messages}
+    with recording.open(encoding="utf-8", errors="replace") as file:
+        for number, line in enumerate(islice(file, max(wanted, default=0)), start=1):
+            if number in wanted and (location := (record := json.loads(line)).get("at")):
+                yield str(number), f"{'sent' if record['e'] == 'send' else 'handled'} at {location}"

@@ -1,0 +1,291 @@
+"""Network faults that steer a running Raft cluster into the situations in which bugs show.
+
+A fault sets the network's ``fate``, a function that delivers, delays, holds or loses each message.
+Timeouts differ a hundredfold between implementations, so a fault lasts until the nodes have
+reacted, not for a fixed time. Each fault is a generator: it yields the events for which the event
+loop must wait, and returns whether it has brought its situation about. The recorded messages are
+checked elsewhere, after the run.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Generator, Iterator, Sequence
+from random import Random
+from typing import NamedTuple, TypeAlias
+
+from model_check.recorded.maelstrom.clients import LinKvClients
+from model_check.recorded.maelstrom.network import AT_ONCE, HELD, LOST, MessageInFlight, NodeNetwork
+
+MIN_ELECTION_WAIT = 8.0
+"""The minimum time limit for an election, in seconds. Maelstrom's own demos take up to four."""
+REACTION_SECONDS = 0.3
+"""The time that a node is given to react to a message."""
+
+
+class AwaitedEvent(NamedTuple):
+    """An event to wait for: the fault resumes when ``has_come`` is true, or at the time
+    ``until``."""
+
+    until: float
+    has_come: Callable[[], object]
+
+
+_Steered: TypeAlias = Generator[AwaitedEvent, None, bool]
+
+
+class FaultSteering:
+    """Injects the faults of one run, one after another."""
+
+    def __init__(
+        self,
+        names: Sequence[str],
+        network: NodeNetwork,
+        clients: LinKvClients,
+        now: Callable[[], float],
+        random: Random,
+    ) -> None:
+        self._names, self._network, self._clients = names, network, clients
+        self._now, self._random, self._start, self._end = now, random, now(), 0.0
+        self.is_paused = False
+        """Whether the clients send no requests for now."""
+        self.favourite: str | None = None
+        """A node that clients ask as often as the leader."""
+        self.reached: Counter[str] = Counter()
+        """By fault, how often it has brought its situation about."""
+        self.healed = now()
+        """The time at which the last fault ended."""
+
+    def run(self, faults: FaultOrder | None, seconds: float) -> Iterator[AwaitedEvent]:
+        """Yield the waits of a whole run. Three writes must succeed on a healthy network before the
+        first fault and after each fault; otherwise the run ends early."""
+        self._start = self._now()
+        self._end = self._start + seconds
+        self._heal()
+        works = yield from self._wait_for_writes(3, seconds)
+        while works and self._now() < self._end:
+            if faults is None or len(self._names) < 2:
+                yield from self._wait(lambda: False, seconds)
+                return
+            leader = self._network.leader or self._random.choice(self._names)
+            name, is_first = next(faults), not self.reached
+            has_reached = yield from FAULTS[name](self, leader)
+            self.reached[name] += has_reached
+            # Retry a fault that ran out of time in the next run, unless it was this run's first: it
+            # would get no more time there.
+            if not (has_reached or is_first) and self._now() >= self._end:
+                faults.put_back(name)
+            self._heal()
+            yield from self._wait(lambda: False, REACTION_SECONDS)
+            # Wait for recovery even beyond the run's end, so that no later fault hides a stall.
+            end, self._end = self._end, self._now() + 2 * self._election_wait
+            works = yield from self._wait_for_writes(3, 2 * self._election_wait)
+            self._end = end
+
+    @property
+    def _election_wait(self) -> float:
+        """The seconds to wait for an election: at least three times what the first took to
+        begin."""
+        first = self._network.first_campaign
+        if first is None:
+            return MIN_ELECTION_WAIT
+        return max(MIN_ELECTION_WAIT, 3 * (first - self._start))
+
+    def _heal(self) -> None:
+        self._network.fate = lambda _: AT_ONCE
+        self._network.release(self._now())
+        self.is_paused, self.favourite, self.healed = False, None, self._now()
+
+    def _wait(self, has_come: Callable[[], object], seconds: float | None = None) -> _Steered:
+        """Wait for a condition, by default as long as for an election. Return whether it became
+        true."""
+        if seconds is None:  # messages that are not understood will never show the event
+            seconds = self._election_wait if self._network.leader else MIN_ELECTION_WAIT / 2
+        yield AwaitedEvent(min(self._now() + seconds, self._end), has_come)
+        return bool(has_come())
+
+    def _wait_for_writes(self, count: int, seconds: float | None = None) -> _Steered:
+        goal = self._clients.writes_done + count
+        return self._wait(lambda: self._clients.writes_done >= goal, seconds)
+
+    def _wait_for_new_leader(self, seconds: float | None = None) -> _Steered:
+        before = self._network.leaderships
+        return self._wait(lambda: self._network.leaderships > before, seconds)
+
+    def _wait_for_candidacy(self, node: str) -> _Steered:
+        before = self._network.campaigns[node]
+        return self._wait(lambda: self._network.campaigns[node] > before)
+
+    def _cut_off(self, *nodes: str) -> None:
+        """Partition ``nodes`` from the rest. A few of their requests are held instead of lost, to
+        arrive when the cluster has moved on."""
+        network = self._network
+
+        def fate(flight: MessageInFlight) -> float:
+            is_kept = flight.source in nodes and flight.meaning.is_request_of("append", "vote")
+            if not flight.crosses(*nodes):
+                return AT_ONCE
+            return HELD if is_kept and len(network.held) < 4 * len(self._names) else LOST
+
+        network.fate = fate
+
+    def overtaken_entries(self, leader: str) -> _Steered:
+        """Deliver an AppendEntries after its follower has acknowledged later ones (§5.3). Then
+        isolate the follower, so that its RequestVote shows whether it has wrongly truncated its
+        log."""
+        network, later, is_acknowledged = self._network, 0, False
+        follower = self._random.choice([name for name in self._names if name != leader])
+
+        def fate(flight: MessageInFlight) -> float:
+            nonlocal later, is_acknowledged
+            meaning = flight.meaning
+            if flight.target == follower and meaning.is_of_leader and meaning.entries:
+                if not network.held:
+                    return HELD
+                # Count the requests that go beyond the held one, or whose fields are unreadable.
+                later += meaning.end > network.held[0].meaning.end or meaning.term is None
+            elif flight.source == follower and meaning.is_reply and meaning.success is not False:
+                is_acknowledged = later >= 2
+            return AT_ONCE
+
+        network.fate = fate
+        # Wait for a reply after two later requests, or for enough requests to need no reply.
+        is_overtaken = yield from self._wait(lambda: is_acknowledged or later >= 100, 3)
+        self._cut_off(follower)
+        network.release(self._now())
+        return (yield from self._wait_for_candidacy(follower)) and is_overtaken
+
+    def old_entries(self, leader: str) -> _Steered:
+        """Get a leader elected that has uncommitted entries of its predecessor, and none of its own
+        (§5.4.2, Figure 8). Then let clients write to it, and read from the old leader (§8)."""
+        network, offered = self._network, set()
+
+        def fate(flight: MessageInFlight) -> float:
+            if flight.source == leader and flight.meaning.entries:
+                offered.add(flight.target)
+            return HELD if flight.target == leader and flight.meaning.is_reply else AT_ONCE
+
+        network.fate = fate
+        yield from self._wait(lambda: len(offered) == len(self._names) - 1, 2)
+        self.is_paused = True
+        self._cut_off(leader)
+        is_elected = yield from self._wait_for_new_leader()
+        if is_elected and (new := network.leader):
+            # Let the new leader send a few rounds of requests, which show what it commits.
+            goal = network.appends[new] + 3 * len(self._names)
+            yield from self._wait(lambda: network.appends[new] >= goal, 2.5)
+        self.is_paused, self.favourite = False, leader
+        yield from self._wait_for_writes(8, 2)
+        return is_elected
+
+    def deposed_leader(self, leader: str) -> _Steered:
+        """Let a leader in a minority go on taking commands. Once it is deposed, make it start an
+        election with that long but stale log (§5.4.1), which is then repaired (§5.3)."""
+        network = self._network
+        others = [name for name in self._names if name != leader]
+        # Add followers to the leader, up to the largest minority.
+        minority = leader, *self._random.sample(others, max((len(self._names) - 3) // 2, 0))
+        self._cut_off(*minority)
+        self.favourite = leader
+        is_elected = yield from self._wait_for_new_leader()
+        yield from self._wait_for_writes(self._random.choice([1, 1, 8]), 2)
+        self.is_paused = True
+        network.fate = lambda flight: (
+            LOST if flight.target in minority and flight.meaning.is_of_leader else AT_ONCE
+        )
+        network.release(self._now())
+        return is_elected and (yield from self._wait_for_candidacy(leader))
+
+    def late_votes(self, leader: str) -> _Steered:
+        """Hold votes until their candidate has started an election in a later term (§5.2)."""
+        network = self._network
+        repeat_candidates: set[str] = set()
+
+        def fate(flight: MessageInFlight) -> float:
+            meaning = flight.meaning
+            if flight.crosses(leader):
+                return LOST
+            if meaning.is_reply and meaning.kind in ("vote", "") and meaning.success is not False:
+                return LOST if repeat_candidates else HELD
+            if meaning.is_request_of("vote"):
+                granted = [held.meaning for held in network.held if held.target == flight.source]
+                if any(vote.term != meaning.term for vote in granted):
+                    repeat_candidates.add(flight.source)
+            return AT_ONCE
+
+        network.fate = fate
+        yield from self._wait(lambda: repeat_candidates, 2 * self._election_wait)
+        network.release(self._now())
+        yield from self._wait_for_new_leader(REACTION_SECONDS)
+        return bool(repeat_candidates)
+
+    def rival_candidates(self, leader: str) -> _Steered:
+        """Hold RequestVotes until two candidates with equal logs ask in the same term (§5.2). In
+        most cases, deliver the second candidate's requests only when the first leads."""
+        network = self._network
+        terms: dict[str, int | None] = {}
+
+        def fate(flight: MessageInFlight) -> float:
+            if flight.meaning.is_request_of("vote"):
+                terms[flight.source] = flight.meaning.term
+                return HELD
+            return LOST if flight.source == leader and flight.meaning.is_of_leader else AT_ONCE
+
+        def are_rivals() -> bool:
+            return len(set(terms.values())) < len(terms)
+
+        self.is_paused = True
+        yield from self._wait(lambda: False, REACTION_SECONDS)
+        network.fate = fate
+        has_rivals = yield from self._wait(are_rivals)
+        if has_rivals and self._random.random() < 0.7:
+            first = next(iter(terms))
+            network.fate = lambda flight: HELD if flight.meaning.is_request_of("vote") else AT_ONCE
+            network.release(self._now(), lambda flight: flight.source == first)
+            yield from self._wait_for_new_leader(1)
+            yield from self._wait(lambda: False, 0.05)
+        return has_rivals
+
+    def unreliable_links(self, leader: str) -> _Steered:
+        """Reorder and lose messages at random. One link of the leader may also fail in one
+        direction."""
+        random, loss = self._random, self._random.choice([0, 0.1, 0.3])
+        broken = random.sample([leader, random.choice(self._names)], 2)
+
+        def fate(flight: MessageInFlight) -> float:
+            if random.random() < loss or [flight.source, flight.target] == broken:
+                return LOST
+            return random.uniform(0, REACTION_SECONDS) if random.random() < 0.5 else AT_ONCE
+
+        self._network.fate, end = fate, self._now() + 1.5
+        yield from self._wait(lambda: False, 1.5)
+        return self._now() >= end
+
+
+FAULTS: dict[str, Callable[[FaultSteering, str], _Steered]] = {
+    "overtaken entries": FaultSteering.overtaken_entries,
+    "old entries": FaultSteering.old_entries,
+    "unreliable links": FaultSteering.unreliable_links,
+    "rival candidates": FaultSteering.rival_candidates,
+    "deposed leader": FaultSteering.deposed_leader,
+    "late votes": FaultSteering.late_votes,
+}
+
+
+class FaultOrder(Iterator[str]):
+    """An endless sequence of fault names, in rounds. The first round follows `FAULTS`, which begins
+    with the commonest bugs; later rounds are shuffled. Slow nodes get through only a few faults in
+    a run, so all runs share one sequence."""
+
+    def __init__(self, random: Random) -> None:
+        self._random, self._left = random, list(FAULTS)
+        self.is_first_round = True
+
+    def __next__(self) -> str:
+        if not self._left:
+            self._left, self.is_first_round = self._random.sample(list(FAULTS), len(FAULTS)), False
+        return self._left.pop(0)
+
+    def put_back(self, name: str) -> None:
+        """Make a fault the next again, because the end of a run has cut it short."""
+        self._left.insert(0, name)

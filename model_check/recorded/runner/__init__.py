@@ -1,0 +1,9 @@
+"""Runs Go programs that simulate a Raft cluster under random faults, and record its messages.
+
+Such a program is a student's instrumented Raft (`model_check.recorded.lab`), or the harness of a
+library that owns its threads (`model_check.recorded.threaded`). Each run is one process, and its
+seed decides its faults. Those two packages check the recordings.
+
+- `process`: makes one run, and kills it if it hangs.
+- `series`: makes many runs in parallel, counts them, and gives the reported runs' files a place.
+"""

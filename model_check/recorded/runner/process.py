@@ -1,0 +1,220 @@
+"""Makes one run of a Go program that simulates a Raft cluster, and kills it if it hangs.
+
+The program is a student's instrumented Raft, or the test harness of a library. It gets its seed and
+settings by environment variables, and writes two files. The *wire* has a line of JSON for each
+event of a message or a server. The *notes* have a line ``KIND<tab>TEXT`` for each observation of
+the program itself, such as ``deadlock``, or ``done`` at the regular end.
+
+Most programs run in *virtual time*: the clock jumps ahead whenever all goroutines sleep. A
+goroutine that never sleeps stops that clock, so a watchdog checks that these files keep growing.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+import shutil
+import signal
+import subprocess
+import sys
+import time
+from collections import defaultdict
+from collections.abc import Mapping
+from contextlib import suppress
+from dataclasses import dataclass
+from multiprocessing.connection import wait
+from pathlib import Path
+from threading import Event
+
+from model_check.targets.processes import kill_group
+
+STANDSTILL = 10.0
+"""Seconds without a new line in the files, after which a virtual clock is taken to stand still."""
+TEST_LIMIT = 150
+"""The time limit for a test of the lab, in seconds on the test's own clock. The lab allows 120."""
+RUN_LIMIT = 400.0
+"""The time limit for any run, in real seconds."""
+CLOCK_STANDS = "its virtual clock stands still"
+MOST_OUTPUT = 256 << 20
+"""The number of bytes of output after which a run is killed."""
+PANIC = re.compile(r"^(?:panic|fatal error): (.*)", re.MULTILINE)
+"""Matches the first line of a Go panic in a run's output. Its group is the message."""
+_TAIL_BYTES = 20 << 20
+"""The number of bytes at the end of the output that are read."""
+_WRITE_HEADER = re.compile(rb"\x00\x00PB.{12}", re.DOTALL)
+"""The header that virtual time puts before each write to standard output."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class ClusterProgram:
+    """A built program that makes one run of a cluster each time it is started."""
+
+    binary: Path
+    root: Path
+    """The directory below which each run gets its working directory."""
+    is_virtual: bool
+    """Whether it was built to run in virtual time."""
+    folders: tuple[str, ...] = ()
+    """The folders that it may expect in its working directory, for its logs."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class RunSpec:
+    """The description of a run that is to be made."""
+
+    seed: int
+    test: str | None = None
+    """The Go test to run; None if the program injects its own faults."""
+    is_calm: bool = False
+    """Whether the run has no faults."""
+
+    @property
+    def name(self) -> str:
+        """The stem of the run's file names, such as ``seed-7``."""
+        return f"{self.test or ('calm' if self.is_calm else 'seed')}-{self.seed}"
+
+
+@dataclass(frozen=True, kw_only=True)
+class EndedRun:
+    """The exit status and the files of a run whose process has ended."""
+
+    spec: RunSpec
+    exit_code: int
+    stopped_by: str
+    """The reason why the watchdog killed the process; empty if it ended by itself."""
+    notes: Mapping[str, list[str]]
+    """The texts of the program's notes, by kind."""
+    wire: Path
+    printed: Path
+    """The file with the standard output and standard error."""
+
+    @property
+    def is_clock_stuck(self) -> bool:
+        """Whether the watchdog killed the process because virtual time no longer passed."""
+        return self.stopped_by == CLOCK_STANDS
+
+    def output(self) -> str:
+        """Return the end of what the process has printed."""
+        return printed_text(self.printed)
+
+    def discard(self) -> None:
+        """Delete the run's files."""
+        self.wire.unlink()
+        self.printed.unlink()
+
+
+def printed_text(path: Path) -> str:
+    """Return the end of the file with a process's output, without the headers of virtual time."""
+    with path.open("rb") as file:
+        file.seek(max(0, path.stat().st_size - _TAIL_BYTES))
+        return _WRITE_HEADER.sub(b"", file.read()).decode("utf-8", "replace")
+
+
+def run_once(
+    program: ClusterProgram,
+    spec: RunSpec,
+    settings: Mapping[str, object],
+    work_directory: Path,
+    stop: Event,
+) -> EndedRun:
+    """Run until the process ends, hangs, or ``stop`` is set. Its files go to ``work_directory``."""
+    wire, notes, printed = (
+        work_directory / f"{spec.name}.{suffix}" for suffix in ("ndjson", "notes", "txt")
+    )
+    wire.write_bytes(b"")
+    notes.write_bytes(b"")
+    of_run = {"WIRE": wire, "NOTES": notes, "SEED": spec.seed, "BEGAN": time.time_ns()}
+    of_run |= {"CALM": int(spec.is_calm), "VIRTUAL": int(program.is_virtual)}
+    environment = {
+        f"RAFT_REF_LAB_{name}": str(value) for name, value in {**of_run, **settings}.items()
+    }
+    environment |= {
+        "GODEBUG": "randseednop=0",
+        "GOTRACEBACK": "single",
+        "TMPDIR": str(work_directory),
+    }
+    if program.is_virtual:  # so that nothing but the seed decides the order of goroutines
+        environment |= {"GOMAXPROCS": "1", "GOGC": "off", "GOMEMLIMIT": "2GiB"}
+        environment["GODEBUG"] += ",asyncpreemptoff=1"
+    command = [str(program.binary)]
+    if spec.test:
+        command += [f"-test.run=^{spec.test}$", f"-test.timeout={TEST_LIMIT}s"]
+    # A student's Raft may write logs here, and the newest lab finds its server program from here.
+    directory = program.root / f"_{spec.name}"
+    for folder in ("", *program.folders):
+        (directory / folder).mkdir()
+    with (
+        printed.open("wb") as output,
+        subprocess.Popen(  # noqa: S603 - the program that was built for this
+            command,
+            cwd=directory,
+            env=os.environ | environment,
+            stdin=subprocess.DEVNULL,
+            stdout=output,
+            stderr=subprocess.STDOUT,
+            process_group=0,
+        ) as process,
+    ):
+        try:
+            stopped_by = _watch(process, (wire, notes) if program.is_virtual else (), printed, stop)
+        finally:
+            kill_group(process)
+    shutil.rmtree(directory, ignore_errors=True)
+    notes_by_kind = defaultdict(list)
+    for line in notes.read_text("utf-8", "replace").splitlines():
+        kind, _, text = line.partition("\t")
+        notes_by_kind[kind].append(text)
+    notes.unlink()
+    return EndedRun(
+        spec=spec,
+        exit_code=process.returncode,
+        stopped_by=stopped_by,
+        notes=dict(notes_by_kind),
+        wire=wire,
+        printed=printed,
+    )
+
+
+def _watch(
+    process: subprocess.Popen[bytes], records: tuple[Path, ...], printed: Path, stop: Event
+) -> str:
+    """Wait for the process. Return the reason to kill it, or an empty text once it has ended.
+
+    One of the ``records`` must keep growing; there are none in real time.
+    """
+    began = last_growth = time.monotonic()
+    size = 0
+    while not stop.is_set():
+        if _ends_within(process, 0.1):
+            return ""
+        now = time.monotonic()
+        earlier_size, size = size, sum(path.stat().st_size for path in records)
+        if not records or size > earlier_size:
+            last_growth = now
+        if printed.stat().st_size > MOST_OUTPUT:
+            return f"it has printed more than {MOST_OUTPUT >> 20} MiB"
+        if now - last_growth > STANDSTILL or now - began > RUN_LIMIT:
+            process.send_signal(signal.SIGQUIT)  # Go prints its goroutines
+            _ends_within(process, 2)
+            is_late = now - began > RUN_LIMIT
+            return f"it has not ended in {RUN_LIMIT:.0f} s" if is_late else CLOCK_STANDS
+    return "an interrupt"
+
+
+def _ends_within(process: subprocess.Popen[bytes], seconds: float) -> bool:
+    """Wait for the process, and return whether it has ended.
+
+    ``Popen.wait`` polls at doubling intervals, which can double the time of a short run. On Linux,
+    a pidfd wakes the caller as soon as the process ends.
+    """
+    if sys.platform == "linux" and hasattr(os, "pidfd_open") and process.returncode is None:
+        with suppress(OSError):  # an old kernel
+            descriptor = os.pidfd_open(process.pid)
+            try:
+                wait([descriptor], seconds)
+            finally:
+                os.close(descriptor)
+            seconds = 0
+    with suppress(subprocess.TimeoutExpired):
+        process.wait(seconds)
+    return process.returncode is not None

@@ -1,0 +1,283 @@
+"""Decides which findings in a library with threads are new against a *base*, an earlier build.
+
+Each build has a *harness*, a program that runs a cluster under random faults. A seed chooses a
+run's settings and its timing (the *schedule*). After any change of timing, one seed gives the
+builds different runs. So *kinds* of findings are compared by frequency: the settings of their runs
+are repeated on both builds, in *pairs* of runs with fresh schedules. The runs that raised the
+suspicion are no part of this test.
+
+The test is sequential, by betting. Its hypothesis is that the changed build shows the kind at most
+`MARGIN` times as often as the base; or just as often, while the base has never shown it. Each pair
+multiplies the *evidence* by a factor whose mean is then at most 1. By Ville's inequality, the
+evidence reaches `SIGNIFICANT` with a probability of at most its inverse, whenever the test stops.
+For example, if only the changed build shows the kind, each such pair multiplies the evidence by
+1.9, so 11 are enough.
+
+A kind is new if its evidence reaches `SIGNIFICANT`. It is also new if it is no known bug, and the
+base shows it in no run at all. Every other kind is *old*, and does not fail the check. But if the
+base has never shown a kind, and cannot be judged on that kind's seeds, the check is inconclusive.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Callable, Container, Iterable, Sequence
+from dataclasses import dataclass, field
+from itertools import count, cycle, islice
+from pathlib import Path
+from typing import NamedTuple, TypeAlias
+
+from model_check.findings.base import OldEvidence, OldViolations, kind_of
+from model_check.findings.races import accepts
+from model_check.findings.signature import Baseline, Signature
+from model_check.recorded.threaded.runs import varied
+from model_check.recorded.threaded.sources import RunFinding
+
+MARGIN = 3
+"""The factor by which a harmless change of timing may make an old race more frequent."""
+SIGNIFICANT, FUTILE = 1000, 0.05
+"""The evidence at which a kind is new, and at which its test is given up."""
+STAKE = 0.9
+"""The share of the evidence that is lost if only the base shows the kind in a pair."""
+SAMPLED = 5
+"""The sampling interval: the base runs one in this many of the plan's seeds, to estimate its own
+rate of each finding."""
+OWN_SEEDS = 3
+"""The number of a kind's runs whose seeds the base takes, if that sample lacks the kind."""
+MOST_PAIRS, PAIRS_PER_HIT, PAIRS_AT_ONCE = 300, 16, 2
+"""The maximum number of pairs in one test, the further pairs for each unit of `PairedTest.lead`,
+and the pairs that run in parallel."""
+
+MakeRuns: TypeAlias = Callable[[Sequence[tuple[Path, int]]], Iterable[frozenset[Signature] | None]]
+"""Makes a run for each harness and seed, and returns the signatures of each run's findings;
+None for a run that has no finding and cannot be judged."""
+
+
+class ThreadedBase(NamedTuple):
+    """The base's name and harness, and the signatures of the known bugs that it may have."""
+
+    name: str
+    harness: Path
+    known: Baseline = ()
+    unshared: frozenset[str] = frozenset()
+    """The library's functions that only one of the two builds has."""
+
+
+class _Kind(NamedTuple):
+    """A kind of finding: the broken part of a rule, and whether the run had met a rare condition
+    that the library's known races need."""
+
+    violation: Signature
+    follows_race: bool
+
+
+@dataclass
+class PairedTest:
+    """The test of whether the changed build shows something over ``margin`` times as often."""
+
+    margin: int
+    pairs: int = 0
+    changed: int = 0
+    base: int = 0
+    evidence: float = 1
+
+    @property
+    def lead(self) -> int:
+        """The number of the changed build's findings beyond what the margin allows."""
+        return max(0, self.changed - self.margin * self.base)
+
+    def add(self, *, in_changed: bool, in_base: bool) -> None:
+        """Count a pair of runs."""
+        self.pairs += 1
+        self.changed += in_changed
+        self.base += in_base
+        self.evidence *= 1 + STAKE * (in_changed / self.margin - in_base)
+
+
+@dataclass
+class _KindRecord:
+    """The seeds on which the changed build has shown one kind of finding, and the verdict on it."""
+
+    seeds: list[int] = field(default_factory=list)
+    is_known: bool = True
+    """Whether all its findings fit known bugs."""
+    is_limit: bool = False
+    """Whether it is a limit of availability, which is no violation unless the test finds it new."""
+    is_judged: bool = False
+    why_new: str = ""
+    is_absent: bool = False
+    """Whether it was called new because the base had never shown it."""
+    lead: int = 0
+    """Its findings beyond `MARGIN` in the pairs that were run until the base first showed it."""
+
+
+class FrequencyComparison:
+    """Compares the runs of the ``changed`` harness with those of its ``base``. ``unusual`` names
+    the rare conditions, such as a torn write, that the library's known races need."""
+
+    def __init__(
+        self, changed: Path, base: ThreadedBase, unusual: frozenset[str], make_runs: MakeRuns
+    ) -> None:
+        self._changed, self._base, self._unusual, self._make_runs = (
+            changed,
+            base,
+            unusual,
+            make_runs,
+        )
+        self._seeds: list[int] = []
+        self._kinds = defaultdict[_Kind, _KindRecord](_KindRecord)
+        self._of_base: dict[int, frozenset[Signature] | None] = {}
+        """The findings of all runs of the base, by seed."""
+        self._variations = count(1)
+        self._aliases = defaultdict[_Kind, dict[_Kind, None]](dict)
+        """The kinds under which a kind is compared, in the order in which they were met."""
+
+    def shared_signature(self, finding: RunFinding) -> Signature:
+        """Return the signature to `add` for a finding, which names only a function that both builds
+        have. `why_new` then answers for the finding's own signature, too."""
+        shared = finding.signature_without(self._base.unshared)
+        self._aliases[self._kind_of(finding.signature)][self._kind_of(shared)] = None
+        return shared
+
+    def add(
+        self, seed: int, findings: Iterable[Signature], limits: Container[Signature] = ()
+    ) -> None:
+        """Note a run of the changed build. Some of its ``findings`` may be ``limits``."""
+        self._seeds.append(seed)
+        for found in findings:
+            record = self._kinds[self._kind_of(found)]
+            # Count a seed once, even if its run has several findings of this kind.
+            record.seeds += [seed] * (seed not in record.seeds[-1:])
+            record.is_limit = found in limits
+            record.is_known &= record.is_limit or any(
+                accepts(bug, found, self._unusual) for bug in self._base.known
+            )
+
+    def why_new(self, found: Signature) -> str:
+        """Return the evidence that a finding is new; empty if it is old, or was not judged."""
+        kind = self._kind_of(found)
+        records = map(self._kinds.get, self._aliases.get(kind, [kind]))
+        return next((record.why_new for record in records if record and record.why_new), "")
+
+    @property
+    def old(self) -> OldViolations:
+        """The counts of old findings, by whether the base showed their kind with the same seed
+        ("same run"), with another seed ("similar run"), or never ("presumed")."""
+        old: OldViolations = Counter()
+        for kind, record in self._kinds.items():
+            if record.is_limit or self._is_undecided(kind, record):
+                continue
+            other: OldEvidence = "similar run" if self._in_base(kind, self._of_base) else "presumed"
+            for seed in record.seeds if record.is_judged and not record.why_new else ():
+                old[kind.violation, "same run" if self._in_base(kind, [seed]) else other] += 1
+        return old
+
+    @property
+    def undecided(self) -> list[str]:
+        """For each kind that may be old or new, the reason why the check is inconclusive."""
+        return [
+            f"seed {record.seeds[0]} violates {kind.violation.violates}, and its run with "
+            f"{self._base.name} cannot be judged"
+            for kind, record in self._kinds.items()
+            if self._is_undecided(kind, record)
+        ]
+
+    def _is_undecided(self, kind: _Kind, record: _KindRecord) -> bool:
+        is_settled = record.why_new or self._in_base(kind, self._of_base)
+        return record.is_judged and not is_settled and not self._has_judged_base_run(record)
+
+    def _has_judged_base_run(self, record: _KindRecord) -> bool:
+        return any(self._of_base.get(seed) is not None for seed in record.seeds)
+
+    def has_new_kind(self) -> bool:
+        """Judge the kinds that are no known bugs now, and return whether one is new."""
+        for kind, record in self._kinds.items():
+            if not (record.is_known or record.is_judged):
+                self._judge(kind, record, ())
+                if record.why_new:
+                    return True
+        return False
+
+    def judge_all(self) -> None:
+        """Judge all kinds, after the last run of the plan."""
+        sample = self._seeds[::SAMPLED] if self._kinds else []
+        self._run_base(sample)
+        for kind, record in self._kinds.items():
+            self._judge(kind, record, sample)
+        for kind, record in self._kinds.items():
+            # The base may have shown this kind after all, in the runs that tested another kind.
+            if record.is_absent and self._in_base(kind, self._of_base):
+                self._judge(kind, record, sample)
+
+    def _judge(self, kind: _Kind, record: _KindRecord, sample: Sequence[int]) -> None:
+        """Decide whether ``kind`` is new, and note that in ``record``. It is tested if the base has
+        never shown it, or shows it far less often in that test or on the seeds in ``sample``."""
+        record.why_new, record.is_absent = "", False
+        for seed in record.seeds[:OWN_SEEDS]:
+            if not self._in_base(kind, self._of_base):
+                self._run_base([seed])
+        pairs = PAIRS_AT_ONCE * len(record.seeds)
+        if not self._in_base(kind, self._of_base):
+            test = self._tested(
+                kind, record, PairedTest(1), pairs if record.is_known else MOST_PAIRS
+            )
+            record.lead = max(0, test.changed - MARGIN * max(1, test.base))
+            needs_no_test = not record.is_known and self._has_judged_base_run(record)
+            if not test.base and (test.evidence >= SIGNIFICANT or needs_no_test):
+                record.why_new, record.is_absent = self._describe(kind, test), True
+        # Scale the base's sample up to all runs. A sample without the kind counts as half a hit.
+        expected = SAMPLED * (self._in_base(kind, sample) or 0.5)
+        is_suspect = record.lead > 0 or len(record.seeds) > MARGIN * expected
+        if is_suspect and self._in_base(kind, self._of_base):
+            pairs += PAIRS_PER_HIT * record.lead
+            test = self._tested(kind, record, PairedTest(MARGIN), pairs)
+            record.why_new = self._describe(kind, test) if test.evidence >= SIGNIFICANT else ""
+        record.is_judged = True
+
+    def _tested(self, kind: _Kind, record: _KindRecord, test: PairedTest, pairs: int) -> PairedTest:
+        """Return ``test`` after ``pairs`` pairs of runs, and more while the kind recurs."""
+        settings = cycle(record.seeds)
+        while test.pairs < min(MOST_PAIRS, pairs + PAIRS_PER_HIT * test.lead):
+            seeds = [
+                varied(seed, next(self._variations)) for seed in islice(settings, PAIRS_AT_ONCE)
+            ]
+            builds = self._changed, self._base.harness
+            found = iter(self._make_runs([(build, seed) for seed in seeds for build in builds]))
+            for seed in seeds:
+                in_changed, self._of_base[seed] = self._has(kind, next(found)), next(found)
+                in_changed &= self._of_base[seed] is not None  # or else the pair is no evidence
+                test.add(in_changed=in_changed, in_base=self._has(kind, self._of_base[seed]))
+            # A test of "just as often" (margin 1) also ends once the base shows the kind.
+            if not FUTILE < test.evidence < SIGNIFICANT or (test.base and test.margin == 1):
+                break
+        return test
+
+    def _describe(self, kind: _Kind, test: PairedTest) -> str:
+        counts = (
+            f"its settings show it in {test.changed:,} of {test.pairs:,} further runs, and in "
+            f"{test.base:,} of {test.pairs:,} with {self._base.name}"
+        )
+        if test.evidence < SIGNIFICANT:
+            return f"{counts}. That is too rare for a test, but the base has passed the same seed"
+        if self._in_base(kind, self._of_base):
+            how = f"over {MARGIN} times as often (p < {1 / SIGNIFICANT})"
+            return f"{counts}: {how}. This run may show either cause"
+        return f"{counts} (p < {1 / SIGNIFICANT})"
+
+    def _run_base(self, seeds: Iterable[int]) -> None:
+        missing = [seed for seed in seeds if seed not in self._of_base]
+        found = self._make_runs([(self._base.harness, seed) for seed in missing])
+        self._of_base.update(zip(missing, found, strict=True))
+
+    def _kind_of(self, found: Signature) -> _Kind:
+        return _Kind(kind_of(found), bool(found.needs & self._unusual))
+
+    def _has(self, kind: _Kind, findings: Iterable[Signature] | None) -> bool:
+        """Whether a run shows ``kind``. A violation without a known race also counts for the kind
+        with a race, but not the reverse."""
+        fitting = kind, (kind.violation, False)
+        return any(self._kind_of(found) in fitting for found in findings or ())
+
+    def _in_base(self, kind: _Kind, seeds: Iterable[int]) -> int:
+        """Return the number of the base's runs with these seeds that show ``kind``."""
+        return sum(self._has(kind, self._of_base.get(seed)) for seed in seeds)

@@ -1,0 +1,354 @@
+"""Makes all runs of a library with threads, in parallel, and collects what they have found.
+
+A Raft library that owns its threads cannot be fed single events. So its *harness*, a Go program,
+runs a whole cluster under random faults, once for each seed. Similar violations of many runs are
+grouped into a *cause*, and the files of one example are kept. A *baseline* is the user's file of
+known findings, which do not fail the check.
+
+`carry_out` makes the runs, and drops the findings that an earlier build (the *base*, if given) has
+too. It then *reduces* each cause: it looks for an example with fewer non-default settings. Last, it
+keeps the examples' files, and checks that each example can be shown again.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import shutil
+import tempfile
+from collections import Counter
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from concurrent.futures import Executor, Future
+from contextlib import ExitStack, suppress
+from dataclasses import dataclass, field, replace
+from functools import partial
+from itertools import chain, count, islice, repeat
+from pathlib import Path
+from typing import TypeVar
+
+from model_check.findings.availability import AvailabilityLimit
+from model_check.findings.base import OldViolations
+from model_check.findings.races import accepts
+from model_check.findings.signature import Baseline, Signature
+from model_check.kernel.deadline import Deadline, enforced
+from model_check.kernel.worker_processes import leaving_interrupts_to_the_parent, workers
+from model_check.recorded.runner.series import RunProgress, keep_directory, results_in_order
+from model_check.recorded.threaded.against import FrequencyComparison, ThreadedBase
+from model_check.recorded.threaded.causes import FindingTally, FoundCause
+from model_check.recorded.threaded.reduce import simpler_examples
+from model_check.recorded.threaded.runs import HarnessRun, run_and_check
+
+_ResultT = TypeVar("_ResultT")
+
+RUNS = {"quick": 500, "standard": 4_000, "deep": 40_000}
+"""The number of runs, by the value of ``--depth``."""
+REDUCING_RUNS = 100, 50, 25, 6
+"""The most runs for reducing the settings of the first cause, the second, and so on."""
+REDUCING_RUNS_IF_KNOWN = 2
+"""The same at ``quick`` for a known bug, unless it is the first cause, which is shown in full."""
+DIRECTED = 1 << 62
+"""The seeds above this one give *directed* runs, each of which aims at one kind of fault."""
+_DIRECTED_ONE_IN = 3
+_QUEUED_PER_WORKER = 4
+"""The number of runs that are submitted ahead for each worker, so that no worker is idle."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class ThreadedPlan:
+    """The runs to make."""
+
+    harness: Path
+    unusual: frozenset[str]
+    """The names of the rare events by which this library's races are identified."""
+    runs: int
+    seed: int = 0
+    workers: int = 1
+    stop_at_first: bool = False
+    baseline: Baseline = ()
+    keep: Path | None = None
+    """The directory for the recordings of findings; by default, a new temporary one."""
+    options: Mapping[str, str] = field(default_factory=dict)
+    """The settings that the user has fixed for all runs."""
+    base: ThreadedBase | None = None
+    """The build whose findings do not count."""
+    wanted: Baseline = ()
+    """If not empty, only the findings that these entries accept count. After another race, a
+    finding must fit an entry exactly."""
+    known: Baseline = ()
+    """The signatures of the library's known bugs, whose settings are reduced last."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class ThreadedOutcome:
+    """The result of a plan."""
+
+    plan: ThreadedPlan
+    runs: int
+    causes: Sequence[FoundCause]
+    """The causes that the baseline does not accept, the worst first."""
+    entries: Baseline
+    """For each of the `causes`, the baseline entry that would accept it."""
+    seen: frozenset[int]
+    """The indexes of the baseline's entries that have accepted a finding."""
+    reached: Mapping[str, int]
+    """The numbers of events such as elected leaders, summed over all runs."""
+    inconclusive_reasons: Sequence[str]
+    """The reasons why the check is incomplete: an interrupt, or runs that could not be checked."""
+    unrepeated: frozenset[int] = frozenset()
+    """The seeds of the examples whose finding did not show when the run was repeated."""
+    old: OldViolations = field(default_factory=Counter)
+    """The findings that the base has too."""
+    findings: frozenset[Signature] = frozenset()
+    """The signatures of the findings of all runs."""
+    limits: Sequence[tuple[AvailabilityLimit, HarnessRun]] = ()
+    """The limits of availability that are no `causes`, each with a run whose files are gone."""
+
+
+def seeds_from(seed: int) -> Iterator[int]:
+    """Yield the seeds of a plan: ``seed``, and then always a hash of the previous seed.
+
+    So the seed of any run begins a plan with that run. Unlike with consecutive numbers, the plans
+    of ``--seed 1`` and ``--seed 2`` do not overlap. A third of the hashes get the bit `DIRECTED`.
+    """
+    while True:
+        yield seed
+        seed = int.from_bytes(hashlib.sha256(str(seed % DIRECTED).encode()).digest()[:5], "big")
+        if seed % _DIRECTED_ONE_IN == 0:
+            seed += DIRECTED
+
+
+def carry_out(
+    plan: ThreadedPlan, deadline: Deadline, on_progress: Callable[[str], None] = lambda _: None
+) -> ThreadedOutcome:
+    """Make and check the runs. After an interrupt, return the outcome of the runs so far.
+
+    The deadline is enforced only in the phases that can be cut short without losing a finding.
+
+    Raises:
+        LibraryError: if the harness cannot work.
+        OSError: if a file cannot be written.
+    """
+    tally, reached = FindingTally(plan.baseline, plan.unusual), Counter[str]()
+    progress = RunProgress(planned=plan.runs)
+    reasons, unjudged = list[str](), list[str]()
+    comparison, limits = None, dict[str, tuple[AvailabilityLimit, HarnessRun]]()
+    with tempfile.TemporaryDirectory(prefix="raft-ref-runs-", ignore_cleanup_errors=True) as name:
+        try:
+            with enforced(deadline), ExitStack() as stack:
+                pool = stack.enter_context(workers(plan.workers)) if plan.workers > 1 else None
+                runner = _Runner(plan, Path(name), pool, deadline)
+                if plan.base:
+                    comparison = FrequencyComparison(
+                        plan.harness, plan.base, plan.unusual, runner.findings
+                    )
+                for run in progress.track(runner.planned(), deadline, on_progress):
+                    reached.update(run.reached)
+                    _note_limits(run, limits)
+                    if run.inconclusive_reason:
+                        unjudged.append(f"with seed {run.seed}, {run.inconclusive_reason}")
+                    if _counts_as_last(run, plan, tally, comparison):
+                        break
+                else:
+                    if comparison:
+                        on_progress("comparing the findings with the base")
+                        comparison.judge_all()
+        except KeyboardInterrupt as interrupt:
+            reasons.append(f"stopped by {deadline.interrupted(interrupt)}")
+        is_complete = not reasons
+        if unjudged:
+            reasons.append(f"{len(unjudged):,} of the runs cannot be judged: {unjudged[0]}")
+        reasons += comparison.undecided if comparison else ()
+        with deadline.finishing():
+            causes = _new_causes(tally, comparison)
+        # A plan that ends after one run is taken for the replay of a seed, which is shown
+        # unchanged.
+        is_replay = progress.done == 1 and not (plan.base or plan.baseline)
+        if is_complete and not is_replay:
+            # Reducing only simplifies the examples, so an interrupt here loses no finding.
+            with suppress(KeyboardInterrupt), enforced(deadline):
+                on_progress("reducing the settings of the findings")
+                _reduce_settings(causes, plan, Path(name), deadline)
+        with deadline.finishing():
+            causes = _with_kept_files(causes, plan.keep)
+            unrepeated = {
+                cause.run.seed for cause in causes if not _repeats(cause, plan, Path(name))
+            }
+            new = {cause.finding.limit.name for cause in causes if cause.finding.limit}
+            return ThreadedOutcome(
+                plan=plan,
+                runs=progress.done,
+                causes=causes,
+                entries=tuple(map(tally.entry, causes)),
+                seen=tally.seen,
+                reached=dict(reached),
+                inconclusive_reasons=reasons,
+                unrepeated=frozenset(unrepeated),
+                old=comparison.old if comparison else Counter(),
+                findings=tally.findings,
+                limits=[limits[name] for name in sorted(limits.keys() - new)],
+            )
+
+
+def _note_limits(run: HarnessRun, limits: dict[str, tuple[AvailabilityLimit, HarnessRun]]) -> None:
+    """Keep for each name of a limit the run that is nearest to the default settings."""
+    for limit in (finding.limit for finding in run.findings if finding.limit):
+        _, kept = limits.setdefault(limit.name, (limit, run))
+        if len(run.changed_options) < len(kept.changed_options):
+            limits[limit.name] = limit, run
+
+
+def _counts_as_last(
+    run: HarnessRun, plan: ThreadedPlan, tally: FindingTally, comparison: FrequencyComparison | None
+) -> bool:
+    """Count the findings of ``run``, and return whether the plan stops there."""
+
+    def is_among(entries: Baseline, found: Signature) -> bool:
+        return any(accepts(entry, found, plan.unusual) for entry in entries)
+
+    def is_wanted(found: Signature) -> bool:
+        races = found.needs & plan.unusual
+        own = tuple(entry for entry in plan.wanted if races <= entry.needs or entry.covers(found))
+        return is_among(own, found)
+
+    if plan.wanted:
+        wanted = [finding for finding in run.findings if is_wanted(finding.signature)]
+        run = replace(run, findings=wanted)
+    if comparison is None:
+        tally.add(replace(run, findings=[found for found in run.findings if not found.limit]))
+        return plan.stop_at_first and tally.has_new_finding
+    tally.add(run)
+    counted = (found for found in run.findings if not is_among(plan.baseline, found.signature))
+    comparison.add(
+        run.seed,
+        map(comparison.shared_signature, counted),
+        limits={finding.signature for finding in run.findings if finding.limit},
+    )
+    return plan.stop_at_first and comparison.has_new_kind()
+
+
+def _new_causes(tally: FindingTally, comparison: FrequencyComparison | None) -> list[FoundCause]:
+    """Return the causes, except those that the base has too."""
+    if comparison is None:
+        return tally.causes()
+    tally.keep_only(comparison.why_new)
+    return [
+        replace(cause, why_new=comparison.why_new(cause.finding.signature))
+        for cause in tally.causes()
+    ]
+
+
+def _reduce_settings(
+    causes: list[FoundCause], plan: ThreadedPlan, directory: Path, deadline: Deadline
+) -> None:
+    """Give the ``causes`` examples with fewer non-default settings, the unknown ones first."""
+    numbers = count(1)
+
+    def make_run(seed: int, options: Mapping[str, str]) -> HarnessRun:
+        deadline.check()
+        prefix = f"reduced-{next(numbers)}"  # the example of another cause may have the same seed
+        (directory / prefix).mkdir()
+        run = run_and_check(plan.harness, seed, directory / prefix, plan.unusual, options)
+        files = {
+            source: path.rename(directory / f"{prefix}-{path.name}")
+            for source, path in run.files.items()
+        }
+        return replace(run, files=files)
+
+    def is_known(place: int) -> bool:
+        found = causes[place].finding.signature
+        return any(accepts(bug, found, plan.unusual) for bug in plan.known)
+
+    limits = chain(REDUCING_RUNS, repeat(REDUCING_RUNS[-1]))
+    for rank, place in enumerate(sorted(range(len(causes)), key=is_known)):
+        limit = next(limits)
+        if rank and plan.runs <= RUNS["quick"] and is_known(place):
+            limit = min(limit, REDUCING_RUNS_IF_KNOWN)
+        for simpler in simpler_examples(causes[place], plan.options, make_run, limit):
+            causes[place] = simpler
+
+
+@dataclass(frozen=True)
+class _Runner:
+    """Makes runs on the ``pool``, or else in this process, with their files in ``directory``."""
+
+    plan: ThreadedPlan
+    directory: Path
+    pool: Executor | None
+    deadline: Deadline
+
+    def planned(self) -> Iterator[HarnessRun]:
+        """Yield the checked runs of the plan, in the order of their seeds."""
+        seeds = islice(seeds_from(self.plan.seed), self.plan.runs)
+        return self._results(run_and_check, ((self.plan.harness, seed) for seed in seeds))
+
+    def findings(self, runs: Iterable[tuple[Path, int]]) -> Iterator[frozenset[Signature] | None]:
+        """Yield the findings of a run for each harness and seed."""
+        unshared = self.plan.base.unshared if self.plan.base else frozenset()
+        for found in self._results(partial(findings_of_seed, unshared=unshared), runs):
+            self.deadline.check()
+            yield found
+
+    def _results(
+        self, make: Callable[..., _ResultT], runs: Iterable[tuple[Path, int]]
+    ) -> Iterator[_ResultT]:
+        pool, others = self.pool, (self.directory, self.plan.unusual, self.plan.options)
+        if pool is None:
+            return (make(*run, *others) for run in runs)
+
+        def start(run: tuple[Path, int]) -> Future[_ResultT]:
+            with leaving_interrupts_to_the_parent():
+                return pool.submit(make, *run, *others)
+
+        return results_in_order(start, runs, _QUEUED_PER_WORKER * self.plan.workers)
+
+
+def findings_of_seed(
+    harness: Path,
+    seed: int,
+    directory: Path | None,
+    unusual: frozenset[str],
+    options: Mapping[str, str],
+    *,
+    unshared: frozenset[str] = frozenset(),
+) -> frozenset[Signature] | None:
+    """Return the signatures of one run's findings, and keep none of its files. Return None for a
+    run that has no finding and cannot be judged. No key names one of the ``unshared`` functions."""
+    with tempfile.TemporaryDirectory(dir=directory) as own:  # another build may have the same seed
+        run = run_and_check(harness, seed, Path(own), unusual, options)
+    if run.inconclusive_reason and not run.findings:
+        return None
+    return frozenset(finding.signature_without(unshared) for finding in run.findings)
+
+
+def _with_kept_files(causes: Sequence[FoundCause], directory: Path | None) -> list[FoundCause]:
+    """Copy the files of each cause's example to ``directory``, and return causes that name the
+    copies."""
+    if not causes:
+        return []
+    directory = keep_directory(directory, "raft-ref-findings-")
+    kept = []
+    for cause in causes:
+        # Every cause has a recording, though that of a store or transport alone is empty.
+        files = {
+            source: shutil.copyfile(path, directory / path.name)
+            for source, path in cause.run.files.items()
+            if source == "wire" or path.stat().st_size
+        }
+        kept.append(replace(cause, run=replace(cause.run, files=files)))
+    return kept
+
+
+def _repeats(cause: FoundCause, plan: ThreadedPlan, directory: Path) -> bool:
+    """Return whether the user can see the cause's example again.
+
+    A finding in the messages or the clients' history can be checked again from the saved file. A
+    finding of the harness itself needs its seed to repeat the run, which is tried here.
+    """
+    if cause.finding.judge != "harness":
+        return True
+    try:
+        again = run_and_check(
+            plan.harness, cause.run.seed, directory, plan.unusual, cause.run.options
+        )
+    except KeyboardInterrupt:  # the finding must not be lost
+        return False
+    return any(finding.signature == cause.finding.signature for finding in again.findings)

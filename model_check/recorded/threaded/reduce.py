@@ -1,0 +1,83 @@
+"""Finds a run with fewer non-default settings for a finding in a library with threads.
+
+A run is a simulated cluster under random faults, and its seed chooses the library's settings, the
+faults and the timing. Changing almost any setting changes the whole run, so a run cannot be
+shortened step by step. Instead, its kinds of faults are repeated with fresh random timing, with
+some settings at their defaults. A run that shows the same finding with the same harm becomes the
+example. So the settings that are printed always suffice, but a rare finding may keep some that it
+does not need.
+
+The first attempt drops all settings, that is, resets them to their defaults. Later attempts
+alternate between dropping several, and dropping the single setting that was tried least often.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Iterator, Mapping
+from dataclasses import replace
+from itertools import count
+from random import Random
+from typing import TypeAlias
+
+from model_check.findings.settings import changed_settings
+from model_check.recorded.threaded.causes import FoundCause
+from model_check.recorded.threaded.runs import HarnessRun, RefusedSettings, varied
+
+_TRIES = 16
+"""The number of failed attempts to drop a setting, after which it is kept."""
+
+MakeRun: TypeAlias = Callable[[int, Mapping[str, str]], HarnessRun]
+"""Makes the run of a seed with some options, in files of its own."""
+
+
+def simpler_examples(
+    cause: FoundCause, pinned: Mapping[str, str], make_run: MakeRun, most_runs: int
+) -> Iterator[FoundCause]:
+    """Yield ``cause``, a group of findings, with example runs that have ever fewer non-default
+    settings. The options that the user has ``pinned`` stay. The option ``settings`` names a preset
+    for all settings, so pinning it leaves nothing to reduce."""
+    misses, variations = Counter[frozenset[str]](), count(1)
+    random = Random(cause.run.seed)  # noqa: S311 - no secret
+    for attempt in range(0 if "settings" in pinned else most_runs):
+        values = dict(setting.as_option for setting in changed_settings(cause.run.settings))
+        free = [name for name in values if name not in pinned]
+        single = min((frozenset([name]) for name in free), key=misses.__getitem__, default=None)
+        if single is None or misses[single] >= _TRIES:
+            return
+        dropped = single
+        if attempt == 0:
+            dropped = frozenset(free)
+        elif attempt % 2:  # a setting that another run of the cause lacks is probably not needed
+            some = single | {name for name in free if random.getrandbits(1)}
+            dropped = frozenset(free) - cause.common_settings or some
+        kept = {name: value for name, value in values.items() if name not in dropped}
+        # First keep the seed, since dropping an unused setting leaves the run as it is. Later
+        # attempts at the same settings vary the timing.
+        seed = varied(cause.run.seed, next(variations)) if misses[dropped] else cause.run.seed
+        misses[dropped] += 1
+        try:
+            run = make_run(seed, {"settings": "default", **kept, **pinned})
+        except RefusedSettings:
+            continue
+        if len(run.changed_options) < len(values) and (simpler := _shown_by(run, cause)):
+            yield (cause := simpler)
+        else:
+            run.discard()
+
+
+def _shown_by(run: HarnessRun, cause: FoundCause) -> FoundCause | None:
+    """Return ``cause`` with ``run`` as its example, if the run has the same finding with no less
+    harm (a lower ``severity`` is worse). A finding's ``needs`` are the conditions that its run had
+    met, such as a failed write. A further rare (``unusual``) condition may mean another bug."""
+    wanted = cause.finding.signature
+    for finding in run.findings:
+        other, found = replace(cause, run=run, finding=finding), finding.signature
+        is_alike = replace(wanted, needs=cause.signature.needs).covers(found)
+        if (
+            is_alike
+            and found.needs & run.unusual <= wanted.needs
+            and other.severity <= cause.severity
+        ):
+            return other
+    return None

@@ -1,0 +1,262 @@
+"""Makes one run of a library with threads, and turns its records into findings.
+
+A Raft library that owns its threads cannot be fed single events. So its *harness*, a Go program,
+runs a whole cluster under random faults, once for each seed. A *finding* is a violated rule or
+property, from one of three sources:
+
+- the *wire*, the recording of all messages, whose line numbers serve as the run's clock;
+- the *history* of the clients' operations, which must be linearizable;
+- the harness itself, which sees the servers' disks and writes *notes*, or crashes. Its notes have
+  its own findings, and the steps of each server for `model_check.recorded.threaded.steps`.
+
+The harness also notes *conditions*: events such as a failed write, which help to tell bugs apart.
+The *unusual* conditions are rare, and identify races. Once a finding has corrupted the cluster,
+later findings count only as its *harm*. A lower `rank` is a worse harm. Breaking a *promise*, a
+guarantee beyond Raft in the library's documentation, does not count as corruption.
+"""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from pathlib import Path
+from threading import Event
+from typing import Any
+
+import msgspec
+
+from model_check.findings.cost import CONSEQUENCES, rank, risks_no_data
+from model_check.findings.promises import is_promise
+from model_check.findings.settings import SettingValue, changed_settings
+from model_check.findings.stall import PROGRESS
+from model_check.linearizability.check import SearchBudget
+from model_check.linearizability.files import HistoryFile, read_history
+from model_check.linearizability.judging import JudgedHistory, judge_history, verdict_of
+from model_check.recorded.runner.process import (
+    ClusterProgram,
+    RunSpec,
+    run_once,
+)
+from model_check.recorded.runner.series import event_counts
+from model_check.recorded.threaded.sources import (
+    STALE_READ,
+    FindingSource,
+    RunFinding,
+    crash_findings,
+    harness_findings,
+    history_findings,
+    step_finding,
+    wire_finding,
+)
+from model_check.recorded.threaded.steps import broken_steps
+from model_check.recorded.wire.files import check_wire_file
+from model_check.targets.catalogue import LibraryError
+
+_UNCONFIRMED = "READ-CONFIRMED"
+_LATENT = STALE_READ, _UNCONFIRMED, "SNAPSHOT-KEEPS", "VOTE-STORED-WITH-TERM"
+"""The violations that do not corrupt the cluster, so that later findings are bugs of their own."""
+_FALSE_REQUESTS = "APPEND-TRUTHFUL", "APPEND-COMMIT"
+"""The rules that a request breaks if it misstates its sender's log or commit index. From such a
+request on, the wire suggests harm that may not exist."""
+_HISTORY_BUDGET = SearchBudget(max_states=200_000)
+_SETTINGS_BITS = 40
+"""The number of low bits of a seed from which a harness draws its settings."""
+
+
+class RefusedSettings(LibraryError):
+    """The harness does not take the options of a run."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class HarnessRun:
+    """A run with its files."""
+
+    seed: int
+    findings: Sequence[RunFinding]
+    """The findings that are no consequence of an earlier finding."""
+    inconclusive_reason: str
+    """The reason why the run could not be checked in full; empty if it could."""
+    reached: Mapping[str, int]
+    """The numbers of events such as elected leaders and client operations."""
+    files: Mapping[FindingSource, Path]
+    """The wire, the history if there is one, and what the harness has printed."""
+    unusual: frozenset[str]
+    """All unusual conditions of the library; see `model_check.findings.races`."""
+    options: Mapping[str, str] = field(default_factory=dict)
+    """The options that are needed, besides the seed, to repeat the run."""
+    settings: Sequence[SettingValue] = ()
+
+    @property
+    def changed_options(self) -> frozenset[str]:
+        """The options of the settings that are not at their defaults."""
+        return frozenset(setting.option for setting in changed_settings(self.settings))
+
+    def discard(self) -> None:
+        """Delete its files."""
+        for path in self.files.values():
+            path.unlink(missing_ok=True)
+
+
+def varied(seed: int, variation: int) -> int:
+    """Return a seed with the settings and kinds of faults of ``seed``, but another schedule.
+
+    >>> varied(7, 0), varied(7, 1) - 2**40
+    (7, 7)
+    """
+    return seed ^ (variation << _SETTINGS_BITS)
+
+
+def run_and_check(
+    harness: Path,
+    seed: int,
+    work_directory: Path,
+    unusual: frozenset[str],
+    options: Mapping[str, str] | None = None,
+) -> HarnessRun:
+    """Make and check the run of this seed, with its files in ``work_directory``. The ``options``
+    pin settings that the seed would otherwise choose.
+
+    Raises:
+        LibraryError: if the harness cannot work.
+    """
+    program = ClusterProgram(binary=harness, root=work_directory, is_virtual=True)
+    pinned = {"OPTIONS": msgspec.json.encode(options or {}).decode()}
+    ended = run_once(program, RunSpec(seed=seed), pinned, work_directory, Event())
+    if refusals := ended.notes.get("refused"):
+        raise RefusedSettings(refusals[0])
+    files: dict[FindingSource, Path] = {"wire": ended.wire, "harness": ended.printed}
+    wire = check_wire_file(ended.wire)
+    found = [
+        *map(wire_finding, wire.findings),
+        *harness_findings(ended),
+        *map(step_finding, broken_steps(ended.notes.get("step", ()))),
+        *crash_findings(ended, wire.lines),
+    ]
+    # `reading` lists the kinds of messages seen. A cluster of one member sends no requests.
+    has_requests = any(reading.method for reading in wire.reading)
+    # A membership change that the messages may hide leaves no doubt here, since the steps of the
+    # servers show all quorums.
+    reasons = [
+        reason for reason in wire.reasons if has_requests and reason not in wire.hidden_changes
+    ]
+    reasons += [*ended.notes.get("cut", ()), ended.stopped_by]
+    reached = event_counts(wire)
+    if noted := ended.notes.get("history"):
+        files["history"] = ended.wire.with_suffix(".history.ndjson")
+        history = _checked_history(noted, files["history"])
+        found += history_findings(history)
+        if verdict_of(history) == "linearizable" and (reads := ended.notes.get("unconfirmed")):
+            found = _with_stale_read(found, [noted[0], reads[0]], files["history"])
+        if verdict_of(history) == "undecided":
+            reasons.append("its history is too hard to check")
+        reached["operations"] = history.operations
+    conditions = [msgspec.json.decode(text) for text in ended.notes.get("condition", ())]
+    reached |= {f"runs with {condition['name']}": 1 for condition in conditions}
+    reached["recoveries"] = int("recovered" in ended.notes)
+    found = [_with_conditions(finding, conditions, unusual) for finding in found]
+    findings = list(_independent_findings(found, unusual))
+    inconclusive_reason = "" if any(map(_corrupts, findings)) else next(filter(None, reasons), "")
+    return HarnessRun(
+        seed=seed,
+        findings=findings,
+        inconclusive_reason=inconclusive_reason,
+        reached=reached,
+        files=files,
+        unusual=unusual,
+        options=options or {},
+        settings=msgspec.json.decode(
+            ended.notes.get("settings", ["[]"])[0], type=list[SettingValue]
+        ),
+    )
+
+
+def _corrupts(finding: RunFinding) -> bool:
+    """Return whether correct code may break further rules after this finding."""
+    rule = finding.rule
+    return not (risks_no_data(rule) or is_promise(rule) or rule in _LATENT or finding.limit)
+
+
+def _time_order(finding: RunFinding) -> tuple[int, ...]:
+    """Return the key that sorts findings by line, and within a line by how likely they came first.
+
+    A false request leads, then come the wire's findings by severity, then the others as noted.
+    """
+    severity = rank(finding.rule) if finding.judge == "wire" else sys.maxsize
+    return finding.line, finding.rule not in _FALSE_REQUESTS, severity
+
+
+def _may_be_harm(later: RunFinding, unusual: frozenset[str], *, of: RunFinding) -> bool:
+    """Return whether ``later`` can count as a consequence of the finding ``of``.
+
+    The harness or a client must have observed it. A stall has no consequence but itself. And an
+    unusual condition between the two, such as a torn write, may be the real cause. A broken promise
+    has a cause of its own, and so has a *symptom*: a finding that the harness recognises and names
+    directly.
+    """
+    further = later.signature.needs - of.signature.needs
+    is_seen = (
+        later.rule in CONSEQUENCES
+        and later.judge != "wire"
+        and not (later.promise or later.symptom)
+    )
+    return is_seen and of.rule != PROGRESS and further.isdisjoint(unusual)
+
+
+def _independent_findings(found: list[RunFinding], unusual: frozenset[str]) -> Iterator[RunFinding]:
+    """Yield the findings up to the first that corrupts the run, which gets its worst consequence.
+
+    For example, a second vote in a term and then two leaders make one finding: VOTE-ONCE, with the
+    harm ElectionSafety.
+    """
+    found = sorted(found, key=_time_order)
+    for position, finding in enumerate(found):
+        later = [other for other in found[position:] if _may_be_harm(other, unusual, of=finding)]
+        worst = min(later, key=lambda other: rank(other.rule), default=None)
+        if worst and _corrupts(finding) and rank(worst.rule) < rank(finding.rule):
+            yield replace(finding, harm=(worst.rule, worst.line))
+        else:
+            yield finding
+        if _corrupts(finding):
+            return
+
+
+def _with_conditions(
+    finding: RunFinding, conditions: list[dict[str, Any]], unusual: frozenset[str]
+) -> RunFinding:
+    """Return the finding with the conditions that the run had met by its line."""
+    met = frozenset(
+        condition["name"] for condition in conditions if condition["line"] <= finding.line
+    )
+    if finding.symptom:
+        met = met.difference(unusual)
+    return replace(finding, signature=replace(finding.signature, needs=met))
+
+
+def _with_stale_read(found: list[RunFinding], noted: list[str], path: Path) -> list[RunFinding]:
+    """Return ``found``, with a stale read as the harm of its READ-CONFIRMED finding, if any.
+
+    The harness keeps reads that no majority confirmed out of the history. ``noted`` includes them,
+    so if only this history is not linearizable, such a read was stale.
+    """
+    for stale in history_findings(_checked_history(noted, path)):
+        causes = [
+            finding
+            for finding in found
+            if finding.rule == _UNCONFIRMED and finding.line <= stale.line
+        ]
+        if len(causes) == 1:
+            harmful = replace(causes[0], harm=(stale.rule, stale.line))
+            return [harmful if finding is causes[0] else finding for finding in found]
+    return found
+
+
+def _checked_history(noted: list[str], path: Path) -> JudgedHistory:
+    """Write the operations in the ``noted`` JSON lists to ``path``, and check linearizability."""
+    operations = [
+        text
+        for operation in noted
+        for text in msgspec.json.decode(operation, type=list[msgspec.Raw])
+    ]
+    path.write_bytes(b"".join(bytes(operation) + b"\n" for operation in operations))
+    return judge_history(read_history([HistoryFile(path)]), _HISTORY_BUDGET)

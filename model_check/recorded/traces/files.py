@@ -1,0 +1,201 @@
+"""Reads a trace from files, and records which files and lines were used or skipped."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from itertools import chain
+from pathlib import Path
+from typing import Any, Literal, TypeAlias, assert_never
+
+from model_check.compat.files.traces import read_upgraded
+from model_check.recorded.traces.etcd import variants as etcd
+from model_check.recorded.traces.etcd.reader import read_records as read_etcd
+from model_check.recorded.traces.native.variants import Variants, is_header
+from model_check.recorded.traces.reading import FileRead
+from model_check.recorded.traces.steps import EmptyTrace, MissingHeader, Place, TraceError
+from model_check.recorded.traces.whole import Trace
+from raft_ref.files.errors import InputError, NotText, PackedFile, excerpt
+from raft_ref.files.finding import logs_of
+from raft_ref.files.records import Loose, RecordFormat, Skipped, records
+from raft_ref.files.sources import InputFile
+from raft_ref.files.text import abridged, listed, printable
+
+TraceFormat: TypeAlias = Literal["raft-ref", "etcd"]
+OnBytesRead: TypeAlias = Callable[[int, int | None], None]
+"""Gets the bytes that were read so far, and those of all files; None with a pipe among them."""
+
+_RECORDS_PER_UPDATE = 1024
+_LONGEST_PATH = 300
+"""The maximum length of a path in an error message. It is generous, because truncation would remove
+the file name."""
+_SET_ASIDE = ".incomplete"
+"""The suffix of a trace that a live server has given up, and that does not go with others."""
+_NO_LOGS = frozenset(
+    {".md", ".rst", ".html", ".toml", ".yaml", ".yml", ".png", ".svg", ".py", ".sh", ".go", ".pem"}
+    | {".db", ".db-wal", ".db-shm", ".db-watermark", ".lock", ".pid", ".key", _SET_ASIDE}
+)
+"""The suffixes of files that nobody expects to be read."""
+
+
+def read_trace(
+    paths: Sequence[Path], trace_format: TraceFormat, on_progress: OnBytesRead = lambda *_: None
+) -> Trace:
+    """The trace in a file, or in several files that the servers of a cluster have written.
+
+    Raises:
+        TraceError: if the files are not a trace in this format.
+        OSError: if a file cannot be read.
+    """
+    variants = Variants()
+    try:
+        form = etcd.FORMAT if trace_format == "etcd" else variants.format
+        files = _TraceFiles(paths, form, on_progress)
+        return files.added_to(_read(files, trace_format, variants))
+    except InputError as error:
+        raise TraceError(str(error)) from None
+
+
+def _read(files: _TraceFiles, trace_format: TraceFormat, variants: Variants) -> Trace:
+    try:
+        match trace_format:
+            case "etcd":
+                return read_etcd(chain.from_iterable(files.logs()))
+            case "raft-ref":
+                return read_upgraded(files.logs(), variants)
+            case _:
+                assert_never(trace_format)
+    except TraceError as error:
+        raise TraceError(files.explained(error, trace_format)) from None
+
+
+class _OpenFile:
+    """A file of a trace, while it is read."""
+
+    def __init__(self, path: Path, log: Path) -> None:
+        self.file, self.skipped = InputFile(path), Skipped()
+        self.log = InputFile(log).name
+        self.records = 0
+        self.unread: str | None = None
+
+    @property
+    def account(self) -> FileRead:
+        """A summary of the lines that were used and skipped."""
+        first, unread = self.skipped.first, self.unread
+        if not self.records:  # its lines are not shown, since it may be any file, such as a key
+            has_lines = self.skipped.count or self.skipped.cut
+            first, unread = None, unread or ("has no line of a trace" if has_lines else "is empty")
+        shown = first and (first[0], excerpt(first[1]))
+        return FileRead(self.file.name, self.log, self.records, self.skipped.count, shown, unread)
+
+    @property
+    def may_be_log(self) -> bool:
+        """Whether the file gave no records, but may be a server's log in an unsupported format."""
+        path = self.file.path
+        is_other = path.suffix in _NO_LOGS or path.name.upper().startswith("README")
+        return not (self.records or is_other) and bool(self.unread or self.skipped.count)
+
+
+class _TraceFiles:
+    """The files of one trace."""
+
+    def __init__(
+        self, paths: Sequence[Path], form: RecordFormat[Any], on_progress: OnBytesRead
+    ) -> None:
+        self._form, self._is_one, self._on_progress = form, len(paths) == 1, on_progress
+        is_known = all(path.is_file() for path in paths)
+        self._size = sum(path.stat().st_size for path in paths) if is_known else None
+        self._logs = [
+            [_OpenFile(path, log[0]) for path in log] for log in logs_of(paths, self._begins_log)
+        ]
+        self._files = list(chain.from_iterable(self._logs))
+
+    def _begins_log(self, path: Path) -> bool:
+        with suppress(InputError):
+            for _, first in records(InputFile(path), self._form, Skipped()):
+                if self._form is etcd.FORMAT:
+                    return etcd.is_start(first)
+                return isinstance(first, Loose) and is_header(first.value)
+        return False
+
+    def logs(self) -> list[Iterator[tuple[Place, Any]]]:
+        """The records of each log, with their places."""
+        return [self._records(log) for log in self._logs]
+
+    def _records(self, log: Sequence[_OpenFile]) -> Iterator[tuple[Place, Any]]:
+        rank = 0
+        for each in log:
+            name, last = self._name(each), 0
+            if each.file.path.suffix == _SET_ASIDE and not self._is_one:
+                each.unread = "was set aside by its server, and can only be checked alone"
+                continue
+            try:
+                for number, record in records(each.file, self._form, each.skipped):
+                    if number <= last:
+                        rank += 1
+                    last = number
+                    each.records += 1
+                    if not each.records % _RECORDS_PER_UPDATE:
+                        self._on_progress(sum(one.file.position for one in self._files), self._size)
+                    yield Place(number, name, rank=rank), record
+            except NotText as error:
+                if self._is_one or len(log) > 1 or isinstance(error, PackedFile):
+                    raise
+                each.unread = "is not a text file"
+            cut = each.skipped.cut
+            if cut and each is not log[-1]:
+                cause = "the file is cut off here, and its log goes on in a later file"
+                raise each.file.error(cause, "join the files, or leave out the later ones", *cut)
+            rank += 1
+
+    def _name(self, each: _OpenFile) -> str:
+        """The name of a file in places."""
+        return "" if self._is_one else each.file.name
+
+    def explained(self, error: TraceError, trace_format: TraceFormat) -> str:
+        """The message of a reader's error, with the file and, if it is at hand, the line."""
+        message, other = str(error), "raft-ref" if trace_format == "etcd" else "etcd"
+        mark = b'"raft-ref"' if trace_format == "etcd" else b'"nid"'
+        place, cause = error.place, error.problem
+        for each in self._files:
+            first = each.skipped.first or each.skipped.cut
+            if isinstance(error, EmptyTrace) and first and (self._is_one or mark in first[1]):
+                number, line = first
+            elif place is not None and place.file in ("", self._name(each)):
+                number, line = place.number, each.file.recent_line(place.number)
+            else:
+                continue
+            if mark in line:
+                cause += f" (or is it --format {other}?)"
+            elif isinstance(error, MissingHeader) and not self._is_one:
+                cause += " (if the file goes on from another, join them, the oldest first)"
+            return str(each.file.error(cause, "", number, line))
+        names = listed([each.file.name for each in self._files], 3, _LONGEST_PATH)
+        return f"{names}: {abridged(message)}"
+
+    def added_to(self, trace: Trace) -> Trace:
+        """The trace of these files, with what was read of them."""
+        cut = ((each, each.skipped.cut) for each in self._files if not each.unread)
+        reading = replace(
+            trace.reading,
+            files=tuple(each.account for each in self._files),
+            doubt=trace.reading.doubt or next(self._doubts(trace), None),
+        )
+        torn = tuple(Place(line[0], self._name(each)) for each, line in cut if line)
+        return replace(trace, reading=reading, torn=torn)
+
+    def _doubts(self, trace: Trace) -> Iterator[str]:
+        silent = [trace.names[each] for each in sorted(trace.listed - set(trace.steps.by_server))]
+        for each in self._files:
+            if each.records and each.skipped.strange:
+                number, line = each.skipped.strange
+                yield (
+                    f"at {Place(number, self._name(each))}: an object is neither a line of the "
+                    f"trace nor a logger's: correct it, or remove it. The line: {excerpt(line)}"
+                )
+            if silent and each.may_be_log:
+                yield (
+                    f"{printable(each.file.name)} {each.account.unread}, and there is none of "
+                    f"server {listed(silent)}: convert the file, or leave it out"
+                )

@@ -1,0 +1,66 @@
+"""Checks a trace, step by step, up to the first step that Raft does not allow."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from model_check.kernel.deadline import Deadline
+from model_check.recorded.traces.delivery import Delivery
+from model_check.recorded.traces.monitor import TraceMonitor
+from model_check.recorded.traces.order import NextStep, in_order_with_plain
+from model_check.recorded.traces.steps import TraceStep
+from model_check.recorded.traces.verdict import InconclusiveStep, TraceVerdict, TraceViolation
+from model_check.recorded.traces.whole import Trace
+from spec.monitor.fallbacks import Fallbacks
+from spec.monitor.profiles import PAPER, Profile
+
+
+def judge_trace(
+    trace: Trace,
+    profile: Profile = PAPER,
+    deadline: Deadline | None = None,
+    on_progress: Callable[[int], None] = lambda _: None,
+    fallbacks: Fallbacks = (),
+) -> TraceVerdict:
+    """Check the steps of ``trace`` against rules and properties, up to the first violation.
+
+    ``on_progress`` is called now and then with the number of steps checked. At the deadline, or an
+    interrupt, the rest of the trace is inconclusive. So is a vote that one of ``fallbacks`` may
+    have changed in a step without a line.
+    """
+    deadline = deadline or Deadline()
+    potential: list[TraceViolation] = []
+    checked, last, unclear = 0, None, None
+    current: NextStep | None = None
+    found: TraceViolation | InconclusiveStep | None = None
+    try:
+        monitor = TraceMonitor(trace, profile, Delivery.of(trace), potential, fallbacks=fallbacks)
+        for current in in_order_with_plain(trace):
+            _, _, _, _, step, plain = current
+            if plain is None or checked % 16 == 0:
+                deadline.check()
+            found = monitor.check(step) if plain is None else monitor.check_plain(plain, step)
+            if found is not None:
+                if isinstance(found, TraceViolation):
+                    break
+                unclear = unclear or found
+                if found.is_final:
+                    break
+            checked, last = checked + 1, current
+            if checked % 100 == 0:
+                on_progress(checked)
+    except KeyboardInterrupt as interrupt:
+        if current is None:
+            raise
+        unclear = InconclusiveStep(_whole(current), deadline.interrupted(interrupt), is_final=True)
+    violation = found if isinstance(found, TraceViolation) else None
+    if current and not violation and len(trace.steps.starts) == len(trace.steps):
+        reason = "the trace shows how servers started, and nothing that they did"
+        unclear = unclear or InconclusiveStep(_whole(current), reason, is_final=False)
+    matched, end = checked - len(potential), last and _whole(last).end
+    return TraceVerdict(trace, profile, matched, end, violation, unclear, tuple(potential))
+
+
+def _whole(step: NextStep) -> TraceStep:
+    *_, previous, plain = step
+    return previous if plain is None else plain.after(previous)

@@ -1,0 +1,55 @@
+"""A step of a trace while its lines are read."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field, replace
+
+from model_check.recorded.traces.steps import (
+    ClientRedirected,
+    EntryApplied,
+    MessageSent,
+    ReadEnded,
+    SnapshotLoaded,
+    TraceStep,
+)
+
+
+@dataclass(slots=True)
+class StepDraft:
+    """A step to which more lines may belong."""
+
+    beginning: TraceStep
+    """The step as its first line shows it."""
+    sent: list[MessageSent] = field(default_factory=list)
+    applied: list[EntryApplied] = field(default_factory=list)
+    redirected: list[ClientRedirected] = field(default_factory=list)
+    answered: list[ReadEnded] = field(default_factory=list)
+    is_stored: bool = False
+    restored: list[SnapshotLoaded] = field(default_factory=list)
+
+    @classmethod
+    def of(cls, step: TraceStep) -> StepDraft:
+        """A draft that begins with a step, which may have the outputs of a routine one."""
+        return cls(step, [*step.sent], [*step.applied], answered=[*step.answered])
+
+    @property
+    def step(self) -> TraceStep:
+        """The step with all its outputs."""
+        outputs: list[
+            MessageSent | EntryApplied | ClientRedirected | ReadEnded | SnapshotLoaded
+        ] = [
+            *self.sent,
+            *self.applied,
+            *self.redirected,
+            *self.answered,
+            *self.restored,
+        ]
+        return replace(
+            self.beginning,
+            sent=tuple(self.sent),
+            applied=tuple(self.applied),
+            redirected=tuple(self.redirected),
+            answered=tuple(self.answered),
+            restored=tuple(self.restored),
+            last_line=max((each.place for each in outputs), default=None),
+        )

@@ -1,0 +1,161 @@
+"""Finds the lines of a trace among others, and rewrites those that a strict decoder refuses."""
+
+from __future__ import annotations
+
+import re
+from contextlib import suppress
+from difflib import get_close_matches
+from functools import lru_cache
+from typing import Any, get_args
+
+import msgspec
+from msgspec import Raw, Struct
+from msgspec.structs import fields
+
+from model_check.encoding.spelling import required_word, respelt, shape_of, word_among
+from model_check.recorded.traces.native.lines import (
+    AnyTraceLine,
+    Header,
+    ObservedFieldsPart,
+    ObservedMessagePart,
+)
+from raft_ref.files.limits import MAX_OPAQUE_NESTING
+from raft_ref.files.loggers import has_level, is_logger_field, plain
+from raft_ref.files.records import Loose, RecordFormat, as_json
+
+LINE = msgspec.json.Decoder(AnyTraceLine)
+_OBJECT = msgspec.json.Decoder(dict[str, Raw])
+_TYPES: dict[str, type[Struct]] = {
+    each.__struct_config__.tag: each for each in get_args(AnyTraceLine)
+}
+"""The type of a line, by its event."""
+_EVENTS = tuple(_TYPES)
+_PLAIN_EVENTS = frozenset(map(plain, _EVENTS))
+
+
+def _names(*types: type[Struct]) -> frozenset[str]:
+    return frozenset(plain(each.encode_name) for kind in types for each in fields(kind))
+
+
+_OWN = {kind: _names(kind) | {"event"} for kind in _TYPES.values()} | {
+    Header: _names(Header) | {"unobserved"}
+}
+_INNER = _names(ObservedFieldsPart, ObservedMessagePart)
+_OF_LINES = _names(*_TYPES.values())
+_ANY_EVENT = "|".join(each.replace("_", "[-_]?") for each in _EVENTS)
+_HINT = re.compile(
+    rf"""event\\*["']\s*:\s*\\*["'](?:{_ANY_EVENT})\\*["']|format\\*["']\s*:\s*\\*["']raft-ref"""
+    rf"|\bevent[=:] ?(?:{_ANY_EVENT})\b.{{0,200}}\bserver[=:]"
+    rf"|\bserver[=:].{{0,200}}\bevent[=:] ?(?:{_ANY_EVENT})\b"
+    r'|"(?:state|fields|voted_for|vote_granted|leader_commit|match_index)"\s*:',
+    re.IGNORECASE,
+)
+
+
+def is_header(value: dict[str, Any]) -> bool:
+    """Whether a record is meant as a first line."""
+    names = set(map(plain, value))
+    return names.isdisjoint(("event", "server", "nid"))
+
+
+def _is_record(value: dict[str, Any]) -> bool:
+    """Whether an object is meant as a line of a trace. Some loggers call their text "event"."""
+    found = value if "event" in value else {plain(key): each for key, each in value.items()}
+    event = found.get("event")
+    parts = [part for each in ("state", "message") if isinstance(part := found.get(each), dict)]
+    shows_level = has_level(value) or has_level(found)
+    is_logged = shows_level and not parts
+    has_part = any(map(_has_our_fields, parts)) if shows_level else bool(parts)
+    if isinstance(event, str):
+        if word_among(event, _EVENTS):
+            return not is_logged or not all(map(_is_of_any_logger, value))
+        return "server" in found and (
+            has_part or not shows_level or _is_like(event, _PLAIN_EVENTS, 0.85)
+        )
+    if "server" in found:
+        return has_part or any(_is_like(key, frozenset({"event"})) for key in found)
+    is_etcd = "nid" in found and "state" in found
+    is_first = found.keys() >= {"format", "servers"} and not is_logged
+    return is_etcd or is_first or found.get("format") == "raft-ref"
+
+
+def _is_of_any_logger(name: str) -> bool:
+    return is_logger_field(name) or plain(name) == "event"
+
+
+def _has_our_fields(value: object) -> bool:
+    return isinstance(value, dict) and not _INNER.isdisjoint(map(plain, value))
+
+
+@lru_cache(maxsize=1024)
+def _is_like(name: str, names: frozenset[str], least: float = 0.78) -> bool:
+    return bool(get_close_matches(plain(name)[:100], names, 1, least))
+
+
+class Variants:
+    """Normalises the records of one trace: corrects spellings, and drops the fields that a logger
+    added."""
+
+    def __init__(self) -> None:
+        self.ignored: dict[str, None] = {}
+        """The fields that it has left out."""
+        self._harmless: set[str] = set()
+        """Those of them that mean nothing in any line."""
+        self.format = RecordFormat(self._decode, _is_record, _HINT, MAX_OPAQUE_NESTING)
+
+    def _decode(self, text: bytes) -> AnyTraceLine:
+        line: AnyTraceLine
+        if self._harmless:  # a logger adds the same fields to every line
+            found = _OBJECT.decode(text)
+            text = msgspec.json.encode({k: v for k, v in found.items() if k not in self._harmless})
+        line = LINE.decode(text)
+        return line
+
+    def header(self, record: Loose) -> dict[str, Any]:
+        """A first line as the format has it, as far as that is possible."""
+        result: dict[str, Any] = self._without_others(record, Header, is_wary=False)
+        with suppress(ValueError):  # the reader says what is wrong
+            result = respelt(result, shape_of(Header))
+        return result
+
+    def line(self, record: Loose, *, is_wary: bool) -> bytes:
+        """A later line likewise. If ``is_wary``, fields of unknown features may be in it.
+
+        Raises:
+            UnknownWord: if its event or role is not known.
+        """
+        value = record.value
+        key = "event" if "event" in value else next((k for k in value if plain(k) == "event"), "")
+        if not isinstance(value.get(key), str):
+            return as_json(value)
+        event = required_word(value[key], _EVENTS, "event")
+        rest = {name: each for name, each in value.items() if name != key}
+        kept = self._without_others(Loose(rest, record.line), _TYPES[event], is_wary=is_wary)
+        return as_json({"event": event, **respelt(kept, shape_of(_TYPES[event]))})
+
+    def _without_others(
+        self, record: Loose, kind: type[Struct], *, is_wary: bool
+    ) -> dict[str, Any]:
+        value, own, kept = record.value, _OWN[kind], {}
+        # A logger's context has any names, but comes with a prefix, a time or a level.
+        others = (each for each in value if plain(each) not in own)
+        is_wary = is_wary or not (record.has_prefix or any(map(is_logger_field, others)))
+        for name, each in value.items():
+            if (plain(name) in own and name[:1] != "@") or not _is_added(
+                name, each, own, is_wary=is_wary
+            ):
+                kept[name] = each
+                continue
+            self.ignored[name] = None
+            if plain(name) not in _OF_LINES:
+                self._harmless.add(name)
+        return kept
+
+
+def _is_added(name: str, value: object, own: frozenset[str], *, is_wary: bool) -> bool:
+    """Whether a field is a logger's, and not one of the format that is misspelt or misplaced."""
+    has_ours = _has_our_fields(value)
+    if is_logger_field(name):
+        return not has_ours or name != "message"
+    is_ours = plain(name) in _INNER or plain(name) in _OF_LINES or _is_like(name, own)
+    return not (is_wary or is_ours or has_ours)

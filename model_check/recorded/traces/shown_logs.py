@@ -1,0 +1,52 @@
+"""The log that a line shows, given the log before it.
+
+A `Chain` keeps the entries that a server compacts. They tell what its late messages may have
+contained, and let all servers go on sharing their prefixes. A chain gets another beginning only
+where a snapshot covers entries that it did not hold.
+"""
+
+from __future__ import annotations
+
+from msgspec import UnsetType
+
+from model_check.recorded.traces.steps import LogBase, LogChange
+from spec.observation.shared_log import Chain, Chains
+
+
+def changed_log(log: Chain, change: LogChange | UnsetType, chains: Chains) -> Chain | None:
+    """``log`` after an observed change; None if that leaves a gap, or contradicts its beginning."""
+    if isinstance(change, UnsetType):
+        return log
+    kept = log.until(change.start - 1)
+    covered = kept.last_index - (change.start - 1)  # by a snapshot; mostly 0
+    if not 0 <= covered <= len(change.entries):
+        return None
+    if covered and change.entries[covered - 1].term != kept.last_term:
+        return None
+    return chains.extended(kept, *change.entries[covered:])
+
+
+def rebased_log(
+    log: Chain, base: LogBase, change: LogChange | UnsetType, chains: Chains
+) -> Chain | None:
+    """The log that begins at ``base``, with the later entries that ``change`` keeps of ``log`` or
+    shows; None if that leaves a gap."""
+    beginning = chains.beginning(base.index, base.term, base.members)
+    if isinstance(change, UnsetType):
+        return beginning
+    kept = chains.extended(beginning, *log.between(base.index, change.start - 1))
+    covered = kept.last_index - (change.start - 1)
+    return None if covered < 0 else chains.extended(kept, *change.entries[covered:])
+
+
+def holds_entry(log: Chain, base: LogBase) -> bool:
+    """Whether ``log`` has the last entry of a snapshot, or begins with it."""
+    return log.term_at(base.index) == base.term
+
+
+def with_base_members(log: Chain, base: LogBase, chains: Chains) -> Chain:
+    """``log``, which holds the last entry of a snapshot, with the members that this names."""
+    if base.members in (None, log.until(base.index).members):
+        return log
+    beginning = chains.beginning(base.index, base.term, base.members)
+    return chains.extended(beginning, *log.between(base.index, log.last_index))

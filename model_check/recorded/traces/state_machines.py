@@ -1,0 +1,107 @@
+"""The state machine of a server, as its ``apply`` and ``restore`` lines show it.
+
+A thread may apply and load long after the steps that caused it, so these lines are compared with
+each other, and not with the step to which they happen to belong.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+from model_check.recorded.traces.routine.steps import PlainStep
+from model_check.recorded.traces.server import BrokenRule, TracedServer
+from model_check.recorded.traces.steps import EntryApplied, Place, SnapshotLoaded, Start, TraceStep
+from raft_ref import Index, ReadReady, Restart
+from spec.extensions.reads.rules import read_applied
+from spec.rule_forms import Mismatch
+from spec.rules.apply import apply_committed, apply_order
+
+
+@dataclass(slots=True)
+class TracedStateMachine:
+    """How far the state machine of one server has come."""
+
+    last: EntryApplied | SnapshotLoaded | None = None
+    """Its last line since the server started or restarted."""
+    reached: Index = 0
+    """The highest index that it may have reached, if no such line is missing."""
+    known: Index = 0
+    """The highest index that the server may ever have known to be committed."""
+
+    def check(self, step: TraceStep, server: TracedServer) -> BrokenRule | None:
+        """Add the next step, which ``server`` has taken; the first rule that its lines break."""
+        beliefs = server.estimated.beliefs
+        committed = (max(it.commit_index, it.base, it.evidence.applied_unseen) for it in beliefs)
+        self.known = max(self.known, server.offered, *committed)
+        if isinstance(step.cause, Start | Restart):  # it may be durable, or begin with a snapshot
+            self.last, self.reached = None, self.known
+        found = [broken for each in step.to_state_machine for broken in self._add(each, server)]
+        found += self._early_answers(step, server)
+        return next(iter(found), None)
+
+    def goes_on_with(self, step: PlainStep) -> bool:
+        """Whether the fast path may take ``step``: it applies entries directly after `reached`, and
+        answers no read beyond them."""
+        if step.applied and step.applied[0].index != self.reached + 1:
+            return False
+        reached = self.reached + len(step.applied)
+        return not step.answered or all(each.index <= reached for each in step.answered)
+
+    def take_routine(self, step: PlainStep, previous: TraceStep) -> None:
+        """Record a fast-path step that `goes_on_with` has accepted."""
+        self.known = max(self.known, step.commit_index)
+        if step.applied:
+            last, place = step.applied[-1], previous.place
+            self.last = EntryApplied(Place(last.line, place.file, rank=place.rank), last.index)
+            self.reached = last.index
+
+    def _add(
+        self, line: EntryApplied | SnapshotLoaded, server: TracedServer
+    ) -> Iterator[BrokenRule]:
+        last, claims, index = self.last, server.claims, line.index
+        # Otherwise a restart without a line may have emptied the state machine.
+        has_starts = "start" in claims.complete
+        if isinstance(line, SnapshotLoaded):
+            where, found = "the snapshot restored", f"up to index {index}"
+            if last is not None and index < last.index:
+                expected = f"up to index {last.index} or later, as applied ({last.place})"
+                yield BrokenRule(
+                    apply_order,
+                    Mismatch(where, expected, found, key="restored-snapshot"),
+                    has_starts,
+                )
+            if index > self.known:
+                expected = f"up to index {self.known} at most, the last known to be committed"
+                yield BrokenRule(
+                    apply_committed,
+                    Mismatch(where, expected, found, key="restored-snapshot"),
+                    server.is_exact,
+                )
+        elif isinstance(last, SnapshotLoaded) and index <= last.index:
+            expected = f"{last.index + 1}, after the snapshot restored ({last.place})"
+            yield BrokenRule(
+                apply_order,
+                Mismatch("the index applied", expected, str(index), key="applied-index"),
+                has_starts,
+            )
+        elif claims.has_all_restores and index > self.reached + 1:
+            expected = f"at most {self.reached + 1}, since no snapshot was restored"
+            yield BrokenRule(
+                apply_order,
+                Mismatch("the index applied", expected, str(index), key="applied-index"),
+                True,
+            )
+        self.last, self.reached, self.known = line, index, max(self.known, index)
+
+    def _early_answers(self, step: TraceStep, server: TracedServer) -> Iterator[BrokenRule]:
+        """The reads that are answered as if a snapshot had been loaded."""
+        if not (server.claims.has_all_restores and read_applied in server.checker.rules):
+            return
+        for answer in (each.answer for each in step.answered):
+            if isinstance(answer, ReadReady) and answer.index > self.reached:
+                most = f"at most {self.reached}, the last index applied or restored"
+                mismatch = Mismatch(
+                    f"the index of read {answer.id}", most, str(answer.index), key="read-index"
+                )
+                yield BrokenRule(read_applied, mismatch, server.claims.is_synchronous)

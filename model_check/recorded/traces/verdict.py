@@ -1,0 +1,97 @@
+"""The verdict on a trace."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Literal, TypeAlias
+
+from model_check.recorded.traces.steps import Place, TraceStep
+from model_check.recorded.traces.whole import Trace
+from spec.monitor.departures import Departure
+from spec.monitor.profiles import Profile
+from spec.rule_forms import Mismatch
+
+TraceJudgement: TypeAlias = Literal["conforms", "violates", "inconclusive"]
+
+NEVER_SENT = "a message that was not sent"
+"""Names the fault: the network may lose, repeat and reorder messages, but not forge them."""
+
+BEGINNING = "the initial state"
+"""Names the fault: a server starts in a state that Raft never reaches."""
+
+WITHIN = "a state within the step"
+"""Names the fault: the lines of a step contradict each other."""
+
+THE_LOG = "the log"
+"""Names the fault: no event leads to the log that is shown."""
+
+
+@dataclass(frozen=True)
+class TraceViolation:
+    """A step that Raft does not allow."""
+
+    step: TraceStep
+    name: str
+    """The rule that it breaks, the property that it violates, or another name for the fault."""
+    explanation: str
+    before: tuple[str, ...] = ()
+    """The possible states of the server before the step."""
+    allowed: tuple[str, ...] = ()
+    """The changes of state that Raft would have allowed."""
+    suspected: frozenset[Departure] = frozenset()
+    """The built-in departures that may explain it, from whatever rule; see `refusals`."""
+    has_all_suspects: bool = False
+    """Whether no built-in departure outside `suspected` can explain the violation."""
+    mismatch: Mismatch | None = None
+    """The parts of the `explanation`, if a check of the step against the rules has given it."""
+
+
+@dataclass(frozen=True)
+class InconclusiveStep:
+    """A step about which the trace shows too little."""
+
+    step: TraceStep
+    reason: str
+    is_final: bool
+    """Whether the steps after it cannot be checked either."""
+
+
+@dataclass(frozen=True)
+class TraceVerdict:
+    """The verdict on a trace."""
+
+    trace: Trace
+    profile: Profile
+    matched: int
+    """The number of steps that Raft allows, up to the first that cannot be checked."""
+    last: Place | None
+    """Where the last of these ends."""
+    violation: TraceViolation | None = None
+    inconclusive: InconclusiveStep | None = None
+    potential_violations: tuple[TraceViolation, ...] = ()
+    """The steps that would be violations if the trace claimed more; see `claims`."""
+
+    @property
+    def unjudged(self) -> dict[str, tuple[str, ...]]:
+        """`Trace.unjudged`, without a rule that a server with more claims has broken."""
+        broken = None if self.violation is None else self.violation.name
+        return {rule: claims for rule, claims in self.trace.unjudged.items() if rule != broken}
+
+    @property
+    def reason(self) -> str | None:
+        """Why the verdict is not known; None if it is."""
+        if self.violation is not None:
+            return None
+        if self.potential_violations:
+            first = self.potential_violations[0]
+            return f"at {first.step.place}: {first.name} may be broken: {first.explanation}"
+        if self.inconclusive is not None:
+            return f"at {self.inconclusive.step.place}: {self.inconclusive.reason}"
+        return self.trace.reading.doubt
+
+    @property
+    def verdict(self) -> TraceJudgement:
+        """The verdict in one word."""
+        if self.violation is not None:
+            return "violates"
+        return "conforms" if self.reason is None else "inconclusive"

@@ -1,0 +1,21 @@
+"""The interface through which a comparison starts the servers of either build."""
+
+from __future__ import annotations
+
+from typing import Any, Protocol
+
+from model_check.runs.servers import Servers
+
+
+class Build(Protocol):
+    """A build of an implementation, in a process that no search uses."""
+
+    def like(self, servers: Servers[Any]) -> Servers[Any] | None:
+        """Return servers of this build with the number, settings and initial term and index of
+        ``servers``; None if the build refuses these."""
+
+    def is_open(self, servers: Servers[Any]) -> bool:
+        """Return whether servers that `like` has returned can still be used."""
+
+    def close(self) -> None:
+        """End the build's process. The next call of `like` starts another."""

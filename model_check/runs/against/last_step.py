@@ -1,0 +1,74 @@
+"""Tells the violation in a run's last step from others of the same rule on the same kind of event.
+
+Ordinary shortening keeps any violation of the rule, and so may trade a new bug for an old one.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from operator import ne
+from typing import Any, NamedTuple
+
+from model_check.findings.signature import Signature
+from model_check.runs.against.nearby import progress_of
+from model_check.runs.against.replay import Occurrence, TolerantReplay
+from model_check.runs.move_removal import kind_of_message
+from model_check.runs.run import RunMove
+from model_check.runs.servers import Servers
+
+MOST_STEPS = 60_000
+"""The number of replayed moves after which shortening gives up."""
+
+
+class StepEffect(NamedTuple):
+    """The effect of a step, without the numbers that differ from run to run."""
+
+    changes: tuple[bool, ...]
+    """For each part of its server's `progress_of`, whether it has changed."""
+    sent: frozenset[object]
+    """The kinds of its messages."""
+
+
+class _EffectReplay(TolerantReplay):
+    _before: tuple[int, ...] = ()
+
+    def take(self, position: int, move: RunMove[Any] | None) -> list[Signature]:
+        self._before = progress_of(self.run, self.occurrence.moves[position].node)
+        return super().take(position, move)
+
+    def effect(self) -> StepEffect | None:
+        """Take all moves, and return the effect of the last; None if it lacks the violation."""
+        if not self.shows_violation():
+            return None
+        after = progress_of(self.run, self.occurrence.moves[-1].node)
+        kinds = frozenset(map(kind_of_message, self.run.sent))
+        return StepEffect(tuple(map(ne, self._before, after)), kinds)
+
+
+def effect_of(
+    occurrence: Occurrence, servers: Servers[Any], before_each: Callable[[], None]
+) -> StepEffect | None:
+    """Return the effect of the violating step on ``servers``; None if they do not repeat it."""
+    return _EffectReplay(occurrence, servers, before_each).effect()
+
+
+def shortened_to_last_step(
+    occurrence: Occurrence, servers: Servers[Any], before_each: Callable[[], None]
+) -> Occurrence:
+    """Return ``occurrence`` with fewer moves before its last one, which keeps its violation and its
+    effect on ``servers``. Earlier violations are ignored."""
+    effect, steps = effect_of(occurrence, servers, before_each), 0
+    size = len(occurrence.moves) // 2
+    while effect and size:
+        length = len(occurrence.moves)
+        end = length - 1
+        while end > 0 and steps < MOST_STEPS:
+            moves, start = occurrence.moves, max(end - size, 0)
+            attempt = replace(occurrence, moves=[*moves[:start], *moves[end:]])
+            replay = _EffectReplay(attempt, servers, before_each)
+            if replay.effect() == effect:
+                occurrence = replace(occurrence, moves=replay.run.moves)
+            end, steps = start, steps + len(replay.run.moves)
+        size = size // 2 or int(len(occurrence.moves) < length)
+    return occurrence

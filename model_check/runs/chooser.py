@@ -1,0 +1,32 @@
+"""The interface of a chooser: a strategy that decides what happens next in a simulated cluster.
+
+A *run* is one execution of the cluster. A *move* is one event at a server, such as a timeout, or
+the delivery or loss of one message.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Protocol, TypeAlias
+
+from model_check.runs.run import Run, RunMove
+from model_check.runs.servers import MessageT
+
+ChosenMoves: TypeAlias = Iterator[RunMove[MessageT]]
+"""Moves that are computed lazily from the run's state. Take each before asking for the next."""
+
+
+class Chooser(Protocol[MessageT]):
+    """Proposes the moves of one run, but does not execute them. A seed determines the moves.
+
+    Its caller owns the loop, the budget and the verdict, as in
+    `model_check.runs.stabilize.take_moves`.
+    """
+
+    run: Run[MessageT]
+
+    def moves(self) -> ChosenMoves[MessageT]:
+        """The next group of related moves, which may be empty.
+
+        Take each move before asking for the next. The caller may stop at any move.
+        """

@@ -1,0 +1,242 @@
+"""Groups the findings that one bug causes, by the rules that each finding is blamed on.
+
+A *finding* is a run that ends in a broken rule, a violated safety property, a crash (`TOTALITY`) or
+a stall (a lack of progress). A *rule* is a condition on one step of one server, and a *breach* is a
+step that breaks it. A *liveness rule* is a rule that safety does not need. The ``action`` of a
+breach is the number of its step in the run, from 1.
+
+One bug often gives several findings: it breaks several rules at the same server, often in the same
+step, and later violates a property. `model_check.runs.consequences.dependence` tests which
+breaches one run needs. `rules_to_blame` clears those that other runs have avoided. `all_causes`
+then groups findings with common rules into *causes*, so that a report lists each bug once.
+
+A rule that the servers break even in a fault-free run is called *routine*. No run can avoid it, so
+it is blamed only if the run needs no other.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterable, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from typing import NamedTuple
+
+from model_check.findings.cost import (
+    CLIENT_ANSWERS,
+    DATA_DAMAGE,
+    SAFETY_VIOLATIONS,
+    rank,
+    risks_no_data,
+)
+from model_check.kernel.monitor import TOTALITY
+from model_check.runs.consequences.cause_names import topics
+from model_check.runs.consequences.monitor import ConsequenceChecker
+from model_check.runs.goals import GoalDriver, RunEnded
+from model_check.runs.run import Run, RunMove
+from model_check.runs.servers import MessageT, Servers
+from raft_ref import ClientRequest, ReadRequest
+from spec.monitor.run import RuleViolation
+from spec.rules import RULES_BY_ID
+
+
+def routine_rules(servers: Servers[MessageT], before_each: Callable[[], None]) -> frozenset[str]:
+    """Return the rules that ``servers`` break in a fault-free run, in which a leader is elected,
+    commits a command and answers a read. ``before_each`` is called before each move."""
+    run = Run(servers).resume()
+    checks = replace(servers.checks, baseline=())
+    checker = run.checker = ConsequenceChecker(checks, servers.initial, frozenset(RULES_BY_ID))
+
+    def take(move: RunMove[MessageT]) -> None:
+        before_each()
+        run.take(move)
+        if run.violated == TOTALITY:
+            raise RunEnded
+        run.violated = None
+
+    driver = GoalDriver(run, take)
+    with suppress(RunEnded):
+        driver.start_election(1, driver.others(1), 0)
+        driver.ask(1, driver.others(1))
+        for event in (ClientRequest("v1"), ReadRequest(0)):
+            driver.occur(1, event)
+            for follower in driver.others(1):
+                driver.talk(1, follower, lambda: False)
+    return checker.broken
+
+
+def rules_to_blame(
+    name: str,
+    needed: Sequence[RuleViolation],
+    breaches: Sequence[RuleViolation],
+    routine: Collection[str],
+    broken_in_other_runs: Sequence[frozenset[str]] = (),
+    *,
+    after_harm: bool = False,
+) -> tuple[str, ...]:
+    """Return the rules to blame when a run ends by violating ``name``, given all its ``breaches``
+    and those that the violation has ``needed``, the likeliest cause first.
+
+    - For a rule: itself, with one earlier rule that explains it or the other rules of its step.
+    - For a safety property: the needed rules.
+    - For a crash or a stall: the first needed rule, unless other runs get there without a breach.
+
+    ``broken_in_other_runs`` has the sets of rules that other runs had broken before they violated
+    ``name``. ``after_harm`` says that the run has violated a property earlier. Then any server's
+    breach may be to blame, and a crash or a stall is blamed like that property.
+    """
+    avoidable = [breach for breach in needed if breach.rule.id not in routine]
+    occurs_alone = any(
+        all(_is_incidental(rule, () if after_harm else routine) for rule in rules)
+        for rules in broken_in_other_runs
+    )
+    if own := [breach for breach in breaches if breach.rule.id == name][-1:]:
+        earlier = [
+            breach
+            for breach in (needed if after_harm else avoidable)
+            if breach.action < own[0].action and (after_harm or breach.node == own[0].node)
+        ]
+        sources = [
+            breach
+            for breach in earlier
+            if broken_in_other_runs
+            and all(breach.rule.id in rules for rules in broken_in_other_runs)
+        ]
+        if not sources and not occurs_alone:
+            sources = [breach for breach in earlier if not breach.rule.serves_liveness]
+        # Only one source is taken, so that this finding cannot merge two causes.
+        found = [*sources[:1], *own] if sources else in_same_steps(own, breaches, routine)
+    elif name in SAFETY_VIOLATIONS or (after_harm and not occurs_alone):
+        # The rules do not imply correct answers to clients.
+        found = avoidable or ([] if name == CLIENT_ANSWERS else [*needed])
+    elif occurs_alone and not are_liveness_rules(breach.rule.id for breach in avoidable[:1]):
+        found = []
+    else:
+        found = avoidable[:1]
+    return tuple(dict.fromkeys(breach.rule.id for breach in found))
+
+
+def in_same_steps(
+    some: Sequence[RuleViolation], breaches: Sequence[RuleViolation], routine: Collection[str]
+) -> list[RuleViolation]:
+    """Return the ``breaches`` in the steps of ``some``. A routine rule goes only with other routine
+    rules: it is broken in the steps of many bugs, and would merge them all."""
+    steps = {(breach.action, breach.rule.id in routine) for breach in some}
+    return [breach for breach in breaches if (breach.action, breach.rule.id in routine) in steps]
+
+
+def early_signs(
+    needed: Sequence[RuleViolation], breaches: Sequence[RuleViolation], routine: Collection[str]
+) -> list[RuleViolation]:
+    """Return the ``breaches`` that probably show the same bug as the ``needed`` ones: those in the
+    same steps, and the wrong members that a server reports before it counts a wrong quorum."""
+    wrong_members = [
+        breach
+        for breach in breaches
+        if breach.rule.serves_liveness and not risks_no_data(breach.rule.id)
+        if any(breach.node == later.node and breach.action <= later.action for later in needed)
+        if breach.rule.id not in routine
+    ]
+    return [*in_same_steps(needed, breaches, routine), *wrong_members]
+
+
+def _is_incidental(rule: str, routine: Collection[str]) -> bool:
+    """Whether a breach of ``rule`` is too harmless or too common to explain a later breach."""
+    return are_liveness_rules([rule]) or rule in routine
+
+
+def are_liveness_rules(names: Iterable[str]) -> bool:
+    """Whether all ``names`` are liveness rules, on which no safety property depends."""
+    return all(name in RULES_BY_ID and RULES_BY_ID[name].serves_liveness for name in names)
+
+
+def grouped(blames: Iterable[Collection[str]]) -> list[list[int]]:
+    """Group the positions of the ``blames`` that share a name, directly or through other blames.
+
+    >>> grouped([{"A"}, {"B"}, {"C"}, {"A", "C"}])
+    [[0, 2, 3], [1]]
+    """
+    groups: list[tuple[set[str], list[int]]] = []
+    for position, names in enumerate(blames):
+        merged_names, merged_positions, separate = set(names), [position], []
+        for group_names, group_positions in groups:
+            if group_names.isdisjoint(names):
+                separate.append((group_names, group_positions))
+            else:
+                merged_names |= group_names
+                merged_positions += group_positions
+        groups = [*separate, (merged_names, sorted(merged_positions))]
+    return sorted(positions for _, positions in groups)
+
+
+class Blame(NamedTuple):
+    """The name of what a finding violates, and the rules that it is blamed on. A finding that no
+    rule explains is blamed on the name of its violation, with the kind of a crash."""
+
+    name: str
+    blamed_on: tuple[str, ...]
+
+
+class SharedCause(NamedTuple):
+    """One presumed bug: the names that are blamed, and the list positions of its findings."""
+
+    names: tuple[str, ...]
+    positions: list[int]
+
+
+def single_causes(blames: Sequence[Blame]) -> list[SharedCause]:
+    """Return the causes, each with the findings that it explains without another cause.
+
+    Only the finding of a rule can merge causes, since a run that violates a property may use
+    several bugs. For example, if rules A and B each have a finding, a lost commit that is blamed on
+    both leaves them apart, and belongs to neither.
+    """
+    links = [blame.blamed_on for blame in blames if blame.name in RULES_BY_ID]
+    # Each link is a set of names that belong to one cause. Names that are in no link yet join the
+    # first linked name of their finding, so no two existing causes are merged.
+    for _, blamed_on in blames:
+        linked = [name for name in blamed_on if any(name in link for link in links)]
+        links.append((*linked[:1], *(name for name in blamed_on if name not in linked)))
+    order = dict.fromkeys(name for blame in blames for name in blame.blamed_on)
+    causes = []
+    for positions in grouped(links):
+        names = {name for position in positions for name in links[position]}
+        explained = [
+            position for position, blame in enumerate(blames) if names.issuperset(blame.blamed_on)
+        ]
+        causes.append(SharedCause(tuple(filter(names.__contains__, order)), explained))
+    return causes
+
+
+def all_causes(blames: Sequence[Blame]) -> list[SharedCause]:
+    """Return `single_causes`, with the findings that involve several causes assigned, too.
+
+    Such a finding goes to a cause that does as much harm alone. If there is no such cause, the
+    causes do the harm together, and the finding goes to the cause that its run shows first. Only
+    causes of the same topic are merged with that cause. For example, a forgotten term and a
+    forgotten vote are probably one bug; a forgotten vote and a wrong truncation are two.
+    """
+
+    def worst_rank(positions: Iterable[int]) -> int:
+        """Return the rank of the worst of these findings; 0 is the worst."""
+        names = [blames[position].name for position in positions] or [""]
+        return min(0 if name in DATA_DAMAGE else rank(name) for name in names)
+
+    causes = single_causes(blames)
+    joint = {*range(len(blames))}.difference(*(cause.positions for cause in causes))
+    for position in sorted(joint, key=lambda position: (worst_rank([position]), position)):
+        involved = [cause for cause in causes if {*cause.names} & {*blames[position].blamed_on}]
+        worst = min(involved, key=lambda cause: worst_rank(cause.positions))
+        if worst_rank(worst.positions) <= worst_rank([position]):
+            involved = [worst]
+        else:
+            first = next(each for each in involved if blames[position].blamed_on[0] in each.names)
+            involved = [each for each in involved if topics(each.names) & topics(first.names)]
+        names = tuple(name for cause in involved for name in cause.names)
+        positions = sorted(
+            [position, *(member for cause in involved for member in cause.positions)]
+        )
+        causes = [
+            *(cause for cause in causes if cause not in involved),
+            SharedCause(names, positions),
+        ]
+    return sorted(causes, key=lambda cause: cause.positions)

@@ -1,0 +1,236 @@
+"""A coverage-guided random search that continues after a violation, to find all bugs in one pass.
+
+`GuidedSearch` makes the runs, and keeps those with rare steps to extend them later. This subclass
+records each violation and lets the run go on. So a run with a second vote and then two leaders
+shows both VOTE-ONCE and ElectionSafety.
+
+A violation is a broken *rule* (a condition on one step of one server), a violated safety property,
+a broken *promise* of the library's documentation, a crash, or a *stall*: a lack of progress in a
+fault-free phase at the end of a run. Its *label* is its name, with the kind of a crash. Its
+*signature* adds the conditions of the run, such as a restart. The user's *baseline* lists the
+signatures of known bugs, which are not reported. Nor are the violations that the *base*, an earlier
+build, shows too.
+
+A bug shows in many runs. For each label, the search keeps as *witness* the run that is easiest to
+explain and to shorten. It also keeps runs with other signatures (`variants`), since a second bug
+may break the same rule.
+
+A run is *harmed* once it violates one of the `CASCADING_VIOLATIONS`, as by two leaders in a term.
+Even correct servers then break rules, so the run's later signatures are not collected.
+"""
+
+from __future__ import annotations
+
+import gc
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
+from itertools import starmap
+from typing import cast
+
+from model_check.findings.cost import CASCADING_VIOLATIONS, CLIENT_ANSWERS
+from model_check.findings.promises import LibraryPromise, is_promise
+from model_check.findings.signature import Signature
+from model_check.raft.situations import Detailed
+from model_check.runs.choosers.environment import Environment
+from model_check.runs.failures import MOST_WASTE, is_known
+from model_check.runs.guided.large import Stratum
+from model_check.runs.guided.search import GuidedSearch
+from model_check.runs.run import Run
+from model_check.runs.run_checker import RunChecker
+from model_check.runs.servers import MessageT, Servers
+from raft_ref import NodeState
+from spec.monitor.run import MonitoredStep, RunMonitor
+from spec.properties import PROPERTY_NAMES
+from spec.rules import RULES_BY_ID
+
+KEPT_AFTER_KNOWN = 0.2
+"""The probability that a run is still kept for extension after it has met a known bug that other
+runs avoid. It is not zero, since a new bug may need the same conditions."""
+MOVES_PER_COLLECTION = 50_000
+"""The total length of the runs between two garbage collections. Callers turn automatic collection
+off for speed, but scripted runs leave reference cycles."""
+
+
+class ContinuingChecker(RunChecker):
+    """Checks the steps of one run, and reports each property and rule once.
+
+    It also checks the rules that the setup of ``servers`` ignores, since they may explain another
+    violation. It adds to ``signatures`` each breach of a rule that the baseline does not accept.
+    """
+
+    def __init__(
+        self, servers: Servers[MessageT], signatures: set[Signature], monitor: type[RunMonitor]
+    ) -> None:
+        checks = servers.checks
+        checker = replace(checks.checker, ignored=checks.checker.ignored - servers.setup.ignored)
+        super().__init__(replace(checks, checker=checker, monitor=monitor), servers.initial)
+        if self.known.base:
+            self.known.base.is_thorough = True
+        self.broken = frozenset[str]()
+        """The rules that the run has broken."""
+        self.earlier = frozenset[str]()
+        """The rules that it had broken before its latest violating step."""
+        self.names: Sequence[str] = ()
+        """The properties and rules that the latest violating step was the first to violate."""
+        self.breaches: dict[str, Signature] = {}
+        """The signatures of the rules in `names`; empty if the run was already harmed."""
+        self.is_harmed = False
+        """Whether a `CASCADING_VIOLATIONS` property is violated."""
+        self.is_harmed_by_known = False
+        """Whether the latest violating step did such harm, and the baseline accepts it."""
+        self._signatures = signatures
+
+    def violated(self, step: MonitoredStep, states: Sequence[NodeState]) -> str | None:
+        """Check ``step``. Return the first property or rule that it newly violates, or else a
+        `CASCADING_VIOLATIONS` property that a known bug violates, or None."""
+        violated, broken = self._violated_properties(step, states), self.rules.observe(step)
+        promises = self.newly_broken_promises(step)
+        if not (violated or broken or promises):
+            return None
+        known = self.known
+        new = [
+            signature
+            for signature in starmap(known.of_breach, broken)
+            if not known.accepts(signature)
+        ]
+        rules = {
+            signature.violates: signature
+            for signature in new
+            if signature.violates not in self.broken
+        }
+        properties = [name for name in violated if not known.accepts_property(name)]
+        self.breaches = {} if self.is_harmed else rules
+        self._signatures.update(() if self.is_harmed else new)
+        harm = [name for name in violated if name in CASCADING_VIOLATIONS]
+        self.is_harmed |= bool(harm)
+        self.is_harmed_by_known = not {*properties}.issuperset(harm)
+        self.names = (*properties, *rules, *promises)
+        self.earlier, self.broken = self.broken, self.broken.union(rules)
+        return next(iter((*self.names, *harm)), None)
+
+    def newly_broken_promises(self, step: MonitoredStep) -> dict[str, LibraryPromise]:
+        """Return the promises that ``step`` is the first of its run to break. After
+        harm, a correct library breaks promises, too."""
+        if self.is_harmed or not (broken := super().newly_broken_promises(step)):
+            return {}
+        self._signatures.update(map(self.known.of_promise, broken.values()))
+        return broken
+
+
+class ContinuingSearch(GuidedSearch[MessageT]):
+    """Collects a witness of each violation that ``servers`` do not ignore. Until the first
+    violation, it takes the same runs as a `GuidedSearch` with fault-free phases."""
+
+    monitor: type[RunMonitor] = RunMonitor
+    """The class that checks the rules. It has no cache, since few steps of random runs recur."""
+
+    def __init__(
+        self, servers: Servers[MessageT], seed: str, before_each: Callable[[], None]
+    ) -> None:
+        super().__init__(servers, seed, before_each, heals=True)
+        self.witnesses: dict[str, Run[MessageT]] = {}
+        """The simplest run for each label, in the order in which the labels were found."""
+        self._complexities: dict[str, tuple[int, bool, int]] = {}
+        self._is_large = False
+        self.ends_runs_at_witness = False
+        """Whether a run ends at the first witness that shows harm or breaks only a promise. Each
+        later violation would need its own shortening."""
+        self.is_given_up = False
+        """Whether the search ended early, since crashed or hung servers wasted too much time."""
+        self.on_violation: Callable[[Run[MessageT]], None] = lambda _: None
+        """Called with a run at each violation that neither the baseline nor the base accepts."""
+
+    def discoveries(self, steps: int, strata: Sequence[Stratum] = ()) -> Iterator[list[str]]:
+        """Search for ``steps`` steps, and yield the newly found labels after each run. With
+        ``strata``, the runs are these scripted workloads, which grow a log or a queue to a large
+        size."""
+        count, moves, self._is_large = 0, 0, bool(strata)
+        for run in self._runs(steps, strata):
+            self._record_ending(run)
+            if self._healer is not None and self._healer.finding is not None:
+                self._record_ending(self._healer.finding)
+                self._healer.finding = None
+            yield [*self.witnesses][count:]
+            count = len(self.witnesses)
+            if (moves := moves + len(run.moves)) >= MOVES_PER_COLLECTION:
+                gc.collect()
+                moves = 0
+            if self._servers.waste >= MOST_WASTE:
+                self.is_given_up = True
+                return
+
+    @property
+    def _unwanted(self) -> frozenset[str]:
+        """The labels to skip: none, so that the variants do not depend on other searches'
+        findings."""
+        return frozenset()
+
+    def _keep(self, discovery: Detailed, environment: Environment[MessageT]) -> None:
+        """Keep a run for extension, but seldom if it has met a known bug that other runs can avoid,
+        because its baseline entry ``needs`` a condition such as a restart."""
+        known = environment.run.checker.known
+        is_avoidable = any(known.baseline[entry].needs for entry in known.seen_in_raft)
+        if not is_avoidable or self._chance.random() < KEPT_AFTER_KNOWN:
+            super()._keep(discovery, environment)
+
+    def _begin(self, servers: Servers[MessageT]) -> Run[MessageT]:
+        run = Run(servers)
+        run.checker = ContinuingChecker(servers, self.coverage.variants.signatures, self.monitor)
+        return run
+
+    def _goes_on_after(self, run: Run[MessageT]) -> bool:
+        """Record the violations of the last step, and return whether the run continues. It ends at
+        a crash, and when a known bug has done harm."""
+        if run.failure is not None:
+            return False
+        checker = cast(ContinuingChecker, run.checker)
+        for name in checker.names:
+            run.violated = name
+            self._offer_witness(run, checker.earlier)
+        for signature in checker.breaches.values():
+            self.coverage.variants.add(run, signature, checker.earlier)
+        if checker.is_harmed_by_known or (self.ends_runs_at_witness and self._has_shown_enough()):
+            return False
+        run.violated = None
+        return True
+
+    def _has_shown_enough(self) -> bool:
+        """Return whether there are witnesses, unless a broken rule may still lead to harm."""
+        labels = self.witnesses.keys()
+        awaits_harm = labels.isdisjoint(PROPERTY_NAMES) and not labels.isdisjoint(RULES_BY_ID)
+        return bool(labels) and not awaits_harm
+
+    def _record_ending(self, run: Run[MessageT]) -> None:
+        """Record how a finished run ended: in a crash, a stall, or a wrong answer to a client
+        or a broken promise during its fault-free phase (in which ``run.is_checked`` is false)."""
+        checker = cast(ContinuingChecker, run.checker)
+        if (ending := run.ending) is not None and not run.is_known():
+            self._offer_witness(run, checker.broken)
+            if not checker.is_harmed:
+                self.coverage.variants.add(run, ending, checker.broken)
+        is_late_wrong_answer = run.violated == CLIENT_ANSWERS and not run.is_checked
+        if is_late_wrong_answer and not checker.known.accepts_property(CLIENT_ANSWERS):
+            self._offer_witness(run, checker.broken)
+        if is_promise(run.violated) and not run.is_checked:
+            self._offer_witness(run, checker.broken)
+        self.coverage.known |= checker.known.seen
+
+    def _offer_witness(self, run: Run[MessageT], earlier: frozenset[str]) -> None:
+        """Make ``run`` the witness of its label, if it is the simplest so far.
+
+        The fewest rules broken ``earlier`` count first, then a start from an empty cluster, and
+        then length. So 90 moves that break only this rule beat 20 moves that break another first.
+        """
+        self.on_violation(run)
+        label = run.label
+        # A fault-free phase checks no rule, so `earlier` may be incomplete. Leave it out if the
+        # phase may have delivered a large backlog, or sent the message that crashed a server.
+        if run.is_checked or not (self._is_large or run.failure):
+            self.coverage.earlier_violations.add(label, earlier)
+        # Skip ignored labels, and new kinds of crashes beyond the limit on their number.
+        if is_known(label, self._servers.setup.ignored.union(self.witnesses.keys() - {label})):
+            return
+        is_old = run.servers.setup.age is not None
+        complexity = len(earlier), is_old, len(run.moves) if run.stall is None else run.stall.begins
+        if label not in self._complexities or complexity < self._complexities[label]:
+            self._complexities[label], self.witnesses[label] = complexity, run.copy()

@@ -1,0 +1,28 @@
+"""A search that takes only the scripted changes of the leader, with drawn settings.
+
+Long guided searches end with these scripts. An adapter that simulates, or whose members can change,
+gets no such search on five voters at ``quick``. Random runs seldom bring a leader back to an old
+reply.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from itertools import cycle
+
+from model_check.runs.choosers.rivals import returning_leader, rival_elections
+from model_check.runs.guided.continuing import ContinuingSearch
+from model_check.runs.guided.search import NextRun
+from model_check.runs.servers import MessageT
+
+
+class RivalSearch(ContinuingSearch[MessageT]):
+    """Follows the scripts of `model_check.runs.choosers.rivals` in turn. All servers must vote."""
+
+    def _ordinary_runs(self, steps: int) -> Iterator[NextRun[MessageT]]:
+        voters, taken = len(self._servers.initial), -1
+        returning = [returning_leader] * 2 if voters >= 5 else []
+        scripts = cycle([*returning, rival_elections])
+        while taken < self.coverage.steps < steps:  # an adapter may lack the scripts' events
+            taken = self.coverage.steps
+            yield NextRun(self._rivals(voters, next(scripts)), 0, steps)

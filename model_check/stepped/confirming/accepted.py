@@ -1,0 +1,82 @@
+"""Replays a saved run past the violations that a *baseline*, the user's known findings, accepts."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from dataclasses import replace
+from typing import TypeVar
+
+from model_check.findings.signature import Baseline, covering
+from model_check.stepped.confirming.finding import Finding, cut_after, monitored_steps
+from model_check.stepped.confirming.promises import promise_findings
+from model_check.stepped.confirming.result import ReplayResult
+from model_check.stepped.confirming.signatures import signatures_of
+from model_check.stepped.setup import ForeignSetup
+from spec.monitor.run import rule_violations
+from spec.properties import PROPERTY_NAMES
+
+_R = TypeVar("_R")
+
+
+class ReplayBaseline:
+    """Applies the ``entries`` of a baseline to one saved run."""
+
+    def __init__(self, entries: Baseline) -> None:
+        self.entries = entries
+        self.seen: set[int] = set()
+        """The indexes of the entries that have accepted a violation."""
+
+    def played_on(
+        self, play: Callable[[ForeignSetup], _R], first: _R, replayed: Callable[[_R], ReplayResult]
+    ) -> _R:
+        """Return the result of a replay that goes on past accepted violations of properties.
+
+        ``first`` is the result of ``play`` with all checks, and ``replayed`` extracts the run from
+        a result. While the run ends at an accepted violation, it is played again with that property
+        ignored.
+        """
+        result = replayed(first)
+        violation, setup = result.uncut.violation, result.setup
+        if (
+            violation is None
+            or violation.property not in {*PROPERTY_NAMES} - setup.space.ignored
+            or not self._accepts(Finding(result.uncut, None), result)
+        ):
+            return first
+        space = replace(setup.space, ignored=setup.space.ignored | {violation.property})
+        return self.played_on(play, play(replace(setup, space=space)), replayed)
+
+    def without_accepted(self, result: ReplayResult, saved: str) -> ReplayResult:
+        """Return ``result`` with a finding that is not accepted, if its run has any: preferably a
+        violation of ``saved``, the name for which the run was saved."""
+        new = [finding for finding in _all_findings(result) if not self._accepts(finding, result)]
+        result = replace(result, setup=replace(result.setup, baseline=self.entries))
+        if not new:
+            return replace(
+                result, findings=(), breach=None, run=replace(result.uncut, violation=None)
+            )
+        shown = max(new, key=lambda finding: saved in (finding.label, finding.violation.property))
+        if shown.run is result.uncut:
+            shown = replace(
+                shown, breach=next(filter(None, (finding.breach for finding in new)), None)
+            )
+        return replace(result, findings=(shown,), breach=shown.breach, run=shown.run)
+
+    def _accepts(self, finding: Finding, result: ReplayResult) -> bool:
+        signatures = signatures_of(finding, result.setup.checker(result.hidden)).of_finding
+        entries = [covering(self.entries, signature) for signature in signatures]
+        self.seen.update(*entries)
+        return all(entries)
+
+
+def _all_findings(result: ReplayResult) -> Iterator[Finding]:
+    """Yield the violation that ends a run, and each breach of a rule or promise in it."""
+    run, setup = result.uncut, result.setup
+    if run.violation is not None:
+        yield Finding(run, None)
+    if setup.space.rules:
+        for breach in rule_violations(
+            run.initial, monitored_steps(run), setup.checker(result.hidden)
+        ):
+            yield Finding(cut_after(run, breach), breach)
+    yield from promise_findings(run, setup)

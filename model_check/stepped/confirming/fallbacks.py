@@ -1,0 +1,72 @@
+"""Checking an implementation with the fallbacks that it needs (`spec.monitor.fallbacks`)."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from functools import partial
+from typing import TypeVar
+
+from model_check.stepped.confirming.finding import Finding, cut_after, monitored_steps
+from model_check.stepped.confirming.result import ForeignResult
+from model_check.stepped.setup import ForeignSetup, foreign_checker
+from spec.monitor.fallbacks import Accusation, FallbackChoice, Fallbacks, fits, rules_behind
+from spec.monitor.profiles import REPLACING, Profile
+from spec.monitor.run import rule_violations
+from spec.rules import RULES_BY_ID
+
+R = TypeVar("R")
+
+
+def first_breach(finding: Finding) -> Finding | None:
+    """The run of ``finding`` up to the first rule that it breaks."""
+    breach = finding.breach
+    return None if breach is None else Finding(cut_after(finding.run, breach), breach)
+
+
+def is_cleared(
+    finding: Finding, setup: ForeignSetup, hidden: frozenset[str], profile: Profile
+) -> bool:
+    """Whether ``profile`` tolerates the run of ``finding``, as to the rule that it violates."""
+    if not fits(profile, setup.features, hidden):
+        return False
+    others = frozenset(RULES_BY_ID) - rules_behind(finding.violation.property, profile)
+    run, space = finding.run, setup.configured_like(finding.run.initial).space
+    unobserved = settings.hidden if (settings := run.initial[0].settings) else hidden
+    checker = foreign_checker(replace(space, ignored=others), profile, unobserved)
+    return not any(rule_violations(run.initial, monitored_steps(run), checker))
+
+
+def clear(
+    choice: FallbackChoice, finding: Finding, setup: ForeignSetup, hidden: frozenset[str]
+) -> None:
+    """Add the fallbacks that allow the first rule that the run breaks, or else its violation. A
+    property that only restates a rule may be allowed although the run has broken another rule."""
+    first = first_breach(finding) or finding
+    is_restated = first is not finding and finding.violation.property in REPLACING
+    for each in (first, finding) if is_restated else (first,):
+        name = each.violation.property
+        if choice.clears(Accusation(name, partial(is_cleared, each, setup, hidden))):
+            return
+
+
+def with_fallbacks(
+    judge: Callable[[ForeignSetup], R],
+    setup: ForeignSetup,
+    fallbacks: Fallbacks,
+    judged: Callable[[R], ForeignResult],
+) -> R:
+    """The result of ``judge``, which is repeated as long as another fallback clears a finding."""
+    choice, result = FallbackChoice(setup.profile, fallbacks), judge(setup)
+    while setup.space.rules:
+        last = judged(result)
+        for each in filter(None, (*last.findings, last.unconfirmed)):
+            clear(choice, each, last.setup, last.hidden)
+        if choice.profile == last.setup.profile:
+            break
+        again = judge(replace(setup, profile=choice.profile))
+        names = {each.violation.property for each in last.findings}
+        if names - choice.profile.weakened and not judged(again).findings:
+            break  # as at the deadline: no fallback hides a violated property
+        result = again
+    return result

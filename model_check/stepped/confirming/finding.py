@@ -1,0 +1,100 @@
+"""A finding about an implementation: a run that violates something, and the first rule broken in
+it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass, replace
+
+from model_check.findings.promises import PromiseViolation
+from model_check.kernel.monitor import TOTALITY, Violation
+from model_check.raft.monitored import step_of
+from model_check.stepped.confirming.failures import failure_label
+from model_check.stepped.confirming.step import in_core_terms
+from model_check.stepped.protocol.observed import ForeignReplay
+from model_check.stepped.protocol.schedule import local_event
+from model_check.stepped.setup import ConformanceVerdict
+from spec.monitor.checker import RuleChecker
+from spec.monitor.run import MonitoredStep, RuleViolation, rule_violations
+from spec.rule_forms import Rule
+
+
+@dataclass(frozen=True)
+class Finding:
+    """A run that violates a property or a rule, or in which a server fails."""
+
+    run: ForeignReplay
+    breach: RuleViolation | None
+    """The first rule that the run breaks: the diagnosis."""
+
+    @property
+    def violation(self) -> Violation:
+        """The property or rule that the last action violates; `TOTALITY` if a server failed."""
+        assert self.run.violation is not None
+        return self.run.violation
+
+    @property
+    def is_broken_rule(self) -> bool:
+        """Whether the violation is nothing but the first broken rule."""
+        return self.breach is not None and self.breach.rule.id == self.violation.property
+
+    @property
+    def is_failure(self) -> bool:
+        """Whether a server failed."""
+        return self.violation.property == TOTALITY
+
+    @property
+    def label(self) -> str:
+        """The name of what it violates, with the kind of a failure or the name of a promise."""
+        if isinstance(self.violation, PromiseViolation):
+            return self.violation.promise.label
+        return (
+            failure_label(self.violation.explanation)
+            if self.is_failure
+            else self.violation.property
+        )
+
+    @property
+    def labels(self) -> tuple[str, ...]:
+        """Its `label`; then the rule broken first, if that is another."""
+        rules = () if self.breach is None or self.is_broken_rule else (self.breach.rule.id,)
+        return self.label, *rules
+
+
+def finding_in(run: ForeignReplay, breach: RuleViolation | None) -> Finding | None:
+    """The violation that ends ``run``; without one, its first ``breach`` of a rule, if any."""
+    if run.violation is not None:
+        return Finding(run, breach)
+    return None if breach is None else Finding(cut_after(run, breach), breach)
+
+
+def verdict_on(findings: Iterable[Finding], *, conforms: bool) -> ConformanceVerdict:
+    """The verdict that ``findings`` give; without any, whether the rest ``conforms``."""
+    failures = [finding.is_failure for finding in findings]
+    if failures:
+        return "failed-step" if all(failures) else "violates"
+    return "conforms" if conforms else "inconclusive"
+
+
+def first_rule_violation(
+    run: ForeignReplay, checker: RuleChecker, rule: Rule | None = None
+) -> RuleViolation | None:
+    """The first violation of ``rule``, or of any rule if it is None, in a run."""
+    found = rule_violations(run.initial, monitored_steps(run), checker)
+    return next((each for each in found if rule in (None, each.rule)), None)
+
+
+def cut_after(run: ForeignReplay, breach: RuleViolation) -> ForeignReplay:
+    """``run`` without the actions after the one that breaks the rule."""
+    violation = Violation(breach.rule.id, f"S{breach.node}: {breach.mismatch}")
+    return replace(run, moments=run.moments[: breach.action], violation=violation, not_enabled=None)
+
+
+def monitored_steps(run: ForeignReplay) -> Iterator[MonitoredStep | None]:
+    """The steps of a run as the rules see them; None for a loss or a failure."""
+    for moment in run.moments:
+        happened = local_event(moment.action)
+        if happened is None or moment.outcome is None or moment.outcome.failure is not None:
+            yield None
+        else:
+            yield in_core_terms(step_of(moment, happened[1]))

@@ -1,0 +1,59 @@
+"""Finds the broken promises of a library in a finished run, or in an exploration.
+
+A *promise* is a guarantee in the library's documentation, which its adapter checks. A broken
+promise ends no run. It becomes the run's finding only if the run violates nothing else, or was
+saved for that promise.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+
+from model_check.findings.cost import rank
+from model_check.findings.monitor import BaselineMonitor
+from model_check.findings.promises import LibraryPromise, broken_promises
+from model_check.stepped.confirming.finding import Finding, monitored_steps
+from model_check.stepped.protocol.observed import ForeignReplay
+from model_check.stepped.setup import ForeignSetup
+from raft_ref import Event, NodeState, Output
+from spec.properties import RaftStep
+from spec.property_forms import StepProperty
+
+
+def promise_findings(run: ForeignReplay, setup: ForeignSetup) -> Iterator[Finding]:
+    """Yield ``run`` up to each broken promise that ``setup`` neither ignores nor has in its
+    baseline."""
+    outcomes = (moment.outcome for moment in run.moments if moment.outcome)
+    if not setup.space.rules or not any(broken_promises(outcome.outputs) for outcome in outcomes):
+        return
+    known = BaselineMonitor(setup.baseline, len(run.initial))
+    for length, step in enumerate(monitored_steps(run), start=1):
+        if step is None:
+            continue
+        known.add(step)
+        for broken in broken_promises(step.outputs):
+            promise = broken.promise
+            if promise.label not in setup.space.ignored and not known.accepts_promise(promise):
+                cut = replace(run, moments=run.moments[:length], not_enabled=None)
+                yield Finding(replace(cut, violation=broken.at(step.node)), None)
+
+
+def promise_finding(
+    run: ForeignReplay, setup: ForeignSetup, label: str | None = None
+) -> Finding | None:
+    """Return the first of the worst `promise_findings`, or the first with this ``label``."""
+    found = (finding for finding in promise_findings(run, setup) if label in (None, finding.label))
+    return min(found, key=lambda finding: rank(finding.violation.property), default=None)
+
+
+class PromiseKept(StepProperty[NodeState, Event, Output]):
+    """No step breaks this promise of the library."""
+
+    def __init__(self, promise: LibraryPromise) -> None:
+        self._promise = promise
+
+    def violation(self, step: RaftStep) -> str | None:
+        """The details of the breach, if there is one."""
+        broken = broken_promises(step.outputs)
+        return next((output.details for output in broken if output.promise == self._promise), None)

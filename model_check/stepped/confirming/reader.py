@@ -1,0 +1,221 @@
+"""Reading an adapter's replies as the states and steps of its servers."""
+
+from __future__ import annotations
+
+from collections.abc import Hashable
+from dataclasses import replace
+from functools import lru_cache
+from typing import get_args
+
+from model_check.encoding.cache import BoundedCache
+from model_check.encoding.decoding import AdapterProtocolError
+from model_check.encoding.messages import ForeignMessage
+from model_check.stepped.confirming.step import ForeignStep, monitored_step, outcome_of
+from model_check.stepped.describe import describe_log
+from model_check.stepped.protocol.cluster import Adapter, Cluster
+from model_check.stepped.protocol.configurations import require_initial_voters
+from model_check.stepped.protocol.declarations import OptionalName, StateField
+from model_check.stepped.protocol.observed import (
+    NO_READS,
+    Arrival,
+    ForeignEvent,
+    ForeignOutcome,
+    ObservedState,
+    foreign_message,
+)
+from model_check.stepped.protocol.replies import EventReply, InitOk
+from model_check.stepped.protocol.reported_outputs import (
+    late_messages,
+    reported_continuation,
+    reported_outputs,
+    reported_timer,
+)
+from model_check.stepped.protocol.reported_state import observed_state
+from model_check.stepped.protocol.settings import ChosenSettings, RunSettings
+from raft_ref import (
+    NodeId,
+    role_name,
+)
+from raft_ref.features import MEMBERSHIP, events_of
+from spec.describe import members_text
+from spec.monitor.run import MonitoredStep
+
+_OBSERVABLE = frozenset[str]({*get_args(StateField), *get_args(OptionalName)})
+_TAKEN: BoundedCache[Hashable, tuple[tuple[ForeignOutcome, MonitoredStep], object]] = BoundedCache(
+    most=1 << 20
+)
+"""Translated steps, each with the objects whose `id` is in its key, so that they stay alive."""
+
+
+@lru_cache(maxsize=1 << 8)
+def _shared(names: frozenset[str]) -> frozenset[str]:
+    """One object for equal sets. Each step looks it up in caches, which compare identity first."""
+    return names
+
+
+class StepReader:
+    """Reads the replies of an adapter that has answered ``init``, from any of its processes."""
+
+    def __init__(self, init: InitOk, chosen: ChosenSettings = ()) -> None:
+        self.init = init
+        self.servers = len(init.states)
+        self._provided = _shared(init.provided)
+        self._harmless = frozenset(init.harmless_kinds)
+        self.custom = init.custom
+        wanted = _OBSERVABLE.union(events_of(init.features))
+        self.hidden: frozenset[str] = wanted - self._provided | {"last_applied"}
+        """The fields of states and replies that the adapter does not give, and the events of its
+        features that it cannot cause."""
+        self.initial = tuple(
+            observed_state(
+                each.state, each.fingerprint, self._provided, self._harmless, custom=self.custom
+            )
+            for each in init.states
+        )
+        if init.settings:
+            values = tuple(setting.in_force for setting in init.settings)
+            settings = RunSettings(chosen, values, frozenset(init.features), self.hidden)
+            self.initial = tuple(replace(state, settings=settings) for state in self.initial)
+        self._forget()
+
+    def _forget(self) -> None:
+        """Know only the initial states."""
+        self._states: dict[tuple[NodeId, str], ObservedState] = {
+            (node, state.fingerprint): state for node, state in enumerate(self.initial, start=1)
+        }
+
+    @staticmethod
+    def of(adapter: Adapter, cluster: Cluster) -> StepReader:
+        """The reader for a process that has just been started. On an error, the process is ended.
+
+        Raises:
+            AdapterFailed: if the adapter has violated the protocol at ``init``.
+        """
+        try:
+            reader = StepReader(cluster.init, cluster.settings or ())
+            if not MEMBERSHIP.isdisjoint(cluster.init.features):
+                require_initial_voters(
+                    [each.log for each in reader.initial], adapter.initial_voters
+                )
+        except AdapterProtocolError as error:
+            cluster.close()
+            when = "at init" if cluster.age is None else f"at a reset to {cluster.age}"
+            raise cluster.failed(f"{when}: {error}", cluster.init) from None
+        except BaseException:
+            cluster.close()
+            raise
+        return reader
+
+    def read(self, node: NodeId, reply: EventReply) -> ForeignStep:
+        """The step of ``node`` in ``reply``.
+
+        Raises:
+            AdapterProtocolError: if the reply violates the protocol, or gives the fingerprint of
+                another state.
+        """
+        state = observed_state(
+            reply.state, reply.fingerprint, self._provided, self._harmless, custom=self.custom
+        )
+        known = self._states.get((node, reply.fingerprint))
+        if known is not None:
+            if known != state:
+                raise AdapterProtocolError(
+                    f"two different states of server {node} have the same fingerprint: "
+                    f"{_describe(known)}, and {_describe(state)}"
+                )
+            state = known
+        messages = self._interned([foreign_message(part, node) for part in reply.messages])
+        broken = self.custom.broken(reply.broken) if reply.broken else ()
+        return ForeignStep(
+            state,
+            messages,
+            *reported_outputs(reply, self._provided),
+            broken=broken,
+            timer=reported_timer(reply, self._provided),
+            continues=reported_continuation(reply, node),
+            late=late_messages(reply),
+        )
+
+    def _interned(self, messages: list[ForeignMessage]) -> tuple[ForeignMessage, ...]:
+        """None are kept here, since a long run has many large messages."""
+        return tuple(messages)
+
+    def read_from(self, cluster: Cluster, node: NodeId, reply: EventReply) -> ForeignStep:
+        """As `read`; ``reply`` is the last one of ``cluster``.
+
+        Raises:
+            AdapterFailed: if the reply violates the protocol.
+        """
+        try:
+            return self.read(node, reply)
+        except AdapterProtocolError as error:
+            raise cluster.failed(str(error), reply) from None
+
+    def taken(
+        self,
+        cluster: Cluster,
+        node: NodeId,
+        before: ObservedState,
+        event: ForeignEvent,
+        reply: EventReply | None = None,
+    ) -> tuple[ForeignOutcome, MonitoredStep]:
+        """Cause ``event``, unless its ``reply`` is given: its outcome, and the step for the rules.
+
+        The server always takes the step. Only the translation of a known reply is recalled.
+
+        Raises:
+            AdapterFailed, StepFailed: as `Cluster.perform`, `read_from` and `outcome_of` do.
+        """
+        if reply is None:
+            (reply,) = cluster.perform(node, (event,), from_start=False)
+        # Replies share their parts only if their lines are equal but for the number.
+        cause = id(event.message) if isinstance(event, Arrival) else event
+        key = self, node, id(before), cause, id(reply.state)
+        if (known := _TAKEN.get(key)) is not None:
+            return known[0]
+        learnt = self.read_from(cluster, node, reply)
+        after = learnt.state
+        if after is not before and after.fingerprint == before.fingerprint and after == before:
+            # A search knows an idle step by identity, which must not depend on a cache.
+            learnt = replace(learnt, state=before)
+        outcome = outcome_of(before, event, learnt, self.servers, reply.notes)
+        both = outcome, monitored_step(node, before, event, outcome.state, outcome.outputs)
+        _TAKEN.add(key, (both, (event, reply.state)), size=128 + len(after.log.entries))
+        return both
+
+
+def _describe(state: ObservedState) -> str:
+    role = role_name(state.role)
+    reads = "" if state.reads == NO_READS else f", reads {state.reads.as_data()}"
+    members = "" if state.members is None else f", {members_text(state.members)}"
+    return (
+        f"{role} of term {state.current_term}, voted for {state.voted_for}, "
+        f"log {describe_log(state.log)}, commit {state.commit_index}{reads}{members}"
+    )
+
+
+def step_in(reply: EventReply, node: NodeId, cluster: Cluster) -> ForeignStep:
+    """The step in a reply of the last exchange, without trusting its fingerprint.
+
+    Raises:
+        AdapterFailed: if the reply violates the protocol.
+    """
+    provided, custom = cluster.init.provided, cluster.init.custom
+    try:
+        return ForeignStep(
+            observed_state(
+                reply.state,
+                reply.fingerprint,
+                provided,
+                frozenset(cluster.init.harmless_kinds),
+                custom=custom,
+            ),
+            tuple(foreign_message(part, node) for part in reply.messages),
+            *reported_outputs(reply, provided),
+            broken=custom.broken(reply.broken),
+            timer=reported_timer(reply, provided),
+            continues=reported_continuation(reply, node),
+            late=late_messages(reply),
+        )
+    except AdapterProtocolError as error:
+        raise cluster.failed(str(error), reply) from None

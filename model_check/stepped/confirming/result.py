@@ -1,0 +1,124 @@
+"""The results of checking an implementation: what all have, and that of a single run."""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from collections.abc import Mapping
+from dataclasses import dataclass
+
+from model_check.findings.availability import AvailabilityLimit
+from model_check.stepped.confirming.determinism import NotDeterministic
+from model_check.stepped.confirming.finding import Finding, finding_in, verdict_on
+from model_check.stepped.confirming.promises import promise_finding
+from model_check.stepped.confirming.reader import StepReader
+from model_check.stepped.message_rules import rules_without_messages
+from model_check.stepped.protocol.observed import ForeignReplay, leaving
+from model_check.stepped.setup import ConformanceVerdict, ForeignSetup, judgeable, unjudged
+from spec.milestones import RaftMilestone, reachable_milestones
+from spec.monitor.run import RuleViolation
+
+
+@dataclass(frozen=True, kw_only=True)
+class ForeignResult(ABC):
+    """The coverage and the findings of a check of an implementation."""
+
+    setup: ForeignSetup
+    name: str
+    """The implementation's name, as the adapter gives it."""
+    hidden: frozenset[str]
+    """The fields that the adapter does not give."""
+    provided: frozenset[str] = frozenset()
+    """The fields that it gives, and the events that it can cause."""
+    judged: tuple[str, ...]
+    """The properties that could be checked."""
+    unjudged: dict[str, tuple[str, ...]]
+    """The properties and rules that could not be checked, each with what was not observed."""
+    findings: tuple[Finding, ...] = ()
+    """Violated properties, then broken rules, then failed steps."""
+    unconfirmed: Finding | None = None
+    """The first finding that there was no time to confirm, so that it does not count."""
+    sent: frozenset[str] = frozenset()
+    """The kinds of the messages that were sent."""
+    nondeterminism: NotDeterministic | None = None
+    """The failure that has ended the check after its findings were confirmed."""
+
+    def __post_init__(self) -> None:
+        # A rule that some steps leave undecided has been judged if another one breaks it.
+        violated = {finding.violation.property for finding in self.findings}
+        violated |= {finding.breach.rule.id for finding in self.findings if finding.breach}
+        others = {name: why for name, why in self.unjudged.items() if name not in violated}
+        object.__setattr__(self, "unjudged", others)
+
+    @property
+    @abstractmethod
+    def verdict(self) -> ConformanceVerdict | None:
+        """The verdict on the implementation; None if the check is too small to give one."""
+
+    @property
+    def without_messages(self) -> tuple[str, ...]:
+        """The rules that saw no message of their kind, and so were not checked."""
+        return rules_without_messages(self.setup.space, self.sent)
+
+    @property
+    def milestones(self) -> tuple[RaftMilestone, ...]:
+        """The milestones that were looked for."""
+        return reachable_milestones(self.setup.features, has_disk="disk" not in self.hidden)
+
+
+@dataclass(frozen=True, kw_only=True)
+class ReplayResult(ForeignResult):
+    """The result of one given run. Its finding, if it has one, is at its end."""
+
+    run: ForeignReplay
+    breach: RuleViolation | None
+    """The first rule that the run breaks. Unless a property is violated, the run ends there."""
+    uncut: ForeignReplay
+    """The run with the actions after that, too."""
+    undeclared: str = ""
+    """Why the adapter lacks the custom event at which the run has stopped, if it has."""
+    undecided_healing: str = ""
+    """Why the healing phase cannot be judged, if it cannot."""
+    availability_limits: tuple[AvailabilityLimit, ...] = ()
+    """The stalls under lasting faults in the run that are no findings."""
+
+    @classmethod
+    def of(
+        cls,
+        setup: ForeignSetup,
+        reader: StepReader,
+        run: ForeignReplay,
+        breach: RuleViolation | None,
+        undecided: Mapping[str, tuple[str, ...]] | None = None,
+    ) -> ReplayResult:
+        """The result of ``run``, in which some steps left the rules in ``undecided`` open."""
+        finding = finding_in(run, breach) or promise_finding(run, setup)
+        judged, _ = judgeable(setup.space.run_properties, reader.hidden)
+        return cls(
+            setup=setup,
+            name=reader.init.name,
+            hidden=reader.hidden,
+            provided=reader.init.provided,
+            judged=tuple(prop.name for prop in judged),
+            unjudged={**(undecided or {}), **unjudged(setup.space, reader.hidden)},
+            findings=() if finding is None else (finding,),
+            run=run if finding is None else finding.run,
+            breach=breach,
+            uncut=run,
+            sent=frozenset(
+                message.kind
+                for moment in run.moments
+                if moment.outcome
+                for message in leaving(moment.outcome.outputs)
+            ),
+        )
+
+    @property
+    def verdict(self) -> ConformanceVerdict | None:
+        """The verdict on the implementation; None if the run violates nothing any more.
+
+        If the run cannot be taken to its end, nothing is known: the implementation may still have
+        the fault, and only name a field differently.
+        """
+        if not self.findings and self.run.not_enabled is None and not self.undecided_healing:
+            return None
+        return verdict_on(self.findings, conforms=False)

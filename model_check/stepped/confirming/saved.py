@@ -1,0 +1,65 @@
+"""Replaying a saved run up to the finding for which it was saved.
+
+A search goes on past the findings that it has. So the run to a later one may pass earlier ones.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from typing import TypeVar
+
+from model_check.findings.promises import is_promise
+from model_check.findings.stall import PROGRESS
+from model_check.kernel.monitor import TOTALITY
+from model_check.stepped.confirming.finding import Finding, cut_after, monitored_steps
+from model_check.stepped.confirming.promises import promise_finding
+from model_check.stepped.confirming.result import ReplayResult
+from model_check.stepped.setup import ForeignSetup
+from spec.monitor.run import rule_violations
+from spec.properties import PROPERTY_NAMES
+from spec.rules import RULES_BY_ID
+
+R = TypeVar("R")
+
+
+def up_to_finding(
+    name: str, play: Callable[[ForeignSetup], R], first: R, replayed: Callable[[R], ReplayResult]
+) -> R:
+    """The result of ``play`` that shows the violation of ``name``, without the checks that end the
+    run before it. If there is none, the ``first`` result, in which everything was checked."""
+    if name not in {*PROPERTY_NAMES, *RULES_BY_ID, TOTALITY, PROGRESS} and not is_promise(name):
+        return first
+    result, setup = first, replayed(first).setup
+    while findings := replayed(result).findings:
+        found = findings[0].violation.property
+        if is_promise(name) and promise_finding(replayed(result).uncut, setup, name):
+            return result
+        if found == name:
+            # If it comes earlier, the user has extended the run to show a consequence.
+            run = at_last_breach(name, replayed(result)).run
+            is_last = len(run.moments) >= len(replayed(first).run.moments)
+            return result if is_last else first
+        if is_promise(found) or found in {*setup.space.ignored, TOTALITY, PROGRESS}:
+            break
+        setup = replace(setup, space=replace(setup.space, ignored=setup.space.ignored | {found}))
+        result = play(setup)
+    return first
+
+
+def at_last_breach(name: str, result: ReplayResult) -> ReplayResult:
+    """``result`` with the last violation of the rule ``name``, if it has the first. A baseline may
+    have accepted the earlier ones. If ``name`` is the label of a promise, with its breach."""
+    run = result.uncut
+    if is_promise(name) and (found_promise := promise_finding(run, result.setup, name)):
+        # A later violation is a consequence, for which the user has extended the run.
+        is_extended = run.violation and len(run.moments) > len(found_promise.run.moments)
+        if not is_extended:
+            return replace(result, run=found_promise.run, breach=None, findings=(found_promise,))
+    if run.violation is not None or result.breach is None or result.breach.rule.id != name:
+        return result
+    found = rule_violations(run.initial, monitored_steps(run), result.setup.checker(result.hidden))
+    breaches = (result.breach, *(each for each in found if each.rule.id == name))
+    last = max(breaches, key=lambda each: each.action)
+    cut = cut_after(run, last)
+    return replace(result, run=cut, breach=last, findings=(Finding(cut, last),))

@@ -1,0 +1,59 @@
+"""The signatures of a finished run; see `model_check.findings`."""
+
+from __future__ import annotations
+
+from model_check.findings.monitor import BaselineMonitor
+from model_check.findings.promises import PromiseViolation
+from model_check.findings.signature import RunSignatures, Signature
+from model_check.findings.stall import Stall
+from model_check.kernel.monitor import TOTALITY, Violation
+from model_check.raft.monitored import step_of
+from model_check.runs.consequences.dependence import earlier_harm
+from model_check.stepped.confirming.failures import failure_label
+from model_check.stepped.confirming.finding import Finding, monitored_steps
+from model_check.stepped.confirming.step import in_core_terms
+from model_check.stepped.protocol.observed import ForeignReplay
+from model_check.stepped.protocol.schedule import local_event
+from spec.monitor.checker import RuleChecker
+from spec.monitor.run import RuleViolation, RunMonitor
+
+
+def signatures_at_end(monitor: BaselineMonitor, violation: Violation) -> list[Signature]:
+    """The signatures of a failure, a stall or a violated property after the last step."""
+    if isinstance(violation, Stall):
+        return [monitor.of_stall(violation)]
+    if isinstance(violation, PromiseViolation):
+        return [monitor.of_promise(violation.promise)]
+    if violation.property == TOTALITY:
+        return [monitor.of_failure(failure_label(violation.explanation))]
+    return monitor.of_property(violation.property)
+
+
+def signatures_in(
+    run: ForeignReplay, checker: RuleChecker, harm: tuple[int, str] | None = None
+) -> RunSignatures:
+    """The signatures of a run that ends with a violation.
+
+    ``harm`` is an earlier action with the property that it violates. The finding then counts as a
+    consequence of that, and has its signatures.
+    """
+    assert run.violation is not None
+    rules, monitor = RunMonitor(run.initial, checker), BaselineMonitor((), len(run.initial))
+    breaches, own = [], list[Signature]()
+    for number, moment in enumerate(run.moments, start=1):
+        if (happened := local_event(moment.action)) is None or moment.outcome is None:
+            continue
+        monitor.add(step := in_core_terms(step_of(moment, happened[1])))
+        for rule, how in rules.observe(step) if moment.outcome.failure is None else ():
+            breach = RuleViolation(number, step.node, rule, how)
+            breaches.append((breach, monitor.of_breach(rule, how)))
+        if harm is not None and number == harm[0]:
+            own = monitor.of_property(harm[1])
+    own = own or [each for _, each in breaches if each.violates == run.violation.property][-1:]
+    return RunSignatures((*(own or signatures_at_end(monitor, run.violation)),), (*breaches,))
+
+
+def signatures_of(finding: Finding, checker: RuleChecker) -> RunSignatures:
+    """The signatures of a finding; after `earlier_harm`, those of the cause of that harm."""
+    run = finding.run
+    return signatures_in(run, checker, earlier_harm(run.initial, [*monitored_steps(run)], checker))

@@ -1,0 +1,82 @@
+"""Escalation: from a broken rule to a run that also violates a property.
+
+This is `model_check.runs.consequences` for one finding of a campaign or of an exploration.
+"""
+
+from __future__ import annotations
+
+from contextlib import closing
+
+from model_check.findings.stall import PROGRESS
+from model_check.kernel.deadline import Deadline
+from model_check.kernel.monitor import TOTALITY
+from model_check.runs.consequences.guides import ClusterShape, guide_of, known_guides
+from model_check.runs.consequences.search import ConsequenceSearch
+from model_check.runs.run import Run
+from model_check.runs.servers import MessageT
+from model_check.runs.shorten import shortened
+from model_check.stepped.confirming.finding import Finding, monitored_steps
+from model_check.stepped.protocol.observed import ForeignReplay
+from model_check.stepped.servers.adapter import AdapterServers
+from model_check.stepped.servers.confirmation import confirmed
+from model_check.stepped.setup import ForeignSetup
+from spec.rule_forms import Rule
+from spec.rules import SAFETY_RULES
+
+STEPS = 30_000
+FURTHER_STEPS = 2_000
+"""After a violation, these look for the one that the known bugs of the rule lead to."""
+
+
+def escalation(
+    rule: Rule, found: ForeignReplay, setup: ForeignSetup, deadline: Deadline
+) -> Finding | None:
+    """A confirmed violation of a property by the servers that were ``found`` to break ``rule``,
+    in a run that is found without breaking another rule of safety.
+
+    Raises:
+        AdapterFailed: if the adapter is at fault.
+        OutOfTime: if the deadline passes, or an interrupt comes, before a run is found.
+    """
+    if rule.serves_liveness:
+        return None
+    guide, own = guide_of(found, monitored_steps(found)), frozenset({rule.id})
+    known = known_guides(own, setup.features)
+    others = frozenset(each.id for each in SAFETY_RULES) - own
+    with (
+        deadline.phase(f"looking for a run in which breaking {rule.id} violates a property"),
+        closing(AdapterServers(setup)) as servers,
+    ):
+
+        def servers_of(shape: ClusterShape) -> AdapterServers | None:
+            return servers if shape.servers <= guide.shape.servers else None
+
+        search = ConsequenceSearch(
+            servers_of,
+            [guide],
+            known,
+            bug_rules=own,
+            forbidden=others,
+            seed=rule.id,
+            before_each=deadline.check,
+        )
+        search.unwanted, search.takes_any_damage = {PROGRESS, TOTALITY}, False
+        if (run := _typical(search, {each.violates for each in known})) is None:
+            return None
+        shortest = shortened(run, deadline)
+    with deadline.finishing():
+        finding = confirmed(setup, shortest)
+        has_other_cause = finding.breach is None or finding.breach.rule.id in others
+        return confirmed(setup, run) if has_other_cause else finding
+
+
+def _typical(search: ConsequenceSearch[MessageT], properties: set[str]) -> Run[MessageT] | None:
+    """The first run that violates one of these ``properties``, or else the first of all."""
+    first: Run[MessageT] | None = None
+    for run in search.violating_runs(STEPS):
+        if run.violated in properties or not properties:
+            return run
+        first = first or run
+        search.unwanted.add(run.label)
+        search.end_within(FURTHER_STEPS)
+    return first

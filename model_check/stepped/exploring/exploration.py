@@ -1,0 +1,385 @@
+"""Exploring a foreign implementation exhaustively within bounds: the check, and its result."""
+
+from __future__ import annotations
+
+import random
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import TypeAlias
+
+from model_check.encoding.messages import ForeignMessage, understood
+from model_check.findings.promises import LibraryPromise, is_promise
+from model_check.kernel.counterexample import replay, replayed
+from model_check.kernel.deadline import REPLAY_GRACE
+from model_check.kernel.explore import UNLIMITED, Budget, Exploration, Figures, ignore, verdict
+from model_check.kernel.means import FASTEST, EngineName, Means, explore_system
+from model_check.kernel.stop_reason import StopReason, limit_of
+from model_check.runs.failures import is_known
+from model_check.stepped.confirming.determinism import (
+    NotRepeated,
+    as_nondeterminism,
+)
+from model_check.stepped.confirming.failures import failure_label
+from model_check.stepped.confirming.finding import Finding, first_rule_violation, verdict_on
+from model_check.stepped.confirming.promises import PromiseKept, promise_finding
+from model_check.stepped.confirming.result import ForeignResult
+from model_check.stepped.confirming.servers import ForeignSystem, foreign_system
+from model_check.stepped.coverage import Shortfall, exploration_shortfalls
+from model_check.stepped.exploring.escalation import escalation
+from model_check.stepped.exploring.foreign_node import ForeignNode
+from model_check.stepped.exploring.learner import Learner
+from model_check.stepped.exploring.potential_violations import (
+    PotentialViolation,
+    RuleCheck,
+    check_rules,
+)
+from model_check.stepped.exploring.table import Table
+from model_check.stepped.exploring.witness import WitnessResult, find_witness
+from model_check.stepped.protocol.declarations import StateField
+from model_check.stepped.protocol.observed import ForeignEvent, ForeignReplay, describe_undelivered
+from model_check.stepped.setup import (
+    ConformanceVerdict,
+    ForeignSetup,
+    judgeable,
+    judged_vacuously,
+)
+
+ForeignExploration: TypeAlias = Exploration[ForeignEvent, ForeignMessage]
+
+NEEDED: tuple[StateField, ...] = ("current_term", "role", "log")
+"""The fields that the bounds of an exploration limit: they must be observable."""
+STEPS = 50
+"""The number of actions of each random run that is confirmed."""
+MOST_FAILURES = 5
+"""For how many kinds of failed steps a run is looked for; the others are only counted."""
+MOST_BREACHES = 5
+"""For how many potentially broken rules a witness is looked for; the others are only named."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class Conformance(ForeignResult):
+    """The result of exploring an implementation. Each finding is a confirmed, shortest run."""
+
+    engine: EngineName
+    exploration: ForeignExploration
+    steps_judged: int = 0
+    """Steps on which the rules were checked; one counts again with each different evidence."""
+    unresolved: tuple[WitnessResult, ...] = ()
+    """Potential rule violations for which the search for a witness was ended early."""
+    suspected: tuple[str, ...] = ()
+    """Further rules that are potentially broken, for which no witness was looked for."""
+    other_failures: int = 0
+    """The number of further kinds of failed steps."""
+    local_states: int
+    adapter_calls: int
+    """The number of steps learnt from the adapter, without those that the table file had."""
+
+    @property
+    def verdict(self) -> ConformanceVerdict:
+        """The verdict on the implementation."""
+        is_complete = self.exploration.verdict == "holds" and not self.shortfalls
+        is_open = self.unresolved or self.suspected
+        return verdict_on(self.findings, conforms=is_complete and not is_open)
+
+    @property
+    def shortfalls(self) -> tuple[Shortfall, ...]:
+        """Events missing within the bounds, so that finding no violation means little."""
+        if self.findings or self.exploration.verdict != "holds":
+            return ()
+        return exploration_shortfalls(self.exploration.reached, self.hidden)
+
+    @property
+    def vacuous(self) -> dict[str, tuple[str, ...]]:
+        """The properties and rules that could not have been violated, each with the milestones that
+        were not reached."""
+        if self.exploration.verdict == "violated":
+            return {}
+        return judged_vacuously(self.setup.space, self.hidden, self.exploration.reached)
+
+
+def conform(
+    setup: ForeignSetup,
+    budget: Budget = UNLIMITED,
+    means: Means = FASTEST,
+    table: Path | None = None,
+    on_progress: Callable[[Figures], None] = ignore,
+    *,
+    max_steps: int | None = None,
+) -> Conformance:
+    """Explore the implementation behind an adapter, and confirm every finding on a new process.
+
+    Learnt steps are read from the file ``table``, if it is given, and added to it. After
+    ``max_steps`` steps of the adapter, only the steps learnt so far are combined further. If that
+    omits any, the exploration is inconclusive.
+
+    Raises:
+        AdapterFailed: if the adapter is at fault.
+        TableError: if ``table`` is not a table of this adapter.
+    """
+    budget, deadline = budget.begun()
+    with ExitStack() as stack:
+        with deadline.phase("starting the adapter"):
+            learner = Learner(
+                setup.adapter, means.workers, table, deadline=deadline, max_steps=max_steps
+            )
+        stack.enter_context(learner)
+        if means.engine == "ray":
+            from model_check.kernel.distributed.pool import actor_pool
+
+            try:
+                pool = actor_pool(means.address, means.workers, deadline=deadline)
+                remote = stack.enter_context(pool)
+                learner.spread_over(remote, remote.count)
+            except KeyboardInterrupt as interrupt:  # the search then ends at once, with a report
+                deadline.interrupted(interrupt)
+        setup = setup.declaring(learner.table.init.features)
+        return _ConformanceCheck(setup, learner, budget, means, on_progress).result()
+
+
+class _ConformanceCheck:
+    """An exploration and the searches that follow from it, as far as the budget allows."""
+
+    def __init__(
+        self,
+        setup: ForeignSetup,
+        learner: Learner,
+        budget: Budget,
+        means: Means,
+        on_progress: Callable[[Figures], None],
+    ) -> None:
+        self._setup = setup
+        self._space = setup.space
+        self._learner = learner
+        self._table = learner.table
+        self._budget, self._deadline = budget.begun()
+        self._means = means
+        self._on_progress = on_progress
+        self._node = ForeignNode(learner, setup.space.bounds)
+        self._checker = setup.checker(self._table.hidden)
+        self._judged, self._unjudged = judgeable(setup.space.chosen_properties, self._table.hidden)
+        self._found = ForeignExploration()
+        self._rule_check = RuleCheck()
+        self._potential: list[PotentialViolation] = []
+        """Potential violations of rules that no run in `_runs` breaks first."""
+        self._witnesses: list[WitnessResult] = []
+        """The results for the first of these."""
+        self._runs: list[ForeignReplay] = []
+        """Runs with a violated property or a failed step."""
+        self._promise_runs: list[ForeignReplay] = []
+        self._confirmed: list[ForeignReplay] = []
+
+    def result(self) -> Conformance:
+        """Do all of it, and report it.
+
+        Raises:
+            AdapterFailed: if the adapter is at fault.
+        """
+        try:
+            return self._searched()
+        except NotRepeated as failed:
+            if not self._confirmed:
+                raise
+            nondeterminism = as_nondeterminism(failed)
+            return replace(self._conformance(), unconfirmed=None, nondeterminism=nondeterminism)
+
+    def _searched(self) -> Conformance:
+        hidden = [field for field in NEEDED if field in self._table.hidden]
+        if hidden:
+            self._found.stopped_by = (
+                f"{', '.join(hidden)}, which bounds the exploration and is not observable"
+            )
+            return self._conformance()
+        if not self._table.merges_states:
+            self._found.stopped_by = "the adapter's partial fingerprints, which identify no state"
+            return self._conformance()
+        try:
+            self._search()
+        except KeyboardInterrupt as interrupt:
+            self._deadline.interrupted(interrupt)
+        try:
+            with self._deadline.finishing(REPLAY_GRACE):
+                self._confirm()
+        except KeyboardInterrupt as interrupt:
+            self._deadline.interrupted(interrupt)
+        if (ended := self._deadline.ended) is not None:
+            self._found.stopped_by = self._found.stopped_by or ended
+            self._found.verdict = verdict(self._found)
+        self._found.notes += [*self._table.notes, *_notes(self._table)]
+        return self._conformance()
+
+    def _confirm(self) -> None:
+        """Confirm all findings that are not confirmed yet.
+
+        Raises:
+            AdapterFailed: if a server behaves differently now.
+            KeyboardInterrupt: on an interrupt, or when the deadline passes.
+        """
+        for run in self._runs_in_order():
+            if run not in self._confirmed:
+                with self._deadline.phase("confirming what was found"):
+                    self._learner.confirm(run, self._deadline.check)
+                self._confirmed.append(run)
+
+    def _search(self) -> None:
+        """Look for violated properties, then for broken rules, then for failed steps.
+
+        Raises:
+            KeyboardInterrupt: on an interrupt, or when the deadline passes.
+        """
+        deadline, space = self._deadline, self._space
+        system = foreign_system(self._node, space, self._judged)
+        found = self._found = self._explore(system)
+        if found.violation is not None:
+            self._runs.append(replayed(system, found, deadline))
+        # A finding is confirmed before the next search begins, which may use up the budget.
+        self._confirm()
+        if space.rules:
+            with deadline.phase("checking the rules on the learnt steps"):
+                check_rules(self._node, self._table, self._checker, self._rule_check, deadline)
+            self._follow_up()
+            self._confirm()
+        with deadline.phase("looking for runs with failed steps"):
+            for kind in list(self._node.failures)[:MOST_FAILURES]:
+                if not is_known(failure_label(kind), space.ignored):
+                    self._find_failure(kind)
+        known = {entry.key for entry in self._setup.baseline if is_promise(entry.violates)}
+        for label, promise in [*self._node.broken.items()] if space.rules else ():
+            if label not in space.ignored and promise.name not in known:
+                with deadline.phase(f"looking for a run that breaks {promise.name}"):
+                    self._find_broken_promise(promise)
+        if not self._runs_in_order():
+            with deadline.phase("confirming what was learnt"):
+                self._node.avoids_failures = True  # those that are known already
+                unchecked = foreign_system(self._node, space, ())
+                for run in _random_runs(unchecked, self._setup.confirmed_walks):
+                    deadline.check()
+                    self._learner.confirm(run)
+
+    def _follow_up(self) -> None:
+        """Look for witnesses of the potential rule violations, then for an escalation of each."""
+        deadline = self._deadline
+        diagnosed = {
+            breach.rule
+            for run in self._runs
+            if (breach := first_rule_violation(run, self._checker))
+        }
+        self._potential = [
+            each for each in self._rule_check.violations if each.rule not in diagnosed
+        ]
+        for potential in self._potential[:MOST_BREACHES]:
+            with deadline.phase(f"looking for a run that breaks {potential.rule.id}"):
+                self._witnesses.append(
+                    find_witness(
+                        potential, self._node, self._space, self._checker, self._explore, deadline
+                    )
+                )
+        if self._runs or not self._setup.escalates:
+            return
+        self._confirm()
+        for each in self._witnesses:
+            rule = each.potential_violation.rule
+            if each.run and (harm := escalation(rule, each.run, self._setup, deadline)):
+                self._runs.append(harm.run)
+
+    def _find_failure(self, kind: str) -> None:
+        """Find a shortest run to a failed step of this kind.
+
+        The steps are in the table by now, so this exploration costs little.
+        """
+        self._node.failing = kind
+        system = foreign_system(self._node, self._space, ())
+        found = self._explore(system)
+        if found.violation is not None:
+            self._runs.append(replayed(system, found))
+        self._node.failing = None
+
+    def _find_broken_promise(self, promise: LibraryPromise) -> None:
+        """Find a shortest run that breaks ``promise``, among the steps in the table."""
+        self._node.avoids_failures = True
+        system = foreign_system(self._node, self._space, (PromiseKept(promise),))
+        found = self._explore(system)
+        run = replayed(system, found) if found.violation else None
+        if run and (finding := promise_finding(run, self._setup, promise.label)):
+            self._promise_runs.append(finding.run)
+
+    def _explore(self, system: ForeignSystem) -> ForeignExploration:
+        self._node.has_omitted_steps = False
+        self._node.begins_to_track_losses()  # the table may come from a file
+        found = explore_system(system, self._budget, self._means, self._on_progress)
+        if self._node.begins_to_track_losses():
+            return self._explore(system)
+        is_planned_end = found.stopped_by is None or limit_of(found.stopped_by) == "states"
+        if self._node.has_omitted_steps and is_planned_end and found.violation is None:
+            budget = f"the budget of {self._learner.max_steps} steps of the adapter"
+            found.stopped_by = StopReason("steps", budget)
+            found.verdict = verdict(found)
+        return found
+
+    def _runs_in_order(self) -> list[ForeignReplay]:
+        """The runs found: violated properties, broken rules, failed steps, broken promises."""
+        with_broken_rule = [each.run for each in self._witnesses if each.run is not None]
+        failed = [run for run in self._runs if Finding(run, None).is_failure]
+        violating = [run for run in self._runs if not Finding(run, None).is_failure]
+        return [*violating, *with_broken_rule, *failed, *self._promise_runs]
+
+    def _findings(self, *, confirmed: bool) -> tuple[Finding, ...]:
+        """The findings that are confirmed, or those that are not."""
+        runs = (run for run in self._runs_in_order() if (run in self._confirmed) == confirmed)
+        return tuple(map(self._finding, runs))
+
+    def _finding(self, run: ForeignReplay) -> Finding:
+        rules = self._space.rules and run not in self._promise_runs
+        return Finding(run, first_rule_violation(run, self._checker) if rules else None)
+
+    def _conformance(self) -> Conformance:
+        findings, unconfirmed = self._findings(confirmed=True), self._findings(confirmed=False)
+        return Conformance(
+            setup=self._setup,
+            engine=self._means.engine_of(self._found),
+            name=self._table.init.name,
+            judged=tuple(each.name for each in self._judged),
+            hidden=self._table.hidden,
+            provided=self._table.init.provided,
+            unjudged=self._unjudged | self._rule_check.undecided,
+            exploration=self._found,
+            sent=frozenset(message.kind for message in self._table.messages),
+            steps_judged=self._rule_check.steps,
+            findings=findings,
+            unconfirmed=next(iter(unconfirmed), None),
+            unresolved=tuple(each for each in self._witnesses if each.stopped_by is not None),
+            suspected=tuple(each.rule.id for each in self._potential[len(self._witnesses) :]),
+            other_failures=len(list(self._node.failures)[MOST_FAILURES:]),
+            local_states=self._table.states,
+            adapter_calls=self._learner.calls,
+        )
+
+
+def _random_runs(system: ForeignSystem, count: int) -> Iterator[ForeignReplay]:
+    """Random runs of the cluster, always the same ones.
+
+    Confirming them shows that the servers do together what was learnt of each alone.
+    """
+    chance = random.Random(count)  # noqa: S311 - no secret
+    for _ in range(count):
+        state, actions = system.initial(), []
+        for _ in range(STEPS):
+            successors = list(system.successors(state))
+            if not successors:
+                break
+            action, state, _, _ = chance.choice(successors)
+            actions.append(action)
+        yield replay(system, actions)
+
+
+def _notes(table: Table) -> Iterator[str]:
+    unknown = sorted({message.kind for message in table.messages if understood(message) is None})
+    if unknown:
+        yield (
+            f"messages of the kinds {', '.join(unknown)} are not among those of Figure 2, so their "
+            f"contents were not checked"
+        )
+    outside = {each.destination for each in table.messages if each.destination > table.servers}
+    if outside:
+        yield describe_undelivered(outside)

@@ -1,0 +1,198 @@
+"""Checking the rules on the learnt steps of each server, without exploring the cluster.
+
+A rule may depend on the messages that arrived before a step. Here a server is examined alone, and
+every message that was ever sent to it may have arrived, in any combination. This includes all that
+can happen in a run of the cluster, and more. So a rule that no step breaks here is obeyed in every
+run that was explored. A step that breaks one is only a *potential* violation: it is real if a run
+of the cluster contains it (see `witness`).
+
+The cost is proportional to the steps of single servers. To check the rules while the cluster is
+explored, the monitor's evidence must be part of its state, which may mean a hundred times more
+states.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, field, fields
+from itertools import islice
+from typing import NamedTuple, TypeAlias, cast
+
+from model_check.encoding.messages import ForeignMessage
+from model_check.kernel.deadline import Deadline
+from model_check.kernel.node import Node
+from model_check.kernel.relaxation import EnabledStep, relaxation
+from model_check.raft.monitored import MonitoredNode, MonitoredState, StepChecker, server_of
+from model_check.stepped.confirming.step import in_core_terms
+from model_check.stepped.exploring.foreign_node import ForeignNode
+from model_check.stepped.exploring.table import Table
+from model_check.stepped.protocol.observed import (
+    ForeignEvent,
+    ForeignOutput,
+    ObservedState,
+    as_core_output,
+    handled_event,
+    observed_event,
+)
+from raft_ref import NodeId, NodeState, Output
+from spec.monitor.checker import RuleChecker
+from spec.observation.evidence import Evidence
+from spec.property_forms import Step
+from spec.rule_forms import Mismatch, NotDecidable, Rule
+from spec.rules import TIMER_RULES
+
+SINGLE_PASS = 4
+"""A pass with all evidence is given up after a quarter of the steps that separate passes need."""
+MOST_REPEATS = 2
+"""The limit on a pass with all evidence, as a multiple of the steps in the table."""
+
+_LearntStep: TypeAlias = Step[NodeState, ForeignEvent, ForeignOutput]
+
+
+class PotentialViolation(NamedTuple):
+    """A step that breaks a rule, unless a message that arrived before it allows it."""
+
+    rule: Rule
+    node: NodeId
+    before: ObservedState
+    event: ForeignEvent
+    broken: Mismatch
+
+
+@dataclass
+class RuleCheck:
+    """The result of checking the rules on the learnt steps."""
+
+    steps: int = 0
+    """The number of steps checked; one counts again with each different evidence before it."""
+    violations: list[PotentialViolation] = field(default_factory=list)
+    """For each rule that is potentially broken, the step that breaks it soonest."""
+    undecided: dict[str, tuple[str, ...]] = field(default_factory=dict)
+    """The rules that could not be checked on some step, each with what was not observed."""
+
+
+class MonitoredForeignNode(MonitoredNode[ForeignEvent, ForeignOutput, ForeignMessage]):
+    """The servers behind an adapter, each with a monitor."""
+
+    def _handled_event(
+        self, event: ForeignEvent, outputs: tuple[ForeignOutput, ...]
+    ) -> ForeignEvent:
+        return handled_event(event, outputs)
+
+    def _observed_outputs(self, outputs: tuple[ForeignOutput, ...]) -> tuple[Output, ...]:
+        return tuple(filter(None, map(as_core_output, outputs)))
+
+
+def monitored_node(
+    node: ForeignNode, rules: Iterable[Rule], checker: RuleChecker
+) -> MonitoredForeignNode:
+    """The servers behind an adapter, with the evidence that ``rules`` need in their states."""
+    evidence = frozenset(name for rule in rules for name in checker.profile.evidence_for(rule))
+    evidence |= checker.evidence & {"effective_index"}  # it decides the members, for every rule
+    evidence |= {"confirmed_earlier"} if "confirmed_index" in evidence else set()
+    server = cast("Node[NodeState, ForeignEvent, ForeignOutput, ForeignMessage]", node)
+    return MonitoredForeignNode(server, observed_event, evidence)
+
+
+def check_rules(
+    node: ForeignNode,
+    table: Table,
+    checker: RuleChecker,
+    result: RuleCheck | None = None,
+    deadline: Deadline | None = None,
+) -> RuleCheck:
+    """Check every rule on every step in ``table``.
+
+    The findings are added to ``result`` as they are made, so that none is lost on an exception.
+
+    Raises:
+        OutOfTime: if the deadline passes first.
+    """
+    result, deadline = result or RuleCheck(), deadline or Deadline()
+    first = node.initial(1)
+    binding = checker.rules + TIMER_RULES * (first.reports_timer or first.has_equal_timeouts)
+    wanted = [rule for rule in binding if rule.id not in checker.ignored]
+    hidden = {rule.id: tuple(sorted(rule.observes & checker.unobserved)) for rule in wanted}
+    result.undecided |= {rule: names for rule, names in hidden.items() if names}
+    judged = [rule for rule in wanted if not hidden[rule.id]]
+    groups = defaultdict[frozenset[str], list[Rule]](list)
+    for rule in judged:
+        groups[checker.profile.evidence_for(rule)].append(rule)
+    # A state mostly determines its evidence, and then a single pass is cheapest. Otherwise the
+    # combinations of all evidence are too many, and each group of rules whose evidence varies gets
+    # a pass with only what it needs. The other groups try again to share a pass.
+    while groups:
+        rest = [rule for rules in groups.values() for rule in rules]
+        most = min(len(table) * len(groups) // SINGLE_PASS, len(table) * MOST_REPEATS)
+        steps = [*islice(_monitored_steps(node, table, checker, rest, deadline), most + 1)]
+        if len(steps) <= most:
+            _check(steps, rest, StepChecker(node.count, checker), result, deadline)
+            break
+        varying = _varying_evidence(steps)
+        for names in [names for names in groups if names & varying] or [*groups]:
+            rules = groups.pop(names)
+            own = _monitored_steps(node, table, checker, rules, deadline)
+            _check(own, rules, StepChecker(node.count, checker), result, deadline)
+    result.violations.sort(key=lambda violation: binding.index(violation.rule))
+    return result
+
+
+def _monitored_steps(
+    node: ForeignNode, table: Table, checker: RuleChecker, rules: Sequence[Rule], deadline: Deadline
+) -> Iterator[_LearntStep]:
+    """Each step of ``table``, with each value of the evidence for ``rules`` that may precede it."""
+
+    def is_known(possible: EnabledStep[NodeState, ForeignEvent]) -> bool:
+        number, state, event = possible
+        return (number, cast(ObservedState, server_of(state)).as_reported, event) in table
+
+    for move in relaxation(monitored_node(node, rules, checker), is_known):
+        deadline.check()
+        if move.outcome.failure is None:
+            yield Step(move.node, move.before, move.event, move.outcome.state, move.outcome.outputs)
+
+
+def _varying_evidence(steps: Iterable[_LearntStep]) -> set[str]:
+    """The variables of the evidence that have several values in one state of a server."""
+    first: dict[tuple[NodeId, NodeState], Evidence] = {}
+    names, varying = [variable.name for variable in fields(Evidence)], set[str]()
+    for node, state in {(step.node, cast(MonitoredState, step.after)) for step in steps}:
+        other = first.setdefault((node, state.server), state.evidence)
+        varying.update(
+            name for name in names if getattr(other, name) != getattr(state.evidence, name)
+        )
+    return varying
+
+
+def _check(
+    steps: Iterable[_LearntStep],
+    rules: Sequence[Rule],
+    checker: StepChecker,
+    result: RuleCheck,
+    deadline: Deadline,
+) -> None:
+    """Add the verdicts of ``rules`` to ``result``."""
+    for foreign in steps:
+        deadline.check()
+        step = in_core_terms(foreign)
+        result.steps += 1
+        for rule in rules:
+            match checker.verdict(rule, step):
+                case Mismatch() as broken if all(
+                    violation.rule != rule for violation in result.violations
+                ):
+                    before = cast(ObservedState, server_of(foreign.before))
+                    result.violations.append(
+                        PotentialViolation(
+                            rule,
+                            foreign.node,
+                            before,
+                            handled_event(foreign.event, foreign.outputs),
+                            broken,
+                        )
+                    )
+                case NotDecidable(unobserved):
+                    result.undecided.setdefault(rule.id, unobserved)
+                case Mismatch() | None:
+                    pass

@@ -1,0 +1,95 @@
+"""Looking for a witness of a potential rule violation: a run of the cluster that contains it."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import TypeAlias, cast
+
+from model_check.encoding.messages import ForeignMessage
+from model_check.kernel.counterexample import replay, replayed
+from model_check.kernel.deadline import Deadline
+from model_check.kernel.explore import Exploration
+from model_check.raft.check import Setup
+from model_check.raft.monitored import RuleProperty, StepChecker
+from model_check.stepped.confirming.finding import cut_after, first_rule_violation
+from model_check.stepped.confirming.servers import ForeignSystem, foreign_system
+from model_check.stepped.exploring.foreign_node import ForeignNode
+from model_check.stepped.exploring.potential_violations import PotentialViolation, monitored_node
+from model_check.stepped.protocol.observed import (
+    ForeignEvent,
+    ForeignReplay,
+    ObservedState,
+    observed_event,
+)
+from raft_ref import Event, NodeState, Output
+from spec.monitor.checker import RuleChecker
+from spec.properties import RaftStep
+from spec.property_forms import StepProperty
+
+Explore: TypeAlias = Callable[[ForeignSystem], Exploration[ForeignEvent, ForeignMessage]]
+"""Explores a system within the budget of the check."""
+
+
+@dataclass(frozen=True)
+class WitnessResult:
+    """The result of the search for a witness."""
+
+    potential_violation: PotentialViolation
+    run: ForeignReplay | None
+    """A run whose last action breaks the rule."""
+    stopped_by: str | None = None
+    """The reason why the search ended early. If nothing did and there is no run, the violation is
+    not real."""
+
+
+def find_witness(
+    potential: PotentialViolation,
+    node: ForeignNode,
+    space: Setup,
+    checker: RuleChecker,
+    explore: Explore,
+    deadline: Deadline | None = None,
+) -> WitnessResult:
+    """Look for a run in which the rule is broken.
+
+    The first candidate is a shortest run to the step in question. In that run, a message may have
+    arrived before the step that allows it. Then all runs are explored, with the monitor's evidence
+    as part of the state of each server; that costs more.
+    """
+    rule = potential.rule
+    monitored = cast(ForeignNode, monitored_node(node, [rule], checker))
+    for system in (
+        foreign_system(node, space, [_StepNotTaken(potential)]),
+        foreign_system(monitored, space, [RuleProperty(rule, StepChecker(node.count, checker))]),
+    ):
+        found = explore(system)
+        if found.violation is not None:
+            actions = [moment.action for moment in replayed(system, found, deadline).moments]
+            run = replay(foreign_system(node, space, ()), actions)
+            breach = first_rule_violation(run, checker, rule)
+            if breach is not None:
+                return WitnessResult(potential, cut_after(run, breach))
+        elif found.stopped_by is not None:
+            return WitnessResult(potential, None, found.stopped_by)
+    return WitnessResult(potential, None)
+
+
+class _StepNotTaken(StepProperty[NodeState, Event, Output]):
+    """Violated by the step of a potential violation, so that an engine finds a run to it."""
+
+    def __init__(self, potential: PotentialViolation) -> None:
+        self._wanted = potential
+        self._event = observed_event(potential.event, potential.before)
+
+    @property
+    def name(self) -> str:
+        """The rule's id."""
+        return self._wanted.rule.id
+
+    def violation(self, step: RaftStep) -> str | None:
+        wanted = self._wanted
+        # By its fingerprint, since a restart is shown from the state that the crash has left.
+        is_there = cast(ObservedState, step.before).fingerprint == wanted.before.fingerprint
+        is_it = is_there and (step.node, step.event) == (wanted.node, self._event)
+        return str(wanted.broken) if is_it else None

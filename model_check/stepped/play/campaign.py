@@ -1,0 +1,318 @@
+"""A campaign: many runs played on an implementation, until one of them violates something.
+
+It reaches implementations, and behaviour, that an exhaustive exploration cannot.
+"""
+
+from __future__ import annotations
+
+import os
+import time
+from collections import Counter, deque
+from collections.abc import Callable, Iterator
+from concurrent.futures import Executor, Future, wait
+from contextlib import ExitStack, closing
+from dataclasses import dataclass, field, replace
+from functools import partial
+
+from model_check.kernel.deadline import Deadline
+from model_check.kernel.worker_processes import leaving_interrupts_to_the_parent, workers
+from model_check.runs.run import delivery_of
+from model_check.stepped.confirming.determinism import (
+    NotDeterministic,
+    NotRepeated,
+    as_nondeterminism,
+)
+from model_check.stepped.confirming.finding import Finding, verdict_on
+from model_check.stepped.confirming.reader import StepReader
+from model_check.stepped.confirming.result import ForeignResult
+from model_check.stepped.coverage import UNCONTESTED, Coverage, Shortfall, shortfalls
+from model_check.stepped.exploring.escalation import escalation
+from model_check.stepped.play.plan import Job, Plan, ScheduleKind, jobs
+from model_check.stepped.play.player import Player
+from model_check.stepped.play.recording import RecordingDriver
+from model_check.stepped.play.shortening import confirmed_finding
+from model_check.stepped.protocol.process import AdapterFailed
+from model_check.stepped.servers.adapter import AdapterServers
+from model_check.stepped.setup import (
+    ConformanceVerdict,
+    ForeignSetup,
+    judged_vacuously,
+    unjudged,
+)
+from raft_ref import ElectionTimeout
+from spec.rules import RULES_BY_ID
+
+PLAYING = "playing runs"
+CONTEST_DELIVERIES = 24
+"""The number of deliveries in a contested election: enough for the pre-votes and votes of two
+candidates among three servers."""
+
+
+@dataclass(kw_only=True)
+class CampaignProgress(Coverage):
+    """The progress of a campaign."""
+
+    runs: Counter[ScheduleKind] = field(default_factory=Counter)
+    """The number of runs played, by kind."""
+    seconds: float = 0.0
+
+
+@dataclass(frozen=True, kw_only=True)
+class Campaign(ForeignResult):
+    """The result of a campaign.
+
+    Its finding is the first run with a violation, shortened and confirmed. If that only breaks a
+    rule, a run that also violates a property comes before it, if one was found.
+    """
+
+    plan: Plan
+    progress: CampaignProgress
+    stopped_by: str | None = None
+    """The reason why the campaign ended early."""
+
+    @property
+    def shortfalls(self) -> tuple[Shortfall, ...]:
+        """Events that did not happen, so that finding no violation means little."""
+        if self.findings or self.unconfirmed is not None:
+            return ()
+        is_untested = _lacks_contest(self.setup, self.plan, self.progress)
+        return shortfalls(self.progress, self.hidden) or ((UNCONTESTED,) if is_untested else ())
+
+    @property
+    def vacuous(self) -> dict[str, tuple[str, ...]]:
+        """The properties and rules that could not have been violated, each with the milestones that
+        were not reached."""
+        if self.findings or self.unconfirmed is not None:
+            return {}
+        return judged_vacuously(self.setup.space, self.hidden, self.progress.reached)
+
+    @property
+    def verdict(self) -> ConformanceVerdict:
+        """The verdict on the implementation."""
+        is_complete = self.stopped_by is None and not self.shortfalls
+        return verdict_on(self.findings, conforms=is_complete)
+
+
+def _lacks_contest(setup: ForeignSetup, plan: Plan, coverage: Coverage) -> bool:
+    """Whether the played runs should have had two candidates in one term, but never did. Other runs
+    only get a warning."""
+    has_three = setup.adapter.servers == len(setup.adapter.initial_voters) == 3
+    is_wanted = has_three and "mutants" in plan.kinds and "ElectionSafety" in setup.space.properties
+    return is_wanted and not coverage.contests and "contested_election" not in coverage.reached
+
+
+def _contest(driver: RecordingDriver) -> None:
+    """Let two servers time out, then deliver messages in the order of their sending.
+
+    In a translated run, pre-votes may stop the second candidate. Here both win their pre-votes.
+    """
+    run = driver.run
+    for node in (1, 2):
+        for move in run.moves_for(node, ElectionTimeout()):
+            driver.take(move)
+    for _ in range(CONTEST_DELIVERIES):
+        for oldest in run.deliverable()[:1]:
+            driver.take(delivery_of(oldest))
+
+
+def run_campaign(
+    setup: ForeignSetup,
+    plan: Plan,
+    on_progress: Callable[[CampaignProgress], None] = lambda _: None,
+    deadline: Deadline | None = None,
+    kind: type[AdapterServers] = AdapterServers,
+) -> Campaign:
+    """Play the runs of ``plan`` up to the first violation, and confirm that on a new process.
+
+    When the deadline passes, or on an interrupt, the campaign ends with what was done by then. A
+    finding may then have actions that it does not need. ``kind`` is as in `player_for`.
+
+    Raises:
+        AdapterFailed: if the adapter is at fault.
+    """
+    started, deadline = time.monotonic(), deadline or Deadline()
+    progress = CampaignProgress()
+    violating: Finding | None = None
+    with deadline.phase("starting the adapter"):
+        first = player_for(setup, kind)
+    with closing(first) as player:
+        setup = setup.declaring(player.reader.init.features)
+        plan = replace(plan.for_features(setup.features), voters=setup.adapter.voters)
+        try:
+            for done in _in_order(setup, plan, player, deadline):
+                progress.runs[done.kind] += done.runs
+                progress.add(done.coverage)
+                progress.seconds = time.monotonic() - started
+                on_progress(progress)
+                violating = done.violating
+                if violating is not None:
+                    break
+                with deadline.phase(PLAYING):
+                    pass
+            if violating is None and _lacks_contest(setup, plan, progress):
+                played = player.drive(_contest, deadline.check)
+                progress.add(played.coverage)
+                violating = played.finding
+        except KeyboardInterrupt as interrupt:
+            deadline.interrupted(interrupt)
+        findings, nondeterminism = (
+            ((), None) if violating is None else _findings(setup, player, violating, deadline)
+        )
+    return replace(
+        campaign_of(setup, plan, player.reader, progress),
+        findings=findings,
+        nondeterminism=nondeterminism,
+        unconfirmed=None if findings else violating,
+        stopped_by=deadline.ended,
+    )
+
+
+def campaign_of(
+    setup: ForeignSetup, plan: Plan, reader: StepReader, progress: CampaignProgress
+) -> Campaign:
+    """The result of runs that have found nothing."""
+    not_observable = unjudged(setup.space, reader.hidden)
+    # What is not observable comes first, in the order of the specification.
+    not_judged = not_observable | progress.undecided | not_observable
+    return Campaign(
+        setup=setup,
+        plan=plan,
+        name=reader.init.name,
+        progress=progress,
+        judged=tuple(each for each in setup.space.applicable_properties if each not in not_judged),
+        unjudged=not_judged,
+        hidden=reader.hidden,
+        provided=reader.init.provided,
+        findings=(),
+        sent=frozenset(progress.sent),
+    )
+
+
+# --- the work ------------------------------------------------------------------------------------
+
+
+@dataclass(frozen=True)
+class _JobDone:
+    """The result of a job, which ends with the first run that violates something."""
+
+    kind: ScheduleKind
+    runs: int
+    coverage: Coverage
+    violating: Finding | None
+
+
+def _in_order(
+    setup: ForeignSetup, plan: Plan, player: Player, deadline: Deadline
+) -> Iterator[_JobDone]:
+    """The results of all jobs in their order, whichever worker finishes first."""
+    count = plan.workers or os.cpu_count() or 1
+    if count == 1 and plan.engine == "local":
+        for job in jobs(plan, setup.adapter.servers, deadline):
+            with deadline.phase(PLAYING):
+                done = _play(job, player, deadline.check)
+            yield done
+        return
+    with ExitStack() as stack:
+        pool: Executor
+        if plan.engine == "ray":
+            from model_check.kernel.distributed.pool import actor_pool
+
+            actors = stack.enter_context(
+                actor_pool(plan.address, plan.workers, partial(_set_up, setup), deadline)
+            )
+            pool, count = actors, actors.count
+        else:
+            pool = stack.enter_context(workers(count, partial(_set_up, setup)))
+        pending: deque[Future[_JobDone | AdapterFailed]] = deque()
+        for job in jobs(plan, setup.adapter.servers, deadline):
+            with leaving_interrupts_to_the_parent():
+                pending.append(pool.submit(_do, job))
+            # The runs of the next kind may take long to generate: the results come first.
+            while pending and (job.is_last or len(pending) > 2 * count):
+                yield _result(pending.popleft(), deadline)
+        while pending:
+            yield _result(pending.popleft(), deadline)
+
+
+def _result(future: Future[_JobDone | AdapterFailed], deadline: Deadline) -> _JobDone:
+    with deadline.phase(PLAYING):
+        while not future.done():
+            wait([future], deadline.left)
+            deadline.check()
+    result = future.result()
+    if isinstance(result, AdapterFailed):
+        raise result
+    return result
+
+
+_PLAYER: list[Player] = []
+"""The player of this worker process; empty until the first job."""
+_SETUP: list[ForeignSetup] = []
+"""The setup of this worker process."""
+
+
+def _set_up(setup: ForeignSetup) -> None:
+    _SETUP.append(setup)
+
+
+def _do(job: Job) -> _JobDone | AdapterFailed:
+    try:
+        if not _PLAYER:
+            _PLAYER.append(player_for(_SETUP[0]))
+        return _play(job, _PLAYER[0])
+    except AdapterFailed as failed:
+        return failed
+
+
+def _play(job: Job, player: Player, before_each: Callable[[], None] = lambda: None) -> _JobDone:
+    coverage, played_runs = Coverage(), 0
+    violating: Finding | None = None
+    for run in job.runs:
+        played = player.play(run, before_each, is_known=job.kind == "mutants")
+        played_runs += 1
+        coverage.add(played.coverage)
+        if played.finding is not None:
+            violating = played.finding
+            break
+    return _JobDone(job.kind, played_runs, coverage, violating)
+
+
+def player_for(setup: ForeignSetup, kind: type[AdapterServers] = AdapterServers) -> Player:
+    """The player of a campaign, on servers of this ``kind``."""
+    return Player(
+        setup.adapter,
+        setup.space,
+        setup.profile,
+        asks_for_leader=True,
+        baseline=setup.baseline,
+        base=setup.base,
+        kind=kind,
+    )
+
+
+# --- what was found ------------------------------------------------------------------------------
+
+
+def _findings(
+    setup: ForeignSetup,
+    player: Player,
+    violating: Finding,
+    deadline: Deadline,
+) -> tuple[tuple[Finding, ...], NotDeterministic | None]:
+    """Return the confirmed findings, and any nondeterminism that was met. A run in which the broken
+    rule violates a property comes first, if such a run is found. Without time to confirm, there are
+    no findings."""
+    finding: Finding | None = None
+    try:
+        finding = confirmed_finding(player, violating, deadline)
+        if finding.violation.property not in RULES_BY_ID or not setup.escalates:
+            return (finding,), None
+        harm = escalation(RULES_BY_ID[finding.label], finding.run, setup, deadline)
+        return ((finding,) if harm is None else (harm, finding)), None
+    except NotRepeated as failed:
+        if finding is None:
+            raise
+        return (finding,), as_nondeterminism(failed)
+    except KeyboardInterrupt as interrupt:
+        deadline.interrupted(interrupt)
+        return (() if finding is None else (finding,)), None

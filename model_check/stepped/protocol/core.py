@@ -1,0 +1,310 @@
+"""An adapter for the core with a bug of the catalogue, to measure what ``raft-ref conform`` finds.
+
+    raft-ref conform --option mutant=ID -- python -m model_check.studies.mutant_adapter
+
+The core is configured as in the mutant's bounds. Without a mutant, it is the unchanged core, and
+``--option disk=async`` gives it an asynchronous disk. Its other settings are options, too.
+"""
+
+from __future__ import annotations
+
+import gc
+import sys
+from collections.abc import Hashable, Iterable, Mapping
+from functools import lru_cache
+from typing import Any, NamedTuple, cast, get_type_hints
+
+import msgspec
+
+from model_check.encoding.cache import BoundedCache
+from model_check.kernel.network import Replayable
+from model_check.raft.age import ClusterAge
+from model_check.raft.bounds import OF_THE_CORE, Bounds
+from model_check.raft.disk import with_disks
+from model_check.raft.mutants.mutant import Mutant
+from model_check.raft.mutants.node import MutantNode
+from model_check.raft.own_core import mutant_named
+from model_check.raft.system import RaftNode
+from model_check.stepped.protocol.declarations import ELECTION_TIMER, INITIAL_SNAPSHOT, REPEAT
+from raft_ref import (
+    Apply,
+    ClientRequest,
+    Entry,
+    Follower,
+    Leader,
+    Members,
+    Message,
+    NodeState,
+    NotLeader,
+    Output,
+    PersistentState,
+    ReadLost,
+    ReadReady,
+    ReadRequest,
+    Receive,
+    ResetElectionTimer,
+    Restart,
+    Restore,
+    members,
+    role_name,
+)
+from raft_ref.codec import decode_message, dumps, encode, parse
+from raft_ref.disk import ServerEvent
+from raft_ref.event_kinds import (
+    EVENT_KINDS,
+)
+from raft_ref.features import all_events_of
+from raft_ref.tracing import message_part
+from raft_ref.types import Reads
+from spec.extensions.disk.evidence import DiskState, disk_of
+from spec.extensions.membership.unique_ids import UNIQUE_IDS
+from spec.observation.answers import answers_of_core
+from spec.observation.observed_step import ShutDown
+
+COMMAND = (sys.executable, "-m", "raft_ref.entry.core_adapter")
+
+_Part = dict[str, Any]
+_type_hints = lru_cache(get_type_hints)
+_LONG_FINGERPRINT = 4096
+"""Characters. A longer one counts as several in the memory of steps."""
+
+
+def configured(
+    servers: int, options: Mapping[str, str], voters: int | None = None
+) -> tuple[Mutant | None, Bounds]:
+    """The mutant and the configuration of the core that ``options`` name.
+
+    Raises:
+        ValueError: if there is no such option, value or mutant.
+    """
+    mutant = mutant_named(options["mutant"]) if "mutant" in options else None
+    of_core = {name: getattr(mutant.bounds if mutant else Bounds(), name) for name in OF_THE_CORE}
+    for name in sorted(options.keys() - {"mutant"}):
+        if name not in of_core:
+            raise ValueError(f"the core has no option {name!r}; it has {', '.join(of_core)}")
+        try:
+            kind = _type_hints(Bounds)[name]
+            of_core[name] = msgspec.convert(options[name], kind, strict=False)
+        except msgspec.ValidationError as error:
+            raise ValueError(f"option {name}: {error}") from None
+    bounds = Bounds(servers=servers, voters=voters, max_writes=sys.maxsize, **of_core)
+    if not bounds.config(1).changes_members and (voters or servers) < servers:
+        raise ValueError("only some servers are voters, so the core needs the option membership")
+    return mutant, bounds
+
+
+class _Place(NamedTuple):
+    """Where a server is."""
+
+    state: NodeState
+    pending: frozenset[int] | None
+    """The reads that clients wait for; a mutant may keep them anywhere, or forget them. None if
+    there are no reads."""
+    shown: _Part
+
+
+class _Servers:
+    """All servers of the adapter."""
+
+    def __init__(self, init: _Part) -> None:
+        count = len(init["nodes"])
+        mutant, bounds = configured(count, init["options"], len(init.get("voters", ())) or None)
+        core = self._core = MutantNode(bounds, mutant) if mutant else RaftNode(bounds)
+        self._node = with_disks(core, Replayable[Message]())
+        self._configs = {node: bounds.config(node) for node in range(1, count + 1)}
+        reports = {"applied", "redirect", "answers", "in_contact", "transferee", INITIAL_SNAPSHOT}
+        reports |= {REPEAT, *all_events_of(bounds.features)}
+        reports |= {"disk"} if bounds.disk == "async" else set()
+        reports |= {"members"} if bounds.membership != "none" else set()
+        # Some bugs also change a reset in passing, and must not count as found because of that.
+        self._reports_timer = mutant is None or mutant.kind == "control"
+        reports |= {ELECTION_TIMER} if self._reports_timer else set()
+        declared = {*mutant.declares} if mutant else set()
+        reports |= declared - {UNIQUE_IDS}
+        self._has_backlog = "apply_turn" in declared
+        self._no_reads = frozenset[int]() if "read" in reports else None
+        self._initial = lru_cache(maxsize=1 << 10)(self._start)
+        self._places = {node: self._initial(node, None) for node in self._configs}
+        self._steps = BoundedCache[Hashable, tuple[_Place, _Part]](most=1 << 14)
+        self.init = {
+            "name": mutant.id if mutant else "raft-ref's reference core",
+            "unobservable": [],
+            "unsupported": [],
+            "reports": sorted(reports),
+            "features": sorted(bounds.needed_features),
+            "requires": sorted(declared & {UNIQUE_IDS}),
+            "states": [{"node": node, **each.shown} for node, each in self._places.items()],
+        }
+
+    def answer(self, request: _Part) -> _Part:
+        """The fields of the reply to a request other than ``init``."""
+        node = request["node"]
+        if request["type"] == "crash":
+            return {}
+        if request["type"] == "reset":
+            age = ClusterAge(**request["snapshot"]) if "snapshot" in request else None
+            self._places[node] = self._initial(node, age)
+            return {"messages": [], **self._places[node].shown}
+        if request["type"] == REPEAT:
+            for each in request["events"]:
+                self._take(node, each)
+            return {"messages": [], **self._places[node].shown}
+        return self._take(node, request)
+
+    def _take(self, node: int, request: _Part) -> _Part:
+        place, event = self._places[node], _event(request)
+        # The core is a function, and a checker repeats histories to return to a state.
+        key = node, place.shown["fingerprint"], request.get("payload", event)
+        if (known := self._steps.get(key)) is None:
+            known = self._step(node, place, event)
+            self._steps.add(key, known, size=1 + len(key[1]) // _LONG_FINGERPRINT)
+        self._places[node], reply = known
+        return reply
+
+    def _start(self, node: int, age: ClusterAge | None) -> _Place:
+        self._core.age = age
+        return self._place(node, self._node.initial(node), self._no_reads)
+
+    def _step(self, node: int, place: _Place, event: ServerEvent) -> tuple[_Place, _Part]:
+        (outcome,) = self._node.outcomes(node, place.state, event)
+        reply: _Part = {"messages": list(map(_message, outcome.messages))}
+        pending = place.pending
+        if pending is not None:
+            pending, reply["read_ready"] = _answered(pending, event, outcome.outputs)
+        for each in outcome.outputs:
+            if isinstance(each, Restore):
+                reply["restored"] = {"index": each.index, "term": each.term}
+            elif isinstance(each, ResetElectionTimer) and self._reports_timer:
+                reply[ELECTION_TIMER] = "reset"
+        reply["applied"] = [
+            {"index": each.index, **_encoded(each.entry)}
+            for each in outcome.outputs
+            if isinstance(each, Apply)
+        ]
+        if isinstance(event, ClientRequest):
+            named = (each.leader for each in outcome.outputs if isinstance(each, NotLeader))
+            reply["redirect"] = next(named, None)
+        if answers := [*answers_of_core(event, outcome.outputs)]:
+            reply["answers"] = answers
+        if (outcome.state, pending) != place[:2]:
+            place = self._place(node, outcome.state, pending)
+        return place, reply | place.shown
+
+    def _place(self, node: int, state: NodeState, pending: frozenset[int] | None) -> _Place:
+        config = self._configs[node]
+        shown = _view(state, pending, Members(config.servers) if config.changes_members else None)
+        if config.changes_members:
+            with self._core.in_force():
+                server = state.server if isinstance(state, DiskState) else state
+                shown["members"] = _encoded(members.members(config, server))
+        if self._has_backlog:
+            shown["backlog"] = state.commit_index - state.last_applied
+        fingerprint = f"{state!r} {sorted(pending or ())}"
+        return _Place(state, pending, {"state": shown, "fingerprint": fingerprint})
+
+
+def _answered(
+    pending: frozenset[int], event: ServerEvent, outputs: Iterable[Output]
+) -> tuple[frozenset[int], list[_Part]]:
+    """The reads that are pending after a step, and its answers."""
+    left = set() if isinstance(event, Restart) else {*pending}
+    left |= {event.id} if isinstance(event, ReadRequest) else set()
+    answers = []
+    for each in outputs:
+        if isinstance(each, ReadReady) and each.id in left:
+            answers.append({"read": each.id, "index": each.index})
+        if isinstance(each, (ReadReady, ReadLost)):
+            left.discard(each.id)
+    return frozenset(left), answers
+
+
+def _event(request: _Part) -> ServerEvent:
+    if request["type"] == "deliver":
+        return _arrival(request["payload"])
+    kind = EVENT_KINDS[request["type"]]
+    argument = request[kind.argument_name] if kind.argument else None
+    if isinstance(argument, dict):
+        argument = Members(**{name: frozenset(servers) for name, servers in argument.items()})
+    return kind.event_with(argument)
+
+
+@lru_cache(maxsize=1 << 14)
+def _arrival(payload: str) -> Receive:
+    return Receive(decode_message(parse(payload)))
+
+
+@lru_cache(maxsize=1 << 14)
+def _message(message: Message) -> _Part:
+    return {**message_part(message), "payload": dumps(message)}
+
+
+@lru_cache(maxsize=1 << 12)
+def _encoded(value: Entry | Members) -> _Part:
+    return cast("_Part", encode(value))
+
+
+def _view(state: NodeState, pending: frozenset[int] | None, everyone: Members | None) -> _Part:
+    """``everyone`` stands in for members that a snapshot lacks; None if they cannot change."""
+    shown = _stored(state.persistent, everyone)
+    shown |= {"role": role_name(state.role), "commit_index": state.commit_index}
+    shown["in_contact"] = isinstance(state.role, Follower) and state.role.in_contact
+    shown["transferee"] = state.role.transferee if isinstance(state.role, Leader) else None
+    if isinstance(state.role, ShutDown):
+        shown["shut_down"] = True
+    if (disk := disk_of(state)) is not None:
+        writes = [
+            {
+                "durable": _stored(each.persistent, everyone),
+                "messages": list(map(_message, each.messages)),
+            }
+            for each in disk.writes
+        ]
+        shown["disk"] = {"durable": _stored(disk.durable, everyone), "writes": writes}
+    if pending is not None:
+        reads = state.role.reads if isinstance(state.role, Leader) else Reads()
+        shown["reads"] = {
+            "pending": sorted(pending),
+            "round": reads.round,
+            "expired": reads.expired,
+        }
+    return shown
+
+
+def _stored(state: PersistentState, everyone: Members | None) -> _Part:
+    log = [_encoded(entry) for entry in state.log.entries]
+    base: _Part = {
+        "snapshot_index": state.log.snapshot_index,
+        "snapshot_term": state.log.snapshot_term,
+    }
+    if everyone is not None:
+        base["snapshot_members"] = _encoded(state.log.snapshot_members or everyone)
+    return {"current_term": state.current_term, "voted_for": state.voted_for, "log": log} | base
+
+
+class CoreHost:
+    """The adapter without its pipes."""
+
+    def __init__(self) -> None:
+        self._servers: _Servers | None = None
+
+    def reply(self, line: str | bytes) -> bytes:
+        """The reply to a request."""
+        request = msgspec.json.decode(line)
+        try:
+            servers = self._servers = self._servers or _Servers(request)
+            fields = servers.init if request["type"] == "init" else servers.answer(request)
+        except Exception as error:  # some bugs make the core raise
+            fields = {"type": "error", "code": 13, "text": f"{type(error).__name__}: {error}"}
+        reply = {"type": f"{request['type']}_ok", "in_reply_to": request["msg_id"], **fields}
+        return msgspec.json.encode(reply)
+
+
+def main() -> None:
+    """Answer the requests on standard input."""
+    for reply in map(CoreHost().reply, sys.stdin):
+        print(reply.decode(), flush=True)
+    gc.freeze()  # The checker waits for the exit, most of which is collecting garbage.
+
+
+if __name__ == "__main__":
+    main()

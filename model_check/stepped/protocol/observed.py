@@ -1,0 +1,236 @@
+"""The states, events and outputs of a foreign server, in the types of the reference core.
+
+The properties, rules and milestones of `spec` can then check a foreign server like our own, and a
+run of one is displayed like a run of the other.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass, field, replace
+from typing import Literal, TypeAlias, cast
+
+from model_check.encoding.decoding import AdapterProtocolError
+from model_check.encoding.messages import (
+    TERMLESS_HEARTBEAT,
+    ForeignMessage,
+    MessagePart,
+    message_in,
+    relayed_read,
+    term_in,
+    understood,
+)
+from model_check.findings.promises import BrokenPromise, OpenCall
+from model_check.findings.settings import SettingValue
+from model_check.kernel.counterexample import Moment, Replay
+from model_check.kernel.node import Outcome
+from model_check.raft.custom_events import EventDeclaration, as_custom
+from model_check.stepped.protocol.settings import RunSettings
+from model_check.stepped.protocol.states import (
+    ReadProgress,
+)
+from model_check.stepped.protocol.timers import TimerOutput
+from raft_ref import (
+    Apply,
+    ElectionTimeout,
+    NodeId,
+    NodeState,
+    NotLeader,
+    Output,
+    ReadLost,
+    ReadReady,
+    Receive,
+    Restore,
+    Send,
+)
+from raft_ref.event_kinds import EnvironmentEvent
+from spec.describe import servers_text
+from spec.extensions.disk.evidence import Acknowledged, ReportedState, disk_of
+from spec.extensions.disk.losable import Losable
+from spec.observation.answers import ClientAnswer
+from spec.observation.events import (
+    HarmlessMessage,
+    ObservedEvent,
+    TermlessHeartbeat,
+    UnknownMessage,
+)
+from spec.observation.records import monitor_record
+
+NO_READS = ReadProgress(pending=frozenset(), round=0)
+
+
+@dataclass(frozen=True, slots=True)
+class ObservedState(ReportedState):
+    """The observable state of a foreign server.
+
+    A field that cannot be observed has its initial value. States that look the same are
+    distinguished by `fingerprint`.
+    """
+
+    fingerprint: str = ""
+    waiting: tuple[ForeignMessage, ...] = ()
+    """The messages that wait for a write. `disk` has those of them that the rules can read."""
+    reads: ReadProgress = NO_READS
+    backlog: int = 0
+    """The number of items that wait for the thread that applies."""
+    sole_voter_waits: bool = False
+    """Whether the adapter declares `SOLE_VOTER_WAITS`."""
+    harmless_kinds: frozenset[str] = frozenset()
+    """As the adapter declares them in `InitOk`."""
+    has_wide_limits: bool = False
+    """Whether the adapter was started with the option `WIDE_LIMITS`."""
+    settings: RunSettings | None = field(default=None, compare=False, repr=False)
+    """The settings of the run, if this is an initial state of an adapter that declares settings."""
+    due: tuple[EnvironmentEvent, ...] = ()
+    """The custom events that the application owes."""
+    offered: tuple[tuple[EventDeclaration, int | None], ...] = ()
+    """The custom events that matter now, each with its argument."""
+    open_calls: tuple[OpenCall, ...] = ()
+    members_on_arrival: bool = False
+    """Whether the adapter declares `MEMBERS_ON_ARRIVAL`."""
+    is_busy: bool = False
+    """Whether the server must take its `due` events before it can crash."""
+    losable: Losable | None = field(default=None, repr=False)
+    """The changes that a crash may undo, in a search that merges runs with equal states. The
+    checker derives them; see `model_check.stepped.confirming.losses`."""
+
+    @property
+    def as_reported(self) -> ObservedState:
+        """The state as the adapter has reported it, without `losable`."""
+        return self if self.losable is None else replace(self, losable=None)
+
+    @property
+    def outstanding_writes(self) -> int:
+        """The number of writes that the disk has not completed yet."""
+        return 0 if self.disk is None else len(self.disk.writes)
+
+    @property
+    def has_pending_work(self) -> bool:
+        """Whether it has outstanding writes, due events, or a backlog."""
+        return bool(self.due or self.backlog or self.outstanding_writes)
+
+    @property
+    def may_await_members(self) -> bool:
+        """Whether the members of its snapshot may still wait for its disk or apply thread."""
+        durable = self.disk.durable if self.disk else self.persistent
+        is_unwritten = durable.log.snapshot_index < self.log.snapshot_index
+        return not self.members_on_arrival and (self.backlog > 0 or is_unwritten)
+
+    def __hash__(self) -> int:
+        return hash(self.fingerprint)
+
+
+def settings_of(initial: Sequence[NodeState]) -> tuple[SettingValue, ...]:
+    """The settings of the run that begins in these states; none unless its adapter declares any."""
+    first = initial[0]
+    return first.settings.values if isinstance(first, ObservedState) and first.settings else ()
+
+
+def allows_sole_voter(state: NodeState) -> bool:
+    """Whether a server may be given a configuration with one voter. With an asynchronous disk, that
+    voter may commit in memory, and rely on its caller to hold back the outputs."""
+    return disk_of(state) is None or (isinstance(state, ObservedState) and state.sole_voter_waits)
+
+
+@monitor_record
+class Arrival:
+    """A foreign message has arrived."""
+
+    message: ForeignMessage
+
+
+@monitor_record
+class ForeignSend:
+    """A foreign server made a message, or let one leave."""
+
+    message: ForeignMessage
+    stage: Literal["sent", "waiting", "released"] = "sent"
+    """``sent``: it was made in this step, and left at once. ``waiting``: it was made in this step,
+    and waits for the disk. ``released``: it has waited, and left in this step."""
+
+
+@monitor_record
+class Continued:
+    """The step goes on with an earlier event, and the rules take it for that event."""
+
+    event: Arrival | ElectionTimeout
+
+
+ForeignEvent: TypeAlias = EnvironmentEvent | Arrival
+ForeignOutput: TypeAlias = (
+    ForeignSend
+    | Apply
+    | NotLeader
+    | Restore
+    | ReadReady
+    | ReadLost
+    | ClientAnswer
+    | BrokenPromise
+    | TimerOutput
+    | Continued
+    | Acknowledged
+)
+ForeignOutcome: TypeAlias = Outcome[ObservedState, ForeignOutput, ForeignMessage]
+ForeignMoment: TypeAlias = Moment[ObservedState, ForeignEvent, ForeignOutput, ForeignMessage]
+ForeignReplay: TypeAlias = Replay[ObservedState, ForeignEvent, ForeignOutput, ForeignMessage]
+
+
+def foreign_message(part: MessagePart, sender: NodeId) -> ForeignMessage:
+    """The message in ``part``, sent by ``sender``; its destination may be outside the cluster.
+
+    Raises:
+        AdapterProtocolError: if the message names another sender, is addressed to its sender, or
+            has a known kind and not the fields of that kind.
+    """
+    if part.source != sender:
+        raise AdapterProtocolError(f"server {sender} sent a message from server {part.source}")
+    if part.destination == sender:
+        raise AdapterProtocolError(f"server {sender} sent a message to itself")
+    return message_in(part)
+
+
+def describe_undelivered(addresses: Iterable[NodeId]) -> str:
+    """A note on messages to ``addresses`` outside the cluster."""
+    return (
+        f"messages to {servers_text(addresses)}, not among the nodes of init, were checked but not "
+        "delivered"
+    )
+
+
+def observed_event(event: ForeignEvent, state: NodeState | None = None) -> ObservedEvent:
+    """``event`` as the rules see it, at a server in ``state``."""
+    if not isinstance(event, Arrival):
+        return custom.for_rules if (custom := as_custom(event)) else event
+    message = understood(event.message) or relayed_read(event.message)
+    if message is None:
+        source, kind = event.message.source, event.message.kind
+        if kind == TERMLESS_HEARTBEAT:
+            return TermlessHeartbeat(source, kind)
+        is_harmless = isinstance(state, ObservedState) and kind in state.harmless_kinds
+        if is_harmless:
+            return HarmlessMessage(source, kind, term_in(event.message))
+        return UnknownMessage(source, kind)
+    if message.source == message.destination:  # its own read has begun already
+        return HarmlessMessage(event.message.source, event.message.kind)
+    return Receive(message)
+
+
+def handled_event(event: ForeignEvent, outputs: Sequence[ForeignOutput]) -> ForeignEvent:
+    """The event that a step with these outputs handles: ``event``, unless it is `Continued`."""
+    return outputs[0].event if outputs and isinstance(outputs[0], Continued) else event
+
+
+def leaving(outputs: Iterable[ForeignOutput]) -> tuple[ForeignMessage, ...]:
+    """The messages that leave a server in a step with these outputs."""
+    return tuple(
+        [it.message for it in outputs if type(it) is ForeignSend and it.stage != "waiting"]
+    )
+
+
+def as_core_output(output: ForeignOutput) -> Output | None:
+    """``output`` as an output of the core; None for a message of an unknown kind, and for one that
+    was made in an earlier step."""
+    if not isinstance(output, ForeignSend):
+        return cast("Output", output)  # the rules pass over answers and broken promises
+    message = understood(output.message)
+    return None if message is None or output.stage == "released" else Send(message)

@@ -1,0 +1,50 @@
+"""The state that an adapter must report after a ``reset`` with a ``snapshot``."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from msgspec import UNSET
+
+from model_check.raft.age import ClusterAge
+from model_check.stepped.protocol.process import AdapterFailed
+from model_check.stepped.protocol.states import StatePart, StoredPart
+
+ROUNDING = 16
+"""A library that packs a server's number into its terms may lower a term by less than this."""
+
+
+class AgeRefused(AdapterFailed):
+    """The adapter does not support this age, as the protocol allows."""
+
+
+def starts_at(state: StatePart, age: ClusterAge) -> bool:
+    """Whether a server with this initial ``state`` has this ``age`` without being asked."""
+    return state.current_term == age.term and wrong_start(state, age) is None
+
+
+def campaigns_at_once(state: StatePart, age: ClusterAge) -> bool:
+    """Whether a server has begun an election as it started at this ``age``, as a sole voter may."""
+    return state.role in ("candidate", "leader") and (state.current_term or 0) > age.term
+
+
+def wrong_start(state: StatePart, age: ClusterAge) -> str | None:
+    """The first field in which ``state`` is not that of a server of this ``age``, in words."""
+    reported = state.current_term or 0
+    term = reported if reported and 0 <= age.term - reported < ROUNDING else age.term
+    stored: dict[str, object] = {"current_term": term}
+    if age.index:
+        stored |= {"snapshot_index": age.index, "snapshot_term": term}
+    volatile = {"commit_index": age.index} if age.index else {}
+    found = [*_differences("state", state, stored | volatile)]
+    if age.index and state.log:
+        found.append("state.log has entries, but must be empty")
+    if state.disk is not UNSET:
+        found += _differences("state.disk.durable", state.disk.durable, stored)
+    return next(iter(found), None)
+
+
+def _differences(path: str, part: StoredPart, expected: dict[str, object]) -> Iterator[str]:
+    for name, value in expected.items():
+        if (reported := getattr(part, name)) not in (UNSET, value):
+            yield f"{path}.{name} is {reported}, but must be {value}"

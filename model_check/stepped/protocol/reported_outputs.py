@@ -1,0 +1,180 @@
+"""Translates and checks what a reply reports beside its state: applied entries, answers, reads and
+the timer."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from functools import lru_cache
+from typing import cast
+
+from msgspec import UNSET
+
+from model_check.encoding.decoding import AdapterProtocolError
+from model_check.encoding.entries import entry_in
+from model_check.encoding.messages import (
+    ForeignMessage,
+    message_in,
+    understood,
+)
+from model_check.encoding.values import optional_members
+from model_check.stepped.protocol.continuations import ContinuedDelivery
+from model_check.stepped.protocol.declarations import (
+    ELECTION_TIMER,
+    require_as_declared,
+)
+from model_check.stepped.protocol.observed import (
+    NO_READS,
+    Arrival,
+    Continued,
+    ForeignEvent,
+    ObservedState,
+    foreign_message,
+)
+from model_check.stepped.protocol.replies import (
+    AnswerPart,
+    AppliedPart,
+    EventReply,
+    ProposeOk,
+    RepeatOk,
+    ResetOk,
+)
+from model_check.stepped.protocol.timers import TimerEffect
+from raft_ref import (
+    Apply,
+    ElectionTimeout,
+    Leader,
+    NodeId,
+    ReadLost,
+    ReadReady,
+    ReadRequest,
+    Restart,
+    Restore,
+)
+from raft_ref.messages import LeaderRequest
+from spec.observation.answers import ClientAnswer
+
+
+def reported_outputs(
+    reply: EventReply, provided: frozenset[str]
+) -> tuple[
+    tuple[Apply, ...],
+    NodeId | None,
+    Restore | None,
+    tuple[ReadReady, ...],
+    tuple[ClientAnswer, ...],
+]:
+    """The entries that the server applied, the leader that it named to a client, the snapshot that
+    it loaded, the reads that it answered, and its answers to writes.
+
+    Raises:
+        AdapterProtocolError: if ``reply`` lacks a field that the adapter provides, or has one that
+            it does not.
+    """
+    if isinstance(reply, (ResetOk, RepeatOk)):  # they have only a state
+        return (), None, None, (), ()
+    require_as_declared("the reply", reply, provided)
+    is_proposal = isinstance(reply, ProposeOk)
+    if not (reply.applied or reply.read_ready or reply.restored or reply.answers or is_proposal):
+        return (), None, None, (), ()
+    applied = tuple(map(_applied, reply.applied)) if reply.applied else ()
+    named = reply.redirect if isinstance(reply, ProposeOk) else UNSET
+    redirect = None if named is UNSET else named
+    restored = Restore(reply.restored.index, reply.restored.term) if reply.restored else None
+    answers = [ReadReady(each.read, each.index) for each in reply.read_ready]
+    if reply.answers and "answers" not in provided:
+        raise AdapterProtocolError(
+            "the reply has the field 'answers', which init_ok does not list in reports"
+        )
+    return applied, redirect, restored, tuple(answers), tuple(map(_answer, reply.answers))
+
+
+def reported_continuation(reply: EventReply, node: NodeId) -> Continued | None:
+    """The earlier event with which the step of ``node`` goes on, if any.
+
+    Raises:
+        AdapterProtocolError: if that is a message to another server.
+    """
+    if not isinstance(reply.continues, ContinuedDelivery):
+        return None if reply.continues is None else Continued(ElectionTimeout())
+    if (part := reply.continues.message).destination != node:
+        raise AdapterProtocolError(
+            f"server {node} continues a message to server {part.destination}"
+        )
+    return Continued(Arrival(foreign_message(part, part.source)))
+
+
+def late_messages(reply: EventReply) -> tuple[ForeignMessage, ...]:
+    """The messages in ``reply`` that the server has created in an earlier state."""
+    return tuple([message_in(part) for part in reply.messages if part.late])
+
+
+def reported_timer(reply: EventReply, provided: frozenset[str]) -> TimerEffect:
+    """Return the effect of the event on the election timer. A leader has no such timer.
+
+    Raises:
+        AdapterProtocolError: if ``reply`` reports the timer, and the adapter has not declared that.
+    """
+    if reply.election_timer == "kept" or isinstance(reply, (ResetOk, RepeatOk)):
+        return "kept"
+    if ELECTION_TIMER not in provided:
+        raise AdapterProtocolError(
+            f"the reply has the field {ELECTION_TIMER!r}, which init_ok does not list in reports"
+        )
+    return "kept" if reply.state.role == "leader" else reply.election_timer
+
+
+def _answer(part: AnswerPart) -> ClientAnswer:
+    members = optional_members(part.members)
+    return ClientAnswer(part.outcome, part.command, members, part.index, part.term)
+
+
+def lost_reads(
+    before: ObservedState, event: ForeignEvent, after: ObservedState, answers: Sequence[ReadReady]
+) -> tuple[ReadLost, ...]:
+    """The reads that a step has dropped without an answer, other than by a crash.
+
+    Raises:
+        AdapterProtocolError: if it answers or keeps a read that was not pending. Nothing could
+            check the answer to such a read.
+    """
+    had, has = (
+        (NO_READS if isinstance(event, Restart) else before.reads).pending,
+        after.reads.pending,
+    )
+    is_new = isinstance(event, ReadRequest) and event.id not in had
+    if not (answers or is_new) and had == has:
+        return ()
+    left = {*(had - has), *([cast(ReadRequest, event).id] if is_new else ())}
+    for read in (*(each.id for each in answers), *(has - had)):
+        if read not in left:
+            raise AdapterProtocolError(
+                f"read {read} is in read_ready or in state.reads.pending, but it has not begun, or "
+                "it was answered, dropped or lost in a crash"
+            )
+        left.remove(read)
+    return tuple(map(ReadLost, sorted(left)))
+
+
+def require_begun_rounds(state: ObservedState, sent: Iterable[ForeignMessage]) -> None:
+    """Check that a leader's state counts the rounds that it has ``sent``.
+
+    Raises:
+        AdapterProtocolError: if it does not. The lease of such a round could never expire.
+    """
+    if not isinstance(state.role, Leader):
+        return
+    for request in map(understood, sent):
+        if (
+            isinstance(request, LeaderRequest)
+            and request.term == state.current_term
+            and request.round > state.reads.round
+        ):
+            raise AdapterProtocolError(
+                f"server {request.source} sent round {request.round}, but state.reads.round is "
+                f"{state.reads.round}"
+            )
+
+
+@lru_cache(maxsize=1 << 12)
+def _applied(part: AppliedPart) -> Apply:
+    return Apply(part.index, entry_in(part))

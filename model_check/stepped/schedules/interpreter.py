@@ -1,0 +1,397 @@
+"""Plays a schedule, a text file of events, deliveries and expectations, on another implementation.
+
+The implementation runs behind an *adapter*, a process that takes one step at a time. Each step is
+checked. The run goes on past a broken *rule* (a condition on one step of one server), up to a
+violated safety *property* of the cluster, so that it shows the consequence of a bug.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Iterator
+from contextlib import closing
+from dataclasses import dataclass, replace
+from typing import Literal, TypeAlias
+
+from model_check.encoding.decoding import AdapterProtocolError
+from model_check.encoding.messages import FIGURE_2_KINDS, ForeignMessage
+from model_check.findings.stall import Stall
+from model_check.kernel.actions import Deliver, Lose
+from model_check.raft.custom_events import as_custom
+from model_check.runs.goals import RunEnded
+from model_check.runs.polling import only_repeats
+from model_check.runs.run import RunMove, SentMessage, delivery_of, loss_of
+from model_check.runs.stabilize import Stabilized, never, take_moves
+from model_check.stepped.confirming.reader import StepReader
+from model_check.stepped.confirming.result import ReplayResult
+from model_check.stepped.confirming.step import can_occur
+from model_check.stepped.coverage import Coverage
+from model_check.stepped.describe import describe_message
+from model_check.stepped.play.player import Player
+from model_check.stepped.play.recording import ForeignMove, RecordingDriver
+from model_check.stepped.play.translation import MOST_UNKNOWN
+from model_check.stepped.schedules.healing import foreign_healing
+from model_check.stepped.schedules.limits import limit_in
+from model_check.stepped.schedules.mailbox import Mailbox, link_of
+from model_check.stepped.schedules.steps import (
+    APPLIES,
+    LEASES,
+    OBSERVATIONS,
+    WRITES,
+    EventStep,
+    ExpectStep,
+    HealStep,
+    MessageStep,
+    ScheduleStep,
+    SettleStep,
+    TextSchedule,
+)
+from model_check.stepped.setup import ForeignSetup
+from raft_ref import (
+    ApplyTurn,
+    ChangeRequest,
+    ElectionTimeout,
+    HeartbeatTimeout,
+    NodeId,
+    ReadRequest,
+    Restart,
+)
+from raft_ref.disk import WriteCompleted
+from raft_ref.event_kinds import EnvironmentEvent
+
+ScheduleVerdict: TypeAlias = Literal[
+    "played", "violates", "failed-step", "unexpected", "inconclusive"
+]
+MOST_SETTLED = 5000
+"""The limit on the deliveries of one ``settle`` line: some servers answer each other for ever."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class PlayedSchedule:
+    """The result of playing a schedule."""
+
+    replay: ReplayResult
+    coverage: Coverage
+    verdict: ScheduleVerdict
+    line: int | None
+    """The number of the line at which the run ended early."""
+    reason: str
+    """That line, and why it was not met or could not be played; otherwise empty."""
+    skipped: tuple[int, ...]
+    """The lines about writes or kinds of messages that the implementation does not have."""
+    verdict_on_lines: ScheduleVerdict = "played"
+    """The verdict apart from the findings."""
+    has_diverged: bool = False
+    """Whether the run ended at a line for a message or write that the servers have not made."""
+
+    def with_replay(self, replay: ReplayResult, schedule: TextSchedule) -> PlayedSchedule:
+        """Return this result with the findings of ``replay``, the same run without accepted
+        violations."""
+        verdict, reason = self.verdict_on_lines, self.reason
+        if replay.findings:
+            verdict = "failed-step" if replay.findings[0].is_failure else "violates"
+        elif verdict == "played" and self.line and self.line != schedule.lines[-1][0]:
+            verdict, reason = "inconclusive", f"a known finding ends the run at line {self.line}"
+        return replace(self, replay=replay, verdict=verdict, reason=reason)
+
+
+class _EndOfRun(Exception):
+    """A line cannot be played, or its expectation is not met."""
+
+    def __init__(self, verdict: ScheduleVerdict, reason: str) -> None:
+        super().__init__(verdict, reason)
+        self.verdict, self.reason = verdict, reason
+
+
+class _Diverged(_EndOfRun):
+    """A line needs a message or write that the servers have not made."""
+
+    def __init__(self, reason: str) -> None:
+        super().__init__("inconclusive", reason)
+        self.args = (reason,)  # unpickling passes these to the constructor
+
+
+def play_schedule(setup: ForeignSetup, schedule: TextSchedule) -> PlayedSchedule:
+    """Play ``schedule``, and confirm a finding on a new process.
+
+    Raises:
+        AdapterFailed: if the adapter is at fault.
+    """
+    with closing(Player(setup.adapter, setup.space, setup.profile)) as player:
+        played = play_on(player, setup, schedule)
+        for finding in played.replay.findings:
+            player.confirm(finding.run)
+    return played
+
+
+def play_once(setup: ForeignSetup, schedule: TextSchedule) -> PlayedSchedule:
+    """As `play_schedule`, without confirming a finding."""
+    with closing(Player(setup.adapter, setup.space, setup.profile)) as player:
+        return play_on(player, setup, schedule)
+
+
+def play_on(
+    player: Player,
+    setup: ForeignSetup,
+    schedule: TextSchedule,
+    before_each: Callable[[], None] = lambda: None,
+) -> PlayedSchedule:
+    """As `play_once`, on a running process.
+
+    ``before_each`` is called before each action, and may raise an exception.
+    """
+    setup = setup.declaring(player.reader.init.features)
+    interpreter = _Interpreter(schedule, player.reader, setup)
+    played = player.drive(interpreter.play_all, before_each, passes_rules=True)
+    run, verdict = (
+        replace(played.run, violation=played.run.violation or interpreter.stall),
+        interpreter.verdict,
+    )
+    replay = ReplayResult.of(setup, player.reader, run, played.breach, played.coverage.undecided)
+    limits = tuple(limit_in(setup, run, stall) for stall in interpreter.limits)
+    replay = replace(replay, availability_limits=limits)
+    for finding in replay.findings:
+        verdict = "failed-step" if finding.is_failure else "violates"
+    return PlayedSchedule(
+        replay=replay,
+        coverage=played.coverage,
+        verdict=verdict,
+        verdict_on_lines=interpreter.verdict,
+        has_diverged=interpreter.has_diverged,
+        line=interpreter.line,
+        reason=interpreter.reason,
+        skipped=tuple(interpreter.skipped),
+    )
+
+
+class _Interpreter:
+    """Takes the steps of one run, and notes how it has ended; see `PlayedSchedule`."""
+
+    _driver: RecordingDriver
+
+    def __init__(self, schedule: TextSchedule, reader: StepReader, setup: ForeignSetup) -> None:
+        self._setup, self._lines, self._manual = setup, schedule.lines, schedule.manual
+        self._features = reader.init.features
+        self._hidden = reader.hidden | ({"read", "members"} - reader.init.provided)
+        self._box, self._recorded = Mailbox(schedule.network), 0
+        self.verdict: ScheduleVerdict = "played"
+        self.line: int | None = None
+        self.has_diverged = False
+        self.reason, self.skipped = "", list[int]()
+        self.stall: Stall | None = None
+        self.limits: list[Stall] = []
+
+    @property
+    def _mailbox(self) -> Mailbox:
+        """The messages after all moves so far."""
+        for moment in self._driver.moments[self._recorded :]:
+            self._box.record(moment.action, moment.outcome.messages if moment.outcome else ())
+        self._recorded = self._driver.now
+        return self._box
+
+    def play_all(self, driver: RecordingDriver) -> None:
+        """Play the lines in order, until one ends the run."""
+        self._driver, driver.applies_wait = driver, APPLIES in self._manual
+        driver.due_events_wait = True
+        driver.writes_wait = lambda _: WRITES in self._manual
+        for number, text, step, times in self._lines:
+            self.line = number
+            if self._is_inapplicable(step):
+                self.skipped.append(number)
+                continue
+            try:
+                for _ in range(times):
+                    self._play(step)
+            except _EndOfRun as end:
+                self.verdict, self.has_diverged = end.verdict, isinstance(end, _Diverged)
+                self.reason = f"line {number}, {text}: {end.reason}"
+                return
+        self.line = None
+
+    def _is_inapplicable(self, step: ScheduleStep) -> bool:
+        """Whether a step is about something that only another implementation has."""
+        if isinstance(step, MessageStep):
+            return step.kind in self._manual and step.kind not in self._driver.coverage.sent
+        if isinstance(step, EventStep) and as_custom(step.event):
+            return False
+        if isinstance(step, EventStep) and isinstance(step.event, ApplyTurn):
+            return self._driver.unsupported(step.event) is not None
+        is_write = isinstance(step, EventStep) and isinstance(step.event, WriteCompleted)
+        return is_write and "disk" in self._hidden
+
+    def _play(self, step: ScheduleStep) -> None:
+        match step:
+            case EventStep():
+                self._cause(self._declared(step))
+            case MessageStep():
+                move_of = loss_of if step.verb == "lose" else delivery_of
+                for message in self._messages(step):
+                    self._take_in_link_order(move_of(self._in_network(message)))
+            case SettleStep(nodes):
+                self._settle(nodes)
+            case HealStep():
+                self._heal(step)
+            case ExpectStep(node, test):
+                field, observe = OBSERVATIONS[test.name]
+                if field in self._hidden:
+                    raise _EndOfRun("inconclusive", f"{field} cannot be observed")
+                found = observe(self._driver.state(node))
+                if not test.accepts(found):
+                    raise _EndOfRun("unexpected", f"S{node} has {test.name} {json.dumps(found)}")
+
+    def _declared(self, step: EventStep) -> EventStep:
+        """``step`` with the adapter's declaration of its event, if that is a custom event."""
+        if (custom := as_custom(step.event)) is None:
+            return step
+        try:
+            return replace(step, event=self._driver.servers.reader.custom.declared(custom))
+        except AdapterProtocolError as error:
+            raise _EndOfRun("inconclusive", str(error)) from None
+
+    def _cause(self, step: EventStep) -> None:
+        """Cause the event of a line. An election timeout also gets the pre-votes that it needs."""
+        driver, node, start = self._driver, step.node, self._driver.now
+        if name := driver.unsupported(step.event):
+            raise _EndOfRun("inconclusive", f"the adapter does not support {name}")
+        if isinstance(step.event, WriteCompleted) and not driver.state(node).outstanding_writes:
+            raise _Diverged(f"S{node} has no outstanding write")
+        event = step.event_at(driver.state(node), self._features)
+        if not can_occur(event, driver.state(node)):
+            self._handle_impossible(node, event)
+            return
+        if isinstance(event, ChangeRequest) and not any(driver.run.moves_for(node, event)):
+            raise _EndOfRun("inconclusive", "it adds a removed server, and ids must be unique")
+        for move in () if LEASES in self._manual else driver.run.moves_for(node, event):
+            if type(move.event) is not type(event):  # a lease that must expire first
+                driver.take(move)
+        driver.take(RunMove(node, event))
+        if isinstance(step.event, ElectionTimeout):
+            self._deliver_other_kinds(
+                lambda message: node in link_of(message) and message in driver.sent_since(start),
+                lambda: any(message.kind == "RequestVote" for message in driver.sent_since(start)),
+            )
+
+    def _handle_impossible(self, node: NodeId, event: EnvironmentEvent) -> None:
+        """Handle an event that cannot occur now. Without an entry to compact, a lease or a backlog,
+        the event for that has no effect."""
+        if isinstance(event, ReadRequest):
+            raise _EndOfRun("inconclusive", f"read {event.id} is still pending at S{node}")
+        if isinstance(event, ChangeRequest):
+            raise _EndOfRun("inconclusive", "asynchronous disks need at least 2 voters")
+        if isinstance(event, Restart):  # a busy server first takes its due events
+            self._driver.occur(node, event)
+
+    def _messages(self, step: MessageStep) -> list[ForeignMessage]:
+        """The messages that a line selects. If a message to deliver is missing, a heartbeat and the
+        implementation's own kinds of messages may first prompt its sender."""
+        link = step.source, step.destination
+        if step.position is None:
+            return self._mailbox.selected(step)
+        if step.verb == "deliver" and not self._selected(step):
+            if step.kind == "AppendEntries" and self._driver.leads(step.source):
+                self._driver.occur(step.source, HeartbeatTimeout())
+            self._deliver_other_kinds(
+                lambda message: {*link_of(message)} == {*link},
+                lambda: bool(self._selected(step)),
+            )
+        if found := self._selected(step):
+            return found
+        others = [message for message in self._mailbox.pending if link_of(message) == link]
+        newest = "; ".join(map(describe_message, others[-3:])) or "none"
+        raise _Diverged(f"no such message; the newest on that link: {newest}")
+
+    def _selected(self, step: MessageStep) -> list[ForeignMessage]:
+        """Return the messages that ``step`` selects; if there are none, their counterparts in a
+        Raft that pulls."""
+        if (found := self._mailbox.selected(step)) or not (pulled := step.pulled()):
+            return found
+        return [] if pulled.kind in self._manual else self._mailbox.selected(pulled)
+
+    def _deliver_other_kinds(
+        self, is_wanted: Callable[[ForeignMessage], bool], is_done: Callable[[], bool]
+    ) -> None:
+        """Deliver wanted messages outside Figure 2, such as pre-votes, until ``is_done``. So one
+        schedule fits implementations with and without them. Kinds declared ``manual`` are left."""
+
+        def is_automatic(message: ForeignMessage) -> bool:
+            return message.kind not in FIGURE_2_KINDS | self._manual and is_wanted(message)
+
+        self._deliver_oldest(is_automatic, MOST_UNKNOWN * len(self._driver.run.nodes), is_done)
+
+    def _settle(self, nodes: frozenset[int]) -> None:
+        """Deliver the messages among ``nodes``, and cause their due events, until none is left.
+        Fetches and answers that only repeat themselves stay in flight."""
+
+        def is_inside(message: ForeignMessage) -> bool:
+            return nodes.issuperset(link_of(message))
+
+        def is_idle() -> bool:
+            waiting = map(self._in_network, filter(is_inside, self._mailbox.pending))
+            return only_repeats(self._driver.run, waiting)
+
+        for _ in range(MOST_SETTLED):
+            if self._deliver_oldest(is_inside, MOST_SETTLED, is_idle) is Stabilized.LIMIT:
+                raise _EndOfRun(
+                    "inconclusive", f"messages remain after {MOST_SETTLED:,} deliveries"
+                )
+            due = next(filter(None, map(self._driver.run.due_move, sorted(nodes))), None)
+            if due is None:
+                return
+            self._driver.take(due)
+        raise _EndOfRun("inconclusive", f"events are still due after {MOST_SETTLED:,} of them")
+
+    def _heal(self, step: HealStep) -> None:
+        """Play a healing phase, and check for progress.
+        Another process finds its actions; here they are checked like any other."""
+        before = [moment.action for moment in self._driver.moments]
+        healing = foreign_healing(self._setup, before, step.down, step.workload, step.fault)
+        for move in healing.run.moves[len(before) :]:
+            if own := self._driver.move_of(move.action):
+                self._driver.take_alone(own)
+        if healing.undecided is not None:
+            raise _EndOfRun("inconclusive", healing.undecided)
+        if healing.stall is not None and healing.stall.is_limit:
+            self.limits.append(healing.stall)
+        elif healing.stall is not None:
+            self.stall = healing.stall
+            raise RunEnded
+        for message in () if self._mailbox.is_fifo else [*self._mailbox.pending]:
+            self._mailbox.record(Lose(message))
+
+    def _deliver_oldest(
+        self,
+        is_wanted: Callable[[ForeignMessage], bool],
+        limit: int,
+        until: Callable[[], bool] = never,
+    ) -> Stabilized:
+        """Deliver the wanted messages and their wanted answers, oldest first.
+
+        The order is the mailbox's, not that of the run's links: in a schedule, a message that is
+        sent again counts once, and a lost message is gone on every kind of network.
+        """
+
+        def deliveries() -> Iterator[ForeignMove]:
+            while (message := next(filter(is_wanted, self._mailbox.pending), None)) is not None:
+                yield delivery_of(self._in_network(message))
+
+        run, take = self._driver.run, self._take_in_link_order
+        return take_moves(run, deliveries(), limit=limit, until=until, take=take)
+
+    def _in_network(self, message: ForeignMessage) -> SentMessage[ForeignMessage]:
+        """The copy of ``message`` that can still arrive. Without one, the run is inconclusive."""
+        if (sent := self._driver.sent_copy_of(message)) is None:
+            raise _EndOfRun("inconclusive", "this network delivers a message only once")
+        return sent
+
+    def _take_in_link_order(self, move: ForeignMove) -> None:
+        """Deliver or lose a message. The messages ahead of it on a FIFO link are lost first, or
+        delivered if the network loses none."""
+        driver, (receiver, _, sent, is_lost) = self._driver, move
+        assert sent is not None
+        message = sent.message
+        while head := driver.run.links.ahead_of(sent):
+            driver.take(RunMove(receiver, None, head, self._setup.space.loss))
+        if allowed := driver.move_of(Lose(message) if is_lost else Deliver(message)):
+            driver.take(allowed)
+        else:  # the network loses it by never delivering it
+            self._mailbox.record(Lose(message))

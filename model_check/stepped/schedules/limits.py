@@ -1,0 +1,25 @@
+"""Describes a run that ends at a limit of availability, with the schedule that repeats it."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from model_check.findings.availability import AvailabilityLimit
+from model_check.findings.settings import settings_phrase
+from model_check.findings.stall import Stall
+from model_check.stepped.protocol.observed import ForeignReplay, settings_of
+from model_check.stepped.schedules.writer import schedule_text
+from model_check.stepped.setup import ForeignSetup
+
+
+def limit_in(setup: ForeignSetup, run: ForeignReplay, stall: Stall) -> AvailabilityLimit:
+    """Return the limit that ``stall``, at the end of ``run``, shows."""
+    return AvailabilityLimit(
+        name=stall.symptom,
+        fault=str(stall.fault),
+        outcome=f"{stall.goal}, although {stall.evidence}",
+        mechanism=stall.obstacle,
+        cure=stall.cure,
+        settings=settings_phrase(settings_of(run.initial)),
+        schedule=schedule_text(setup, replace(run, violation=stall)),
+    )

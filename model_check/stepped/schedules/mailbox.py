@@ -1,0 +1,77 @@
+"""The messages of a run in the order in which they were sent, which the networks do not keep."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable
+from itertools import count, islice
+
+from model_check.encoding.messages import ForeignMessage
+from model_check.kernel.actions import Deliver, Lose, Occur
+from model_check.stepped.protocol.schedule import ForeignAction, NetworkPart
+from model_check.stepped.schedules.steps import MessageStep
+from raft_ref import Restart
+
+
+class Mailbox:
+    """Shared by the interpreter and the writer, so that a line means the same to both."""
+
+    def __init__(self, network: NetworkPart) -> None:
+        self.is_fifo, self._capacity = network.name == "fifo", network.max_in_flight
+        # Each sending has a number, so that none of thousands is found by a scan.
+        self._next_number = count().__next__
+        self._pending: dict[int, ForeignMessage] = {}
+        self._links: defaultdict[tuple[int, int], dict[int, ForeignMessage]] = defaultdict(dict)
+        self._numbers: defaultdict[ForeignMessage, list[int]] = defaultdict(list)
+        self._delivered: dict[ForeignMessage, None] = {}
+
+    @property
+    def pending(self) -> Iterable[ForeignMessage]:
+        """The messages that were neither delivered nor lost since they were sent, oldest first."""
+        return self._pending.values()
+
+    def is_pending(self, message: ForeignMessage) -> bool:
+        """Whether it is among the `pending` ones."""
+        return bool(self._numbers.get(message))
+
+    def record(self, action: ForeignAction, sent: Iterable[ForeignMessage] = ()) -> None:
+        """Note an action, and the messages that it has sent."""
+        match action:
+            case Deliver(message):
+                self._delivered[message] = None
+                self._remove(message)
+            case Lose(message):
+                self._remove(message)
+            case Occur(node, event):
+                if self.is_fifo and isinstance(event, Restart):
+                    for message in [each for each in self.pending if node in link_of(each)]:
+                        self._remove(message)
+        for message in sent:
+            link = self._links[link_of(message)]
+            if not self.is_fifo:
+                self._remove(message)
+            elif len(link) >= self._capacity:
+                continue
+            self._numbers[message].append(number := self._next_number())
+            self._pending[number] = link[number] = message
+
+    def selected(self, step: MessageStep) -> list[ForeignMessage]:
+        """The messages that ``step`` describes."""
+        link, position = self._links[step.source, step.destination], step.position
+        among = self._delivered.keys() if step.verb == "redeliver" else link.values()
+        if position == -1:
+            return [*islice(filter(step.matches, reversed(among)), 1)]
+        found = filter(step.matches, among)
+        if position is None:
+            return [*found]
+        return [*islice(found, position, position + 1)] if position < len(among) else []
+
+    def _remove(self, message: ForeignMessage) -> None:
+        if numbers := self._numbers.get(message):
+            number = numbers.pop(0)
+            del self._pending[number], self._links[link_of(message)][number]
+
+
+def link_of(message: ForeignMessage) -> tuple[int, int]:
+    """The sender and the receiver."""
+    return message.source, message.destination

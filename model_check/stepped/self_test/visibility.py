@@ -1,0 +1,131 @@
+"""The known bugs that an adapter's reports could show.
+
+The recorded run of each bug is taken on its mutant, and checked with only the properties, rules and
+events that the adapter provides. Another run may show a bug that this one does not. Whether a
+search comes upon the run is another question.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from dataclasses import dataclass, replace
+from functools import cache
+from typing import get_args
+
+from model_check.kernel.actions import Deliver, Occur
+from model_check.kernel.counterexample import replay
+from model_check.raft.check import RaftReplay, Setup
+from model_check.raft.monitored import core_steps
+from model_check.raft.mutants import MUTANTS
+from model_check.raft.mutants.catalogue import known_bugs
+from model_check.raft.runs.stored import recorded_runs
+from model_check.stepped.message_rules import core_kinds, kinds_read_by
+from model_check.stepped.protocol.declarations import (
+    BASIC_EVENTS,
+    BASIC_NAMES,
+    EVENT_TYPES,
+    OptionalName,
+)
+from model_check.stepped.self_test.checks import SelfTest
+from model_check.stepped.setup import JUDGED_AS_RULES, judgeable
+from raft_ref.tracing import kind_name
+from spec.monitor.run import RuleViolation, rule_violations
+from spec.properties import ALL_PROPERTIES
+from spec.rules import RULES_BY_ID
+
+
+@dataclass(frozen=True, kw_only=True)
+class Visibility:
+    """The cost of what an adapter does not provide."""
+
+    known: int
+    """The number of known bugs."""
+    invisible: tuple[str, ...]
+    """The ids of those that their run does not show through this adapter."""
+    costs: dict[str, tuple[str, ...]]
+    """For each field, event, kind of message or size of cluster that it lacks: the bugs that this
+    lack alone would hide."""
+
+
+def visibility(provided: Collection[str], features: Collection[str] = ()) -> Visibility:
+    """The visibility through an adapter that provides these fields and events, of the bugs that a
+    Raft with these features can have."""
+    bugs = known_bugs(features)
+    lacking = BASIC_NAMES.union(get_args(OptionalName)).difference(provided)
+    return Visibility(
+        known=len(bugs),
+        invisible=_invisible(bugs, lacking | (EVENT_TYPES.keys() - provided)),
+        costs={name: _invisible(bugs, frozenset({name})) for name in sorted(lacking)},
+    )
+
+
+def visibility_after(tested: SelfTest) -> Visibility | None:
+    """The `visibility` through a ``tested`` adapter, less the bugs whose runs need a kind of
+    message that it never sent, or more servers than it supports. None if it has failed."""
+    if tested.init is None or tested.failure:
+        return None
+    declared = visibility(tested.init.provided, tested.init.features)
+    sent, costs, invisible = core_kinds(tested.kinds), {**declared.costs}, []
+    for bug in known_bugs(tested.init.features):
+        lacks = [f"the message {kind}" for kind in _unsent_kinds(bug, sent)]
+        if tested.lacks_five and MUTANTS[bug].bounds.servers > tested.adapter.servers:
+            lacks.append("a larger cluster")
+        for lack in lacks:
+            costs[lack] = (*costs.get(lack, ()), bug)
+        if lacks or bug in declared.invisible:
+            invisible.append(bug)
+    return replace(declared, invisible=tuple(invisible), costs=costs)
+
+
+def _unsent_kinds(bug: str, sent: frozenset[str]) -> list[str]:
+    """The kinds that were not ``sent``, but that the run of ``bug`` delivers or its rule reads."""
+    run, rule = recorded_runs().get(bug, ()), MUTANTS[bug].breaks
+    needed = {kind_name(type(action.message)) for action in run if isinstance(action, Deliver)}
+    if rule and sent.isdisjoint(read := kinds_read_by(rule)):
+        needed.update(read[:1])
+    return sorted(needed - sent)
+
+
+def _invisible(bugs: Collection[str], lacking: frozenset[str]) -> tuple[str, ...]:
+    return tuple(bug for bug in bugs if not _is_visible(bug, lacking))
+
+
+def _is_visible(bug: str, lacking: frozenset[str]) -> bool:
+    bounds = MUTANTS[bug].bounds
+    needs = {
+        "compact": bounds.snapshots,
+        "read": bounds.reads != "none",
+        "lease_expired": bounds.reads == "lease",
+        "change": bounds.membership != "none",
+    }
+    if any(needs.get(name) for name in lacking):
+        return False
+    if MUTANTS[bug].is_of_disk:  # recorded runs have no writes: go by the rule that it breaks
+        return lacking.isdisjoint(
+            {"disk", *BASIC_EVENTS, *RULES_BY_ID[MUTANTS[bug].breaks or ""].observes}
+        )
+    unsupported = tuple(kind for name, kind in EVENT_TYPES.items() if name in lacking)
+    is_possible = [
+        not (isinstance(action, Occur) and isinstance(action.event, unsupported))
+        for action in recorded_runs()[bug]
+    ]
+    rule = RULES_BY_ID.get(MUTANTS[bug].breaks or "")
+    if rule is not None and all(is_possible) and lacking.isdisjoint(rule.observes):
+        return True  # the run breaks that rule, and taking all runs costs a second
+    run, breaches = _checked_run(bug)
+    if any(
+        all(is_possible[: breach.action]) and not breach.rule.observes & lacking
+        for breach in breaches
+    ):
+        return True
+    judged, _ = judgeable(ALL_PROPERTIES, lacking | {"last_applied"})
+    names = {prop.name for prop in judged} - JUDGED_AS_RULES
+    return all(is_possible) and run.violation is not None and run.violation.property in names
+
+
+@cache
+def _checked_run(bug: str) -> tuple[RaftReplay, tuple[RuleViolation, ...]]:
+    mutant = MUTANTS[bug]
+    setup = Setup(bounds=mutant.bounds, properties=mutant.violable, mutant=bug)
+    run = replay(setup.system(), recorded_runs()[bug])
+    return run, tuple(rule_violations(run.initial, core_steps(run.moments), mutant.bounds.checker))

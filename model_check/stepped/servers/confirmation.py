@@ -1,0 +1,97 @@
+"""Turns a run with a violation into a finding, by repeating it on a new process of the adapter."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from contextlib import closing
+from dataclasses import replace
+from typing import cast
+
+from model_check.encoding.messages import ForeignMessage
+from model_check.findings.promises import is_promise
+from model_check.runs.run import Run
+from model_check.stepped.confirming.confirm import confirm
+from model_check.stepped.confirming.determinism import (
+    NotRepeated,
+    RunInputs,
+)
+from model_check.stepped.confirming.finding import (
+    Finding,
+    cut_after,
+    finding_in,
+    first_rule_violation,
+    monitored_steps,
+)
+from model_check.stepped.confirming.live_servers import LiveServers
+from model_check.stepped.confirming.promises import promise_finding, promise_findings
+from model_check.stepped.confirming.reader import StepReader
+from model_check.stepped.confirming.recheck import recheck
+from model_check.stepped.protocol.observed import (
+    ForeignReplay,
+    ObservedState,
+)
+from model_check.stepped.protocol.reuse import start_or_reuse
+from model_check.stepped.setup import ForeignSetup
+from spec.monitor.run import rule_violations
+from spec.properties import PROPERTY_NAMES
+from spec.rules import RULES_BY_ID
+
+
+def confirmed(setup: ForeignSetup, run: Run[ForeignMessage]) -> Finding:
+    """Return the finding of ``run``, after checking its moves again on new servers, and repeating
+    them on a new process.
+
+    Raises:
+        AdapterFailed: if it does not.
+    """
+    name = run.violated or ""
+    setup = setup.configured_like(run.servers.initial).aged(run.servers.setup.age)
+    # In a shortened run, something else may be violated first.
+    space = replace(setup.space, ignored=frozenset({*PROPERTY_NAMES, *RULES_BY_ID} - {name}))
+    baseline = setup.baseline if name in RULES_BY_ID or is_promise(name) else ()
+    inputs = RunInputs.of(setup.adapter, (move.action for move in run.moves))
+    with closing(start_or_reuse(setup.adapter)) as cluster:
+        reader = StepReader.of(setup.adapter, cluster)
+        alone = replace(setup, space=space, baseline=baseline).declaring(reader.init.features)
+        servers = LiveServers(cluster, reader)
+        servers.reset()
+        servers.expect(inputs)
+        taken, breach, _ = recheck(alone, reader, (move.action for move in run.moves), servers.step)
+    finding = promise_finding(taken, alone, name) if is_promise(name) else finding_in(taken, breach)
+    if setup.base and finding is not None:  # earlier violations of the same kind were old
+        finding = _last_like(finding, taken, alone, reader.hidden)
+    if run.stall is not None and finding is None and _ends_in(taken, run):
+        finding = Finding(replace(taken, violation=run.stall), None)
+    if finding is None or name not in (finding.violation.property, finding.label):
+        raise NotRepeated(
+            f"the servers are not deterministic: a run violated {name}, but not on a new process",
+            inputs=inputs,
+        )
+    confirm(setup.adapter, reader, finding.run)
+    if finding.is_broken_rule or is_promise(name):
+        return finding
+    checker = setup.checker(reader.hidden)
+    return Finding(finding.run, first_rule_violation(finding.run, checker))
+
+
+def _last_like(
+    first: Finding, run: ForeignReplay, alone: ForeignSetup, hidden: frozenset[str]
+) -> Finding:
+    """Return the last breach in ``run`` of the rule or promise that ``first`` breaks. The setup
+    ``alone`` checks no other rule."""
+    if first.is_broken_rule:
+        *_, last = rule_violations(run.initial, monitored_steps(run), alone.checker(hidden))
+        return Finding(cut_after(run, last), last)
+    return [
+        first,
+        *(finding for finding in promise_findings(run, alone) if finding.label == first.label),
+    ][-1]
+
+
+def _ends_in(replay: ForeignReplay, run: Run[ForeignMessage]) -> bool:
+    """Whether all moves of ``run`` were taken, with the same result. Fingerprints may differ."""
+    states = cast("Sequence[ObservedState]", run.states)
+    return len(replay.moments) == len(run.moves) and all(
+        replace(one, fingerprint="") == replace(other, fingerprint="")
+        for one, other in zip(replay.last, states, strict=True)
+    )

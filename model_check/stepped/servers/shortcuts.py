@@ -1,0 +1,41 @@
+"""The shortest known way to each state of a foreign server.
+
+A process cannot be put into a state; it must be reset and given events. More than half of the
+events of a run change nothing, and others undo each other. So a run is restored by other events
+than its own. That is right only if equal fingerprints mean equal states.
+"""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from model_check.stepped.protocol.observed import ForeignEvent
+from raft_ref import NodeId
+
+
+class _Way(NamedTuple):
+    length: int
+    last: ForeignEvent | None = None
+    earlier: _Way | None = None
+
+
+class Shortcuts:
+    """For servers that begin with these ``fingerprints``."""
+
+    def __init__(self, fingerprints: list[str]) -> None:
+        self._ways = [{each: _Way(0)} for each in fingerprints]
+
+    def add(self, node: NodeId, before: str, event: ForeignEvent, after: str) -> None:
+        """Note a step between two fingerprints; the first must have been reached before."""
+        ways = self._ways[node - 1]
+        earlier, known = ways[before], ways.get(after)
+        if known is None or earlier.length + 1 < known.length:
+            ways[after] = _Way(earlier.length + 1, event, earlier)
+
+    def to(self, node: NodeId, fingerprint: str) -> list[ForeignEvent]:
+        """Events that lead a server from its initial state to that fingerprint."""
+        way, events = self._ways[node - 1][fingerprint], []
+        while way.last is not None and way.earlier is not None:
+            events.append(way.last)
+            way = way.earlier
+        return events[::-1]

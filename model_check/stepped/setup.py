@@ -1,0 +1,202 @@
+"""An implementation to check, and the properties and rules that its adapter lets one check."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Sequence
+from dataclasses import dataclass, replace
+from typing import Literal, TypeAlias, cast
+
+from msgspec import UNSET
+
+from model_check.findings.signature import Baseline
+from model_check.findings.stall import Stall
+from model_check.raft.age import ClusterAge, age_of
+from model_check.raft.bounds import Bounds
+from model_check.raft.check import Setup
+from model_check.raft.feature_bounds import DECLARED_BOUNDS, settings_for
+from model_check.raft.vacuity import unexercised
+from model_check.runs.against.comparison import BaseComparison
+from model_check.runs.configurations import voters_at_start
+from model_check.stepped.protocol.cluster import Adapter
+from model_check.stepped.protocol.declarations import WIDE_LIMITS
+from model_check.stepped.protocol.observed import ForeignReplay, ObservedState
+from model_check.stepped.protocol.schedule import HealPart, NetworkPart, Schedule
+from raft_ref import NodeState
+from spec.describe import DISCARDED
+from spec.monitor.checker import RuleChecker
+from spec.monitor.profiles import PAPER, Profile
+from spec.properties import RUN_PROPERTIES, WITHOUT_REDIRECTS
+from spec.property_forms import Property
+from spec.rule_forms import Rule
+from spec.rules import rules_of
+
+ConformanceVerdict: TypeAlias = Literal[
+    "conforms", "violates", "failed-step", "malformed", "adapter-failed", "inconclusive"
+]
+"""The verdict on an implementation; see ``spec/formats/adapter_protocol.md``."""
+
+JUDGED_AS_RULES = frozenset({"StateMachineOrder"})
+"""Properties that are checked as rules instead: an adapter reports what its servers apply, but not
+their lastApplied."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class ForeignSetup:
+    """An implementation, and what to check of it."""
+
+    adapter: Adapter
+    space: Setup
+    """``max_entries`` of its bounds has no effect: the implementation decides how many entries a
+    message has. Their features are those of the adapter; see `declaring`. Their voters and its age
+    replace those of the adapter."""
+    profile: Profile = PAPER
+    escalates: bool = True
+    """Whether to look for a run in which a broken rule also violates a property."""
+    confirmed_walks: int = 20
+    """How many random runs are repeated, each on a new process, if an exploration found nothing."""
+    baseline: Baseline = ()
+    """The known findings, which played and guided runs pass over."""
+    base: BaseComparison | None = None
+    """The comparison with an earlier build, whose violations such runs pass over, too."""
+
+    def __post_init__(self) -> None:
+        if self.space.rules:
+            self.profile.require(self.features)
+        as_rules = JUDGED_AS_RULES.union(
+            self.profile.replaced_properties if self.space.rules else ()
+        )
+        names = tuple(name for name in self.space.properties if name not in as_rules)
+        if self.space.properties == WITHOUT_REDIRECTS:  # see `Setup.run_properties`
+            names += tuple(each.name for each in RUN_PROPERTIES)
+        if self.space.rules:
+            names += tuple(sorted(self.profile.needed_properties.difference(names)))
+        object.__setattr__(self, "space", replace(self.space, properties=names))
+        adapter = replace(self.adapter, voters=self.space.bounds.voters, age=self.space.age)
+        object.__setattr__(self, "adapter", adapter)
+
+    def aged(self, age: ClusterAge | None) -> ForeignSetup:
+        """The setup for runs that begin at this age."""
+        return replace(self, space=replace(self.space, age=age))
+
+    def widened(self, is_wide: bool) -> ForeignSetup:
+        """With large batches and windows if it ``is_wide``, unless the user has chosen."""
+        if not is_wide or WIDE_LIMITS in dict(self.adapter.options):
+            return self
+        options = *self.adapter.options, (WIDE_LIMITS, "true")
+        return replace(self, adapter=replace(self.adapter, options=options))
+
+    def configured_like(self, initial: Sequence[NodeState]) -> ForeignSetup:
+        """Return this setup with the limits, settings and features of the run that begins in these
+        states."""
+        first = cast(ObservedState, initial[0])
+        setup = self.widened(first.has_wide_limits)
+        if first.settings is None:
+            return setup
+        adapter = replace(setup.adapter, settings=first.settings.chosen)
+        return replace(setup, adapter=adapter).declaring(first.settings.features)
+
+    def declaring(self, features: Collection[str]) -> ForeignSetup:
+        """The setup once the adapter has started, and has declared these features."""
+        bounds = with_features(self.space.bounds, features)
+        return replace(self, space=replace(self.space, bounds=bounds))
+
+    @property
+    def features(self) -> frozenset[str]:
+        """The declared features."""
+        return self.space.bounds.features
+
+    def checker(self, hidden: frozenset[str]) -> RuleChecker:
+        """Checks the rules that bind the implementation, as far as nothing is ``hidden``."""
+        return foreign_checker(self.space, self.profile, hidden)
+
+    def checker_of(self, run: ForeignReplay, hidden: frozenset[str]) -> RuleChecker:
+        """Return the rule checker for a ``run`` that may have its own settings, and so other
+        rules."""
+        if (settings := run.initial[0].settings) is None:
+            return self.checker(hidden)
+        return self.declaring(settings.features).checker(settings.hidden)
+
+
+def foreign_checker(space: Setup, profile: Profile, hidden: frozenset[str]) -> RuleChecker:
+    """See `ForeignSetup.checker`."""
+    features = space.bounds.features
+    unreported = {*rules_of(features)} - {*reported_rules(features)}
+    ignored = space.ignored.union(each.id for each in unreported if each.observes & hidden)
+    return RuleChecker(profile, hidden | {DISCARDED}, ignored=ignored, features=features)
+
+
+def reported_rules(features: frozenset[str]) -> list[Rule]:
+    """The rules that a report counts, and names if they are unobservable or not exercised. Those on
+    snapshots bind every server, but nothing is missing for one that takes none."""
+    return [
+        each for each in rules_of(features) if each.group != "snapshot" or "snapshots" in features
+    ]
+
+
+def with_features(bounds: Bounds, features: Collection[str]) -> Bounds:
+    """``bounds`` with exactly these of the features that an adapter can declare."""
+    settings = settings_for(features)
+    return replace(bounds, **{name: settings[name] for name in DECLARED_BOUNDS})
+
+
+def schedule_of(setup: ForeignSetup, run: ForeignReplay) -> Schedule:
+    """``run`` as a schedule to replay."""
+    space, violation = setup.space, run.violation
+    stall = violation if isinstance(violation, Stall) else None
+    return Schedule(
+        servers=len(run.initial),
+        voters=voters_at_start(run.initial),
+        age=space.age or age_of(run.initial),
+        options=setup.configured_like(run.initial).adapter.all_options,
+        network=NetworkPart(name=space.network, max_in_flight=space.max_in_flight, loss=space.loss),
+        finding="" if violation is None else f"{violation.property}: {violation.explanation}",
+        actions=tuple(moment.action for moment in run.moments[: stall.begins if stall else None]),
+        heal=HealPart(
+            without=tuple(sorted(stall.down)), workload=stall.workload, despite=stall.fault or UNSET
+        )
+        if stall
+        else None,
+    )
+
+
+def judgeable(
+    properties: Iterable[Property], hidden: frozenset[str]
+) -> tuple[tuple[Property, ...], dict[str, tuple[str, ...]]]:
+    """Split ``properties`` into those that can be checked although some fields are hidden, and the
+    names of the others, each with the hidden fields that it needs."""
+    lacking = {item: tuple(sorted(_hidden_fields(item, hidden))) for item in properties}
+    judged = tuple(item for item, fields in lacking.items() if not fields)
+    return judged, {item.name: fields for item, fields in lacking.items() if fields}
+
+
+def _hidden_fields(item: Property, hidden: frozenset[str]) -> frozenset[str]:
+    """The hidden fields that a property needs; none if it can use other fields instead."""
+    has_substitute = item.observes_instead and not item.observes_instead & hidden
+    return frozenset() if has_substitute else item.observes & hidden
+
+
+def unjudged(space: Setup, hidden: frozenset[str]) -> dict[str, tuple[str, ...]]:
+    """The properties and rules that cannot be checked because of ``hidden`` fields, and which."""
+    _, properties = judgeable(space.run_properties, hidden)
+    rules = reported_rules(space.bounds.features) if space.rules else ()
+    lacking = {rule.id: tuple(sorted(rule.observes & hidden)) for rule in rules}
+    return properties | {rule_id: fields for rule_id, fields in lacking.items() if fields}
+
+
+def judged_vacuously(
+    space: Setup, hidden: frozenset[str], reached: Collection[str]
+) -> dict[str, tuple[str, ...]]:
+    """The properties and rules that were checked, but could not have been violated.
+
+    Each comes with the milestones that it needs and that were not reached.
+    """
+    items = {item.name: item.exercised_by for item in space.chosen_properties}
+    if space.rules:
+        # Without a disk, the state that an adapter reports counts as durable. Losing any of it
+        # breaks a rule on restarts.
+        binding = reported_rules(space.bounds.features)
+        rules = (each for each in binding if each.group != "disk" or "disk" not in hidden)
+        items |= {rule.id: (rule.exercised_by,) for rule in rules if rule.exercised_by}
+    lacking = unexercised(items, reached)
+    skipped = unjudged(space, hidden)
+    return {name: milestones for name, milestones in lacking.items() if name not in skipped}

@@ -1,0 +1,251 @@
+"""The cluster of one example: a run whose moves hypothesis chooses.
+
+Single random moves rarely complete an election or a replication. The episodes do. Unlike
+`model_check.runs.goals`, they look only at roles and at the addresses of messages, so they also
+suit an adapter that shows little.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterator, Sequence
+from functools import partial
+from typing import Any, NamedTuple, cast
+
+from model_check.runs.configurations import change_towards, last_members
+from model_check.runs.run import NEW_COMMAND, Run, RunMove, SentMessage
+from model_check.runs.servers import Servers
+from model_check.runs.stabilize import Stabilized, deliveries, never, take_moves
+from model_check.stepped.protocol.process import AdapterFailed
+from model_check.stepped.stateful.failure import add_evidence
+from raft_ref import (
+    ChangeRequest,
+    ContactLost,
+    ElectionTimeout,
+    HeartbeatTimeout,
+    Leader,
+    Members,
+    NodeId,
+    NodeState,
+    RequestTimeout,
+)
+from raft_ref.disk import WriteCompleted
+from raft_ref.event_kinds import EnvironmentEvent
+from spec.monitor.fallbacks import Accusation, FallbackChoice, Fallbacks, fits, rules_behind
+from spec.monitor.profiles import Profile, profile_named
+from spec.properties import RaftStep
+
+__tracebackhide__ = True  # for pytest: a failure is about the servers, not about this code
+
+MOST_HOPS, MOST_MOVES = 24, 10_000
+"""An exchange ends at these limits, even if the servers still answer each other."""
+
+
+class Source(NamedTuple):
+    """Where the servers of a cluster come from."""
+
+    servers: Callable[[str], Servers[Any]]
+    """Starts servers that are judged by the profile of this name."""
+    failure: Callable[[Run[Any]], AssertionError]
+    """Gives the exception for a run with a violation."""
+    profile: str
+    fallbacks: Fallbacks
+    """A run is not accused as long as these clear it."""
+
+
+class CheckedCluster:
+    """The servers that ``source`` gives. Call `close` at the end.
+
+    A move that violates a property or a rule raises `AssertionError`.
+    """
+
+    def __init__(self, source: Source) -> None:
+        self._source = source
+        self._choice = FallbackChoice(profile_named(source.profile), source.fallbacks)
+        self._started = [source.servers(source.profile)]
+        self._steps: list[RaftStep] = []
+        self.run = run = Run(self._started[0])
+        self.servers, self.events = run.nodes, run.servers.events
+        self.keeps_order = run.network == "fifo"
+        self.unobserved = run.servers.checks.checker.unobserved
+        self._features = run.servers.checks.checker.features
+
+    @property
+    def states(self) -> Sequence[NodeState]:
+        """The state of server ``i`` is at ``i - 1``."""
+        return tuple(self.run.states)
+
+    @property
+    def now(self) -> int:
+        """The place of the next move."""
+        return len(self.run.moves)
+
+    def may_lead(self, server: NodeId) -> bool:
+        """Whether it believes that it leads, or its role cannot be observed."""
+        return isinstance(self.run.states[server - 1].role, Leader) or "role" in self.unobserved
+
+    def leaders(self) -> list[NodeId]:
+        """All servers that may lead, deposed or not."""
+        return [*filter(self.may_lead, self.servers)]
+
+    def reached(self) -> list[str]:
+        """The names of the milestones that the run has reached."""
+        milestones = self.run.servers.checks.milestones
+        return [each.name for each in milestones if any(map(each.reached_by, self._steps))]
+
+    def close(self) -> None:
+        """End the servers."""
+        while self._started:
+            self._started.pop().close()
+
+    # --- single moves --------------------------------------------------------------------------
+
+    def occur(self, server: NodeId, event: EnvironmentEvent) -> None:
+        """Cause the event, or the nearest one that is possible, if any."""
+        for move in self.run.moves_for(server, event):
+            self._take(move)
+
+    def change(self, server: NodeId, goal: Members, *, at_once: bool) -> None:
+        """Ask a server for the next change on the way to ``goal``, or for ``goal`` itself."""
+        log = self.states[server - 1].log
+        if at_once or not last_members(log).voters:
+            self.occur(server, ChangeRequest(goal))
+        else:
+            self.occur(server, change_towards(goal, log, self._features))
+
+    def listed_events(self, server: NodeId) -> list[EnvironmentEvent]:
+        """The adapter's own events that are due or offered at a server."""
+        servers, state = self.run.servers, self.run.states[server - 1]
+        offered = (kind.event(it) for kind, it in servers.offered(state) if not kind.needs_field)
+        return [*servers.due(state), *offered]
+
+    def deliver(self, sending: SentMessage[Any]) -> None:
+        """Deliver a message, perhaps again."""
+        self._take(RunMove(sending.link[1], None, sending))
+
+    def lose(self, sending: SentMessage[Any]) -> None:
+        """Lose the first message of a link that keeps the order."""
+        self._take(RunMove(sending.link[1], None, sending, is_loss=True))
+
+    # --- episodes ------------------------------------------------------------------------------
+
+    def exchange(
+        self,
+        absent: Collection[NodeId],
+        *,
+        since: int = 0,
+        hops: int | None = None,
+        until: Callable[[], bool] = never,
+    ) -> Stabilized:
+        """Deliver the messages between all but the ``absent`` servers, and then their answers, for
+        this many ``hops``. Those sent before ``since`` stay under way, unless links keep the order.
+        """
+        present = [each for each in self.servers if each not in absent]
+        moves = self._hops(present, 0 if self.keeps_order else since, hops or MOST_HOPS)
+        return take_moves(self.run, moves, limit=MOST_MOVES, until=until, take=self._take)
+
+    def _hops(self, among: Sequence[NodeId], since: int, count: int) -> Iterator[RunMove[Any]]:
+        """Disks and due events finish before each hop. Apply threads lag: a rule moves them."""
+        for _ in range(count):
+            for server in among:
+                while write := next(self.run.moves_for(server, WriteCompleted()), None):
+                    yield write
+                while due := self.run.due_move(server):
+                    yield due
+            start = self.now
+            yield from deliveries(self.run, among, partial(_is_sent_in, range(since, start)))
+            if self.now == start:
+                return
+
+    def elect(self, candidate: NodeId, absent: Collection[NodeId]) -> None:
+        """The servers that are not ``absent`` lose contact with their leader, and ``candidate``
+        times out. Its first messages as leader stay under way."""
+        absent = {*absent} - {candidate}
+        for server in self.servers:
+            if server not in absent and server != candidate:
+                self.occur(server, ContactLost())
+        since, has_led = self.now, self.may_lead(candidate)
+        self.occur(candidate, ElectionTimeout())
+        self.exchange(absent, since=since, until=lambda: self.may_lead(candidate) and not has_led)
+        if absent and not self.may_lead(candidate):  # it may wait for all replies
+            self.occur(candidate, RequestTimeout())
+
+    def replicate(
+        self, leader: NodeId, requests: int, absent: Collection[NodeId], hops: int | None = None
+    ) -> None:
+        """``leader`` gets some requests, and sends a round of heartbeats. Servers fetch again."""
+        for _ in range(requests):
+            self.request(leader)
+        since = self.now
+        self.occur(leader, RequestTimeout())  # later, it would end the calls of this round
+        self.occur(leader, HeartbeatTimeout())
+        if not any(
+            each.origin >= since for each in self.run.pending[-1:]
+        ):  # it relies on what it has sent before
+            since = 0
+        for server in self.servers:
+            if server not in absent and server != leader:
+                self.occur(server, RequestTimeout())
+        self.exchange({*absent} - {leader}, since=since, hops=hops)
+
+    def settle(self) -> None:
+        """Without faults: the server with the most up-to-date log stands for election if none leads
+        in the latest term, and the leader commits an entry of its term."""
+        states = dict(zip(self.servers, self.states, strict=True))
+        term = max(each.current_term for each in states.values())
+        latest = [each for each in self.leaders() if states[each].current_term == term]
+        logs = {
+            server: (each.log.last_term, each.log.last_index) for server, each in states.items()
+        }
+        leader = max(latest or self.servers, key=logs.__getitem__)
+        if not latest:
+            self.elect(leader, ())
+        state = self.states[leader - 1]
+        self.replicate(leader, int(state.log.last_term < state.current_term), ())
+
+    def request(self, server: NodeId) -> None:
+        """A client sends a command that is new in the run."""
+        self.occur(server, NEW_COMMAND)
+
+    # --- checking ------------------------------------------------------------------------------
+
+    def _take(self, move: RunMove[Any]) -> None:
+        run = self.run
+        try:
+            if (step := run.take(move)) is not None:
+                self._steps.append(cast(RaftStep, step))
+            if run.violated is None:
+                return
+            again = self._with_fallbacks(run)
+            if again.violated is not None:
+                raise self._source.failure(again)
+        except AdapterFailed as failed:
+            add_evidence(failed)
+            raise
+        # An episode may be under way, so the run keeps its identity and its messages.
+        run.servers, run.checker, run.violated = again.servers, again.checker, None
+        run.states[:] = again.states
+
+    def _with_fallbacks(self, run: Run[Any]) -> Run[Any]:
+        """``run`` with fallbacks that it obeys; without any, the run to report."""
+        while (name := run.violated) is not None:
+            profile, tried = self._choice.profile, {self._choice.profile: run}
+            self._choice.clears(Accusation(name, partial(self._is_cleared, name, tried)))
+            if self._choice.profile == profile:
+                # Shortening must not turn the fault into a harmless one.
+                return next((it for it in [*tried.values()][1:] if it.violated == name), run)
+            run = tried[self._choice.profile]
+        return run
+
+    def _is_cleared(self, name: str, tried: dict[Profile, Run[Any]], profile: Profile) -> bool:
+        if not fits(profile, self._features, self.unobserved):
+            return False
+        if profile not in tried:
+            self._started.append(servers := self._source.servers(profile.name))
+            tried[profile] = Run.of(servers, (each.action for each in self.run.moves), only=None)
+        again = tried[profile]
+        is_repeated = again.violated is not None or len(again.moves) == self.now
+        return is_repeated and again.violated not in rules_behind(name, profile)
+
+
+def _is_sent_in(moves: range, sending: SentMessage[Any]) -> bool:
+    return sending.origin in moves

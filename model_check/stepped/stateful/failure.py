@@ -1,0 +1,104 @@
+"""The message of a failing example: what is violated, and a short run to it."""
+
+from __future__ import annotations
+
+import json
+import shlex
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from hashlib import sha256
+from typing import Any
+
+from hypothesis import currently_in_test_context
+from hypothesis.control import current_build_context
+from hypothesis.errors import FailedHealthCheck
+
+from model_check.findings.promises import violation_details
+from model_check.kernel.deadline import Deadline
+from model_check.kernel.user_cache import user_cache
+from model_check.runs.run import Run
+from model_check.runs.shorten import shortened
+from model_check.stepped.describe import AnyMoment, AnyReplay, describe_action
+from model_check.stepped.describe_violation import violation_title
+from model_check.stepped.protocol.observed import ForeignReplay
+from model_check.stepped.protocol.process import AdapterFailed
+from model_check.stepped.schedules.writer import schedule_text
+from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.state_changes import changes
+from raft_ref.entry import CLASS_ADAPTER
+from raft_ref.entry.judge import run_command
+from spec.rules import RULES_BY_ID
+
+SHORTENING_SECONDS = 30.0
+
+
+class RaftViolation(AssertionError, FailedHealthCheck):
+    """A failure that ends the test at once: hypothesis never shrinks a failed health check."""
+
+
+def is_searching() -> bool:
+    """Whether hypothesis runs an example that it will not show."""
+    return currently_in_test_context() and not current_build_context().is_final
+
+
+def failure_of(
+    run: Run[Any],
+    repeated: Callable[[Run[Any]], AnyReplay],
+    advice: Callable[[Run[Any], Any], Iterable[str]],
+) -> str:
+    """The message for ``run``, which has a violation. ``advice`` gives its last lines.
+
+    hypothesis shrinks by whole rules, each of which may take dozens of actions. So the run is
+    shortened here, action by action.
+    """
+    short = shortened(run, Deadline(SHORTENING_SECONDS))
+    replay = repeated(short)
+    return "\n".join([*_lines(short, replay), *advice(short, replay)])
+
+
+def replay_advice(setup: ForeignSetup, run: ForeignReplay) -> Iterator[str]:
+    """Save ``run``, and yield its replay command; for a class, also the suspicious functions."""
+    text = schedule_text(setup, run).encode()
+    path = user_cache() / "schedules" / f"{sha256(text).hexdigest()[:12]}.txt"
+    try:
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_bytes(text)
+    except OSError as error:
+        yield f"the run was not saved ({error}): set XDG_CACHE_HOME"
+        return
+    words = [str(path), "--profile", setup.profile.name, *setup.adapter.arguments]
+    if CLASS_ADAPTER in words:
+        report = json.loads(run_command("conform", "replay", "--json=-", *words).stdout or "{}")
+        for location in report.get("locations", ())[:1]:
+            for place in location["functions"]:
+                yield "look at: {file}:{line} in {name}".format_map(place)
+    yield f"replay: raft-ref conform replay {shlex.join(words)}"
+
+
+def _lines(run: Run[Any], replay: AnyReplay) -> Iterator[str]:
+    violation, setup, count = replay.violation, run.servers.setup, len(replay.moments)
+    assert violation is not None
+    yield f"violated: {violation_title(violation, count)}: {violation_details(violation)}"
+    if rule := RULES_BY_ID.get(violation.property):
+        yield f"the rule: {rule.statement}"
+    features = ", ".join(sorted(setup.bounds.features)) or "no features"
+    disks = ", asynchronous disks" if setup.bounds.disk == "async" else ""
+    voters = f", {setup.bounds.voters} of them voters" if setup.bounds.voters else ""
+    profile = "" if setup.profile == "paper" else f", profile {setup.profile}"
+    yield f"{len(run.states)} servers{voters}, {features}{disks}, {setup.network} network{profile}:"
+    moments: Sequence[AnyMoment] = replay.moments
+    for number, moment in enumerate(moments, start=1):
+        yield f"{number:3}. {describe_action(moment.action)}"
+        before, outcome = moment.before, moment.outcome
+        if before is not None and outcome and (changed := changes(before, outcome.state)):
+            yield f"       {'; '.join(changed)}"
+        yield from (f"       note: {note}" for note in (outcome.notes if outcome else ()))
+
+
+def add_evidence(failed: AdapterFailed) -> None:
+    """Note what the adapter was asked, and what it wrote."""
+    if not hasattr(failed, "__notes__"):
+        failed.add_note("The adapter is at fault; this says nothing about its Raft.")
+        exchanged = ("request", failed.request), ("reply", failed.reply)
+        for name, line in (*exchanged, *(("stderr", each) for each in failed.stderr)):
+            if line:
+                failed.add_note(f"  {name}: {line}")

@@ -1,0 +1,219 @@
+"""`step_machine` and `adapter_machine`. hypothesis is imported only when one is called."""
+
+from __future__ import annotations
+
+import inspect
+import os
+import shlex
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from difflib import get_close_matches
+from typing import TYPE_CHECKING, Any
+
+from model_check.raft.bounds import ASYNC_DISK, Bounds
+from model_check.raft.setup import NETWORK_NAMES, NetworkName, Setup
+from model_check.raft.system import StepFunction
+from model_check.stepped.protocol.cluster import Adapter
+from model_check.stepped.protocol.process import STEP_TIMEOUT
+from raft_ref.features import EXCLUSIVE, FEATURES
+from raft_ref.testing.classes import class_command
+from raft_ref.testing.conformance import option_pairs
+from spec.properties import PROPERTY_NAMES
+from spec.rules import RULES_BY_ID
+
+if TYPE_CHECKING:
+    from model_check.stepped.stateful.rules import RaftMachine
+
+__tracebackhide__ = True  # for pytest
+
+SIZES = (3, 4, 5)
+MOST_SERVERS = 9
+LINK_CAPACITY = 64
+"""The messages that wait on a link that keeps the order; further ones are lost."""
+
+
+def step_machine(
+    step: StepFunction,
+    *,
+    features: Iterable[str] = (),
+    optional: Iterable[str] = (),
+    servers: int | Iterable[int] = SIZES,
+    network: NetworkName = "replayable",
+    only: Iterable[str] | None = None,
+    ignore: Iterable[str] = (),
+    profile: str | None = None,
+) -> type[RaftMachine]:
+    """A state machine of hypothesis that tests ``step``, a function like `raft_ref.step`.
+
+    Assign its ``TestCase`` to a name in a test module, or pass it to
+    ``hypothesis.stateful.run_state_machine_as_test``. After each step of a server, it asserts all
+    properties and rules that apply. A failure is an `AssertionError` that lists a short run.
+
+    Args:
+        step: the function to test.
+        features: the names of the fields of `raft_ref.Config` that are on in every example, and
+            ``async_disk`` for asynchronous disks.
+        optional: those that hypothesis turns on or off.
+        servers: the size of the cluster, or the sizes to choose from.
+        network: ``replayable`` loses, reorders and repeats messages, ``once`` does not repeat them,
+            and ``fifo`` only loses them.
+        only: the properties and rules to assert; by default, all.
+        ignore: those not to assert.
+        profile: the name or file of the departures from the rules that are allowed. By default,
+            the harmless ones that ``raft-ref check`` tolerates; ``strict`` allows none.
+
+    Raises:
+        ImportError: if hypothesis is not installed.
+        TypeError, ValueError: if an argument is wrong.
+    """
+    _require_hypothesis()
+    from model_check.stepped.stateful.implementations import OfStep
+
+    _check_signature(step)
+    required, drawn = _features(features, optional)
+    setup = _setup(network, only, ignore, profile)
+    return OfStep(setup, _sizes(servers), profile is None, required, drawn, step).machine()
+
+
+def adapter_machine(
+    command: type | str | os.PathLike[str] | Sequence[str | os.PathLike[str]],
+    *,
+    options: Mapping[str, str] | None = None,
+    step_timeout: float = STEP_TIMEOUT,
+    servers: int | Iterable[int] = SIZES,
+    network: NetworkName = "replayable",
+    only: Iterable[str] | None = None,
+    ignore: Iterable[str] = (),
+    profile: str | None = None,
+) -> type[RaftMachine]:
+    """As `step_machine`, for the servers behind an adapter, with the features that it declares.
+
+    For a command, each example starts a process and ends it, however the example ends. If the
+    adapter is at fault, the test fails with `AdapterFailed`.
+
+    Args:
+        command: the words that start the adapter; a string is split as by a shell, and a path is
+            one word. Or a class, as for `raft_ref.testing.assert_conforms`.
+        options: what the adapter gets at ``init``, as with ``--option``.
+        step_timeout: the seconds within which it must answer each request.
+        servers: as for `step_machine`; by default, a class keeps its ``fixed_servers``.
+        network: as for `step_machine`.
+        only: likewise.
+        ignore: likewise.
+        profile: likewise.
+
+    Raises:
+        ImportError: if hypothesis is not installed.
+        TypeError, ValueError: if an argument is wrong.
+    """
+    _require_hypothesis()
+    from model_check.stepped.stateful.implementations import OfAdapter
+
+    sizes = _sizes((servers is SIZES and getattr(command, "fixed_servers", None)) or servers)
+    adapter = Adapter(
+        command=class_command(command) if isinstance(command, type) else _words(command),
+        servers=sizes[0],
+        options=option_pairs(options or {}),
+        step_timeout=_step_timeout(step_timeout),
+    )
+    setup = _setup(network, only, ignore, profile)
+    return OfAdapter(setup, sizes, profile is None, adapter).machine()
+
+
+def _require_hypothesis() -> None:
+    import model_check.raft.strategies  # noqa: F401 - it says how to install hypothesis
+
+
+def _check_signature(step: object) -> None:
+    wanted = "step must be a function of (config, state, event), like raft_ref.step"
+    if not callable(step):
+        raise TypeError(f"{wanted}, not {step!r}; for a command, use adapter_machine")
+    try:
+        inspect.signature(step).bind("config", "state", "event")
+    except TypeError as error:
+        raise TypeError(f"{wanted}: {error}") from None
+    except ValueError:  # a function of an extension module need not have a signature
+        pass
+
+
+def _words(command: object) -> tuple[str, ...]:
+    try:
+        words = shlex.split(command) if isinstance(command, str) else command
+    except ValueError as error:
+        raise ValueError(f"command: cannot split {command!r} into words: {error}") from None
+    if isinstance(words, os.PathLike):
+        words = [words]
+    if not isinstance(words, Sequence) or not all(
+        isinstance(it, str | os.PathLike) for it in words
+    ):
+        raise TypeError(
+            f"command must be a class, a string or a list of words, not {command!r}; for a "
+            "function, use step_machine"
+        )
+    if not words:
+        raise ValueError("command is empty: give the words that start the adapter")
+    return tuple(map(os.fspath, words))
+
+
+def _step_timeout(seconds: object) -> float:
+    if not isinstance(seconds, int | float) or not seconds > 0:
+        raise ValueError(f"step_timeout must be above 0, in seconds, not {seconds!r}")
+    return seconds
+
+
+def _sizes(servers: Any) -> tuple[int, ...]:
+    sizes = tuple(servers) if isinstance(servers, Iterable) else (servers,)
+    if not sizes or not all(type(each) is int and 1 <= each <= MOST_SERVERS for each in sizes):
+        raise ValueError(
+            f"servers must be a number from 1 to {MOST_SERVERS}, or several, not {servers!r}"
+        )
+    return tuple(sorted({*sizes}))
+
+
+def _names(argument: str, given: object, known: Collection[str]) -> frozenset[str]:
+    # The keys of {"pre_vote": False} would turn the feature on.
+    if isinstance(given, Mapping) or not isinstance(given, Iterable):
+        raise TypeError(f"{argument} must be a list of names, not {given!r}")
+    names = frozenset([given] if isinstance(given, str) else given)
+    for name in sorted(names.difference(known), key=str):
+        close = get_close_matches(str(name), known, n=1)
+        advice = f"did you mean {close[0]!r}?" if close else f"there are {', '.join(known)}"
+        raise ValueError(f"{argument}: there is no {name!r}; {advice}")
+    return names
+
+
+def _features(
+    features: Iterable[str], optional: Iterable[str]
+) -> tuple[frozenset[str], tuple[str, ...]]:
+    known = (*FEATURES, ASYNC_DISK)
+    required, drawn = _names("features", features, known), _names("optional", optional, known)
+    for pair in EXCLUSIVE:
+        if (required | drawn).issuperset(pair) and required.intersection(pair):
+            raise ValueError(
+                f"{' and '.join(pair)} exclude each other: choose one, or both as optional"
+            )
+    for name, feature in FEATURES.items():
+        if name in required | drawn and not feature.is_supported_by(
+            required if name in required else required | drawn
+        ):
+            raise ValueError(f"{name} needs {' or '.join(feature.needs)}: add it to features")
+    return required, tuple(name for name in known if name in drawn - required)
+
+
+def _setup(
+    network: NetworkName, only: Iterable[str] | None, ignore: Iterable[str], profile: str | None
+) -> Setup:
+    if network not in NETWORK_NAMES:
+        raise ValueError(f"network must be one of {', '.join(NETWORK_NAMES)}, not {network!r}")
+    known = (*PROPERTY_NAMES, *RULES_BY_ID)
+    chosen = _names("only", known if only is None else only, known) - _names(
+        "ignore", ignore, known
+    )
+    return Setup(
+        bounds=Bounds(),
+        network=network,
+        max_in_flight=LINK_CAPACITY,
+        properties=PROPERTY_NAMES,
+        rules=True,
+        ignored=frozenset(known) - chosen,
+        profile="paper" if profile is None else os.fspath(profile),
+    )

@@ -1,0 +1,67 @@
+"""The file of vectors that ``raft-ref prove paths`` writes."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Literal
+
+import msgspec
+
+from model_check.encoding.decoding import AdapterProtocolError, decode_strictly
+from model_check.stepped.vectors.format import GeneratorPart
+from model_check.stepped.vectors.reading import NoSuite
+from model_check.stepped.vectors.values import (
+    ConfigPart,
+    EventPart,
+    Natural,
+    NodeStatePart,
+    OutputPart,
+    VectorPart,
+)
+from raft_ref.files.documents import read_json, require_json
+from raft_ref.files.errors import InputError
+from raft_ref.files.limits import MAX_SUITE
+
+
+class PathCase(VectorPart, frozen=True, kw_only=True):
+    """The answer of the core to one event at one server."""
+
+    id: str
+    path: Natural
+    """The number of its path through the source. Cases with the same number take the same one."""
+    config: ConfigPart
+    pre: NodeStatePart
+    event: EventPart
+    post: NodeStatePart
+    outputs: list[OutputPart]
+
+
+class PathCaseFile(VectorPart, frozen=True, kw_only=True):
+    """A case with small numbers, and one with large ones, for each path of the core."""
+
+    kind: Literal["path"]
+    schema: Literal["path_vectors.schema.json"]
+    schema_version: Literal[1]
+    features: tuple[str, ...]
+    """The features that some cases use. A case uses a feature if its configuration has the field of
+    that name."""
+    generator: GeneratorPart
+    cases: list[PathCase]
+
+
+def read_path_file(path: Path) -> tuple[PathCaseFile, int]:
+    """A file, and the number of its bytes.
+
+    Raises:
+        NoSuite: if it cannot be read, is of another kind, or has no case.
+    """
+    try:
+        require_json(text := read_json(path, MAX_SUITE), path)
+        file = decode_strictly(text, msgspec.json.Decoder(PathCaseFile))
+    except OSError as error:
+        raise NoSuite(f"cannot read it: {error.strerror}") from None
+    except (InputError, AdapterProtocolError) as error:
+        raise NoSuite(str(error)) from None
+    if not file.cases:
+        raise NoSuite("$.cases: there are none")
+    return file, len(text)

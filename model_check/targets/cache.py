@@ -1,0 +1,147 @@
+"""The on-disk cache of compiled adapters: the programs that connect Raft libraries to the checker.
+
+Several raft-ref processes can share the cache. Each library has one directory ``work``, in which
+one process at a time builds, so that builds share their compiled dependencies. A finished build is
+renamed to ``builds/KEY``, where the key is a digest of its sources, and its files never change. A
+process holds a shared lock on each build that it uses, which protects the build from removal.
+"""
+
+from __future__ import annotations
+
+import os
+import shutil
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from pathlib import Path
+
+from model_check.kernel.user_cache import user_cache
+from model_check.targets.catalogue import LibraryError
+
+KEPT_BUILDS = 8
+"""The number of most recently used builds that each library keeps, besides the builds in use."""
+KEPT_COPIES = 16
+"""The number of most recently used copies of projects that are kept, besides those in use."""
+MOST_WORK_BYTES = 2 << 30
+"""The size above which a work directory is emptied. It grows because Cargo keeps the output for
+every compiler and version."""
+
+
+def cache_directory() -> Path:
+    """Return the directory of all libraries' builds.
+
+    Raises:
+        LibraryError: if the user has no cache.
+    """
+    try:
+        return (user_cache() / "libraries").resolve()
+    except OSError as error:
+        raise LibraryError(f"{error.strerror}: set XDG_CACHE_HOME to an absolute path") from None
+
+
+def reserved_directory(name: str) -> Path:
+    """Return a directory for a copy of a project, which is this process's own until it ends. It has
+    what an earlier process left under this ``name``. Old directories are removed."""
+    copies, number = cache_directory() / "projects", 0
+    copies.mkdir(parents=True, exist_ok=True)
+    with (copies.parent / "projects.lock").open("w") as lock:
+        _flock(lock.fileno(), "LOCK_EX")
+        while _reserved(path := copies / f"{name}-{number}") is None:
+            number += 1
+        os.utime(path)
+        for old in sorted(copies.glob("*-*"), key=os.path.getmtime)[:-KEPT_COPIES]:
+            if (descriptor := _reserved(old)) is not None:
+                with suppress(OSError):  # a build may have left read-only folders
+                    _remove(old, copies)
+                os.close(descriptor)
+    return path
+
+
+def _reserved(path: Path) -> int | None:
+    """Return the descriptor of a new lock on a directory; None if it is in use."""
+    path.mkdir(exist_ok=True)
+    descriptor = os.open(path, os.O_RDONLY)
+    if _flock(descriptor, "LOCK_EX", waits=False):
+        return descriptor
+    os.close(descriptor)
+    return None
+
+
+def _remove(path: Path, root: Path) -> None:
+    """Delete a directory below the locked ``root``. It is renamed first, so that a killed process
+    leaves no partial build."""
+    trash = root / "trash"
+    shutil.rmtree(trash, ignore_errors=True)
+    shutil.rmtree(path.rename(trash))
+
+
+class BuildCache:
+    """The builds of one library's adapter."""
+
+    def __init__(self, name: str) -> None:
+        self._root = cache_directory() / name
+        self._builds = self._root / "builds"
+        self.work = self._root / "work"
+
+    def use(self, key: str, program: str) -> Path | None:
+        """Return the directory of the build with this key; None unless it has the file ``program``.
+
+        The build is marked as recently used, and stays locked against removal until this process
+        ends.
+        """
+        path = self._builds / key
+        try:
+            descriptor = os.open(path, os.O_RDONLY)
+        except FileNotFoundError:
+            return None
+        _flock(descriptor, "LOCK_SH")
+        with suppress(FileNotFoundError):  # the build was removed before the lock was granted
+            if os.path.samestat(os.fstat(descriptor), path.stat()) and (path / program).exists():
+                with suppress(OSError):  # a read-only cache
+                    os.utime(path)
+                return path
+        os.close(descriptor)
+        return None
+
+    @contextmanager
+    def locked(self, on_wait: Callable[[], None]) -> Iterator[int]:
+        """Reserve the work directory, and yield the descriptor of the lock.
+
+        ``on_wait`` is called first if another process holds the lock.
+        """
+        self._builds.mkdir(parents=True, exist_ok=True)
+        with (self._root / "lock").open("w") as file:
+            if not _flock(file.fileno(), "LOCK_EX", waits=False):
+                on_wait()
+                _flock(file.fileno(), "LOCK_EX")
+            try:
+                if sum(path.lstat().st_size for path in self.work.rglob("*")) > MOST_WORK_BYTES:
+                    _remove(self.work, self._root)
+                self.work.mkdir(exist_ok=True)
+                yield file.fileno()
+            finally:  # closing is not enough: a compiler's daemon may have inherited the lock
+                _flock(file.fileno(), "LOCK_UN")
+
+    def add(self, key: str, output: Path) -> None:
+        """Move ``output`` into the cache, which must be `locked`, and remove old builds."""
+        if (self._builds / key).exists():  # its program was deleted
+            _remove(self._builds / key, self._root)
+        by_use = sorted(self._builds.iterdir(), key=lambda build: -build.stat().st_mtime_ns)
+        output.rename(self._builds / key)
+        for path in filter(Path.is_dir, by_use[KEPT_BUILDS - 1 :]):
+            descriptor = os.open(path, os.O_RDONLY)
+            try:
+                if _flock(descriptor, "LOCK_EX", waits=False):
+                    _remove(path, self._root)
+            finally:
+                os.close(descriptor)
+
+
+def _flock(descriptor: int, operation: str, *, waits: bool = True) -> bool:
+    """Apply the ``flock`` operation of this name, and return whether it was granted."""
+    import fcntl  # Windows lacks fcntl, but imports this module for its help texts
+
+    try:
+        fcntl.flock(descriptor, getattr(fcntl, operation) | (0 if waits else fcntl.LOCK_NB))
+    except BlockingIOError:
+        return False
+    return True

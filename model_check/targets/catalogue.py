@@ -1,0 +1,254 @@
+"""The Raft libraries that ``--library`` can name, and the user's choice of a release or checkout.
+
+Each library has a folder beside this module, with a manifest and the sources of its *adapter*: a
+small program that links the library, and lets the checker feed its servers one event at a time. A
+library that owns its threads has a *harness* instead, which runs a whole cluster by itself.
+"""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass
+from fnmatch import fnmatchcase
+from functools import cache
+from pathlib import Path
+from typing import Annotated, Literal
+
+import msgspec
+
+from model_check.adapters.libraries import SHIPPED
+from model_check.raft.setup import NetworkName
+from model_check.stepped.protocol.cluster import Adapter
+from raft_ref.files.documents import read_toml
+from raft_ref.files.errors import InputError
+
+MANIFEST = "library.toml"
+
+
+class LibraryError(Exception):
+    """A library cannot be chosen, built or run. The message says why, and what to do."""
+
+
+class ProtocolCode(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+    """The part of a library whose coverage is measured: all but generated code, printing, test
+    helpers, transports and file stores. Nothing is left out for being hard to reach."""
+
+    without_files: tuple[str, ...] = ()
+    """Patterns for paths in the library's package. A ``*`` also matches ``/``."""
+    without_functions: tuple[str, ...] = ()
+    """Patterns for names such as ``Status.String`` or ``Vote::fmt``."""
+
+    def has(self, file: str, function: str) -> bool:
+        """Return whether the function of this name in this file is protocol code."""
+        return not (
+            any(fnmatchcase(file, pattern) for pattern in self.without_files)
+            or any(fnmatchcase(function, pattern) for pattern in self.without_functions)
+        )
+
+
+class Library(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+    """A library's manifest: the contents of its ``library.toml``."""
+
+    name: str
+    language: Literal["go", "rust", "java"]
+    package: str
+    """The name in the registry: a Go module, a crate, or Maven's ``group:artifact``."""
+    former_packages: dict[str, str] = {}
+    """The name under which a series of releases, such as ``3.5``, was published instead."""
+    marker: str = ""
+    """A file of the package, by which it is found in a checkout that gives it another name."""
+    generated: str = ""
+    """For a module of a larger Java project: the folder of the classes that the project's own build
+    generates. A checkout gets these, and the other modules, from the tested release of its API."""
+    versions: tuple[str, ...]
+    """The tested releases, the default first."""
+    needs: str = ""
+    """The tools that a build needs, in words."""
+    has_threads: bool = False
+    """Whether it owns its threads, and cannot be stepped. The directory then has a harness for
+    `model_check.recorded.threaded`, and `profile`, `network` and `options` do not apply."""
+    profile: str = "paper"
+    """The name of the set of safe deviations from the Raft paper that the library is allowed."""
+    profile_with: dict[str, str] = {}
+    """The replacement for `profile` under each option, written as ``NAME=VALUE``, that makes
+    further deviations safe."""
+    network: NetworkName = "once"
+    """The weakest network that the library's documentation allows."""
+    quick_share: Annotated[float, msgspec.Meta(gt=0, le=1)] = 1
+    """The share of the usual simulated steps that ``--depth quick`` takes. Lower it only as far as
+    ``raft-ref bench bugs`` still finds the library's real bugs early."""
+    options: dict[str, str] = {}
+    """The options of the adapter, each with its values."""
+    conditions: dict[str, str] = {}
+    """The common events that the harness notes in a run, each with its meaning. A user's list of
+    known findings can accept a finding only after such an event."""
+    unusual_conditions: dict[str, str] = {}
+    """The rare events that the harness notes, each with its meaning. A known race is recognized by
+    the event that it needs, since it can show as almost any violation."""
+    limits: str = ""
+    """The parts of the library that the harness leaves out, as a passing verdict names them."""
+    protocol_code: ProtocolCode = ProtocolCode()
+    folder: str | None = None
+    """The user's folder from which the manifest was read, if the adapter is a copy."""
+
+    @property
+    def directory(self) -> Path:
+        """The directory of the adapter's sources."""
+        return Path(self.folder) if self.folder else SHIPPED / self.name.replace("-", "_")
+
+    @property
+    def known_bugs_file(self) -> Path:
+        """The file that names the known bugs of its releases."""
+        return self.directory / "findings" / "known.toml"
+
+
+def libraries() -> dict[str, Library]:
+    """Return the manifests of all libraries, by name."""
+    paths = sorted(SHIPPED.glob(f"*/{MANIFEST}"))
+    found = (_manifest(path.read_bytes()) for path in paths)
+    return {library.name: library for library in found}
+
+
+@cache
+def _manifest(text: bytes) -> Library:
+    return msgspec.toml.decode(text, type=Library)
+
+
+def copied_library(folder: str) -> Library:
+    """Return the manifest of a user's copy of a shipped adapter.
+
+    Raises:
+        LibraryError: if ``folder`` has no such copy.
+    """
+    path, command = Path(folder, MANIFEST), "raft-ref adapter new --library NAME DIR"
+    try:
+        library = msgspec.convert(read_toml(path) | {"folder": folder}, Library)
+    except OSError as error:
+        raise LibraryError(f"cannot read {path} ({error.strerror}): {command} writes it") from None
+    except InputError as error:
+        raise LibraryError(str(error)) from None
+    except msgspec.ValidationError as error:
+        raise LibraryError(f"{path}: {error}; correct it") from None
+    if library.name not in libraries() or not library.versions:
+        raise LibraryError(
+            f"{path} lacks the name and versions of a shipped library: restore them, or for your "
+            "own Raft, set build and adapter under [conform] in raft-ref.toml"
+        )
+    return library
+
+
+def as_folder(path: str) -> str:
+    """Return ``path`` with a slash, by which it differs from the name of a library."""
+    return path if "/" in path else f"./{path}"
+
+
+def harness_conditions() -> dict[str, set[str]]:
+    """Return each condition that a manifest declares, with the libraries that declare it."""
+    owners: dict[str, set[str]] = {}
+    for library in libraries().values():
+        for condition in library.conditions | library.unusual_conditions:
+            owners.setdefault(condition, set()).add(library.name)
+    return owners
+
+
+class LibraryChoice(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+    """A release of a library, or a checkout of it."""
+
+    name: str
+    version: str | None = None
+    source: str | None = None
+    """The directory of the checkout, as it was given. There is then no version."""
+    folder: str | msgspec.UnsetType = msgspec.UNSET
+    """The directory of the user's copy of the adapter, if that replaces the shipped one."""
+
+    def __str__(self) -> str:
+        return f"{self.name} {self.version or f'in {self.source}'}"
+
+    @property
+    def library(self) -> Library:
+        """The manifest."""
+        return copied_library(self.folder) if self.folder else libraries()[self.name]
+
+    @property
+    def package(self) -> str:
+        """The name of this release in the registry."""
+        series = ".".join((self.version or "").split(".")[:2])
+        return self.library.former_packages.get(series, self.library.package)
+
+    @property
+    def arguments(self) -> tuple[str, ...]:
+        """The options that make this choice."""
+        if self.source is None:
+            return "--library", f"{self.folder or self.name}@{self.version}"
+        return "--library", self.folder or self.name, "--source", self.source
+
+
+def choose(text: str, source: Path | None = None) -> LibraryChoice:
+    """Return the choice that ``NAME[@VERSION]`` and the directory of a checkout stand for. A
+    name with a slash is the folder of a copied adapter.
+
+    Raises:
+        LibraryError: if there is no such library, or the version cannot be that of a release.
+    """
+    above, slash, last = text.rpartition("/")
+    name, at_sign, version = last.partition("@")
+    known = libraries()
+    folder: str | msgspec.UnsetType = msgspec.UNSET
+    if slash and text.partition("@")[0] not in known:
+        copied = copied_library(folder := f"{above}/{name}")
+        name, known = copied.name, {copied.name: copied}
+    else:
+        name, at_sign, version = text.partition("@")
+    if name not in known:
+        raise LibraryError(
+            f"there is no library {name!r}: choose one of {', '.join(known)}, or write an adapter "
+            "with raft-ref adapter new"
+        )
+    if source is None:
+        library = known[name]
+        version = _full_version(library, version) if at_sign else library.versions[0]
+        return LibraryChoice(name=name, version=version, folder=folder)
+    if at_sign:
+        raise LibraryError(f"a checkout has its own version: leave out @{version}, or the source")
+    return LibraryChoice(name=name, source=str(source), folder=folder)
+
+
+def _full_version(library: Library, text: str) -> str:
+    """Return the exact version that ``text`` names: ``3.6.0`` for ``v3.6``, if that is tested.
+
+    Ranges and branches are refused: they move, and the cached build would not.
+    """
+    version = text.removeprefix("v")
+    for tested in library.versions:
+        if f"{tested}.".startswith(f"{version}."):
+            return tested
+    numbers = r"\d+(\.\d+)+" if library.language == "java" else r"\d+\.\d+\.\d+"
+    if not re.fullmatch(rf"{numbers}([-+][\w.+-]+)?", version, re.ASCII) or "SNAPSHOT" in version:
+        raise LibraryError(
+            f"{text!r} is not the full number of a release: write one such as {library.name}@"
+            f"{library.versions[0]}, or check a branch with --source DIR"
+        )
+    return version
+
+
+@dataclass(frozen=True, kw_only=True)
+class LibraryAdapter(Adapter):
+    """A shipped adapter. Its command is in the cache, and may be gone after this process."""
+
+    choice: LibraryChoice
+
+    @property
+    def arguments(self) -> tuple[str, ...]:
+        """The options that name the library."""
+        return self.choice.arguments
+
+    @property
+    def reuses_processes(self) -> bool:
+        """Whether searches share its processes, which pays only on a JVM. A native program is at
+        full speed within milliseconds."""
+        return self.choice.library.language == "java"
+
+
+def choice_of(adapter: Adapter) -> LibraryChoice | None:
+    """Return the library behind ``adapter``; None if the adapter is the user's own."""
+    return adapter.choice if isinstance(adapter, LibraryAdapter) else None

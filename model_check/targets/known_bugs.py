@@ -1,0 +1,208 @@
+"""The named findings in the releases of a library, and the shipped schedules that reproduce them.
+
+Each library's folder declares them in ``findings/known.toml``, with one ``[[bug]]`` table for each
+`KnownBug`. A schedule is a text file with the steps of one run. ``raft-ref conform replay NAME
+--library LIBRARY`` plays the file ``findings/NAME.txt``. A project names its own such file.
+
+A finding is recognized by its *signatures*: each is a violation with the conditions of its run
+(``needs``), such as a restart. An entry of a bug matches if the run has at least its conditions.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Collection, Iterable, Sequence
+from dataclasses import replace
+from functools import cached_property
+from pathlib import Path
+from typing import Annotated, Literal
+
+import msgspec
+
+from model_check.findings.base import kind_of
+from model_check.findings.baseline_file import signature_in
+from model_check.findings.conditions import AFTER
+from model_check.findings.known import KnownKind
+from model_check.findings.races import accepts
+from model_check.findings.settings import SettingValue
+from model_check.findings.signature import RunSignatures, Signature
+from model_check.targets.catalogue import Library, LibraryError, harness_conditions
+from model_check.targets.projects.file import Project
+from raft_ref.files.documents import read_toml
+from raft_ref.files.errors import InputError
+
+
+class KnownBug(msgspec.Struct, kw_only=True, forbid_unknown_fields=True, dict=True):
+    """A finding in an unchanged release whose cause is understood. Its texts are Markdown."""
+
+    name: Annotated[str, msgspec.Meta(pattern="^[a-z0-9]+(-[a-z0-9]+)*$")]
+    kind: KnownKind = "bug"
+    summary: str
+    """The defect, in the terms of the Raft paper; not only its trigger."""
+    versions: tuple[str, ...] = ()
+    """The tested releases that have the bug; for a project, such Git revisions."""
+    settings: tuple[Annotated[str, msgspec.Meta(pattern="^[^=]+=[^=]+$")], ...] = ()
+    """The settings that some server must have, as a finding prints them: ``NAME=VALUE``."""
+    harm: str = ""
+    """The worst consequence that a run with this bug has shown, such as "elects two leaders".
+    ``--depth quick`` shows it, and does not search for harm again."""
+    upstream: str = ""
+    """Reports and fixes in the library's own project."""
+    page: str | None = None
+    """The name of its page in ``docs/findings/``."""
+    found_by: Literal["search", "reading", "both"] = "search"
+    """How the bug was discovered. `reading`: it was first found in the source or in a report.
+    `both`: a search finds the broken rule, and the run to the harm was written from the source."""
+    more_schedules: tuple[str, ...] = ()
+    """The names of further schedules, besides the schedule that is named after the bug."""
+    seeds: dict[str, int] = {}
+    """For a library with threads, which has no schedules: the seed of a run that shows the bug, by
+    version."""
+    corrupts_state: bool = False
+    """Whether its breach of a rule leaves wrong entries or members behind, on which correct code
+    fails in many ways. It must not be set for a breach that ordinary runs make in passing."""
+    finding: Annotated[list[dict[str, object]], msgspec.Meta(min_length=1)]
+    """The violations that it causes, each as a signature with optional `step` and `needs`."""
+
+    @cached_property
+    def signatures(self) -> list[Signature]:
+        """The entries of `finding`."""
+        return self._signatures_with(harness_conditions())
+
+    def _signatures_with(self, conditions: dict[str, set[str]]) -> list[Signature]:
+        return [
+            signature_in({"step": {}, "needs": [], **table}, conditions) for table in self.finding
+        ]
+
+    def fits(self, settings: Iterable[SettingValue]) -> bool:
+        """Return whether a run has the needed settings, as far as it declares them."""
+        values = {setting.name or setting.option: setting.values for setting in settings}
+        needed = (text.split("=") for text in self.settings)
+        return all(value in values.get(name, [value]) for name, value in needed)
+
+
+class _KnownBugsFile(msgspec.Struct, forbid_unknown_fields=True):
+    bug: list[dict[str, object]] = []
+
+
+def known_bugs_of(owner: Library | Project) -> list[KnownBug]:
+    """Return the known bugs of a library or a project, in the order of its file.
+
+    Raises:
+        LibraryError: if the file is malformed.
+    """
+    path, bugs, place = owner.known_bugs_file, [], ""
+    if path is None or not path.exists():
+        return []
+    conditions = harness_conditions()
+    try:
+        for number, table in enumerate(msgspec.convert(read_toml(path), _KnownBugsFile).bug, 1):
+            place = f", bug {table.get('name', number)!r}"
+            bug = msgspec.convert(table, KnownBug)
+            bug.signatures = bug._signatures_with(conditions)  # which validates the entries
+            bugs.append(bug)
+    except InputError as error:
+        raise LibraryError(f"{path}{place}: {error}" if place else str(error)) from None
+    except (msgspec.DecodeError, ValueError) as error:
+        raise LibraryError(f"{path}{place}: {error}; correct it") from None
+    names = Counter(bug.name for bug in bugs)
+    if repeated := [name for name, count in names.items() if count > 1]:
+        raise LibraryError(f"{path}: two bugs are called {repeated[0]}; rename one")
+    return bugs
+
+
+def matching_bugs(
+    bugs: Sequence[KnownBug],
+    findings: Iterable[tuple[Signature, Sequence[SettingValue]]],
+    unusual: frozenset[str] = frozenset(),
+) -> list[KnownBug]:
+    """Return the ``bugs`` that explain the signatures of some ``findings``, each with the settings
+    of its run; none if any signature is left over. Of several entries that fit, the narrowest
+    counts. An entry with an ``unusual`` condition, the rare event behind a race, also fits other
+    violations after that event, unless they are more severe, or follow another race, too."""
+    matches = {}
+    for found, settings in findings:
+        fitting = [
+            ((entry.covers(found), len(entry.needs), len(bug.settings)), bug)
+            for bug in bugs
+            for entry in bug.signatures
+            if accepts(entry, found, unusual) and bug.fits(settings)
+        ]
+        if not fitting:
+            return []
+        (is_exact, *_), best = max(fitting, key=lambda pair: pair[0])
+        if not is_exact and len(races_before(bugs, found, settings, unusual)) > 1:
+            return []
+        matches[best.name] = best
+    return [*matches.values()]
+
+
+def races_before(
+    bugs: Sequence[KnownBug],
+    found: Signature,
+    settings: Sequence[SettingValue],
+    unusual: frozenset[str],
+) -> list[KnownBug]:
+    """Return the ``bugs`` whose ``unusual`` conditions a run with these ``settings`` had met before
+    ``found``. A build that has fixed such a race may still meet its condition."""
+    return [
+        bug
+        for bug in bugs
+        if bug.fits(settings)
+        and any(entry.needs & unusual and entry.needs <= found.needs for entry in bug.signatures)
+    ]
+
+
+def without_chance_races(
+    races: Sequence[KnownBug],
+    found: Signature,
+    seen: Collection[Signature],
+    unusual: frozenset[str],
+) -> Signature:
+    """Return ``found``, which follows several ``races``, with the ``unusual`` conditions of only
+    one, if the findings ``seen`` in all runs of the build single it out; otherwise unchanged.
+
+    That race must precede the violation wherever any of them does, and some finding must fit one of
+    its entries exactly. Such a finding alone is not enough, even in the same run: a torn vote is
+    frequent, and seldom has a consequence.
+    """
+    met = found.needs & unusual
+    alike = (other.needs for other in seen if kind_of(other) == kind_of(found))
+    common = met.intersection(*(needs for needs in alike if needs & met))
+    narrowed = replace(found, needs=(found.needs - met) | common)
+    match races_before(races, narrowed, (), unusual):
+        case [bug] if any(entry.covers(other) for entry in bug.signatures for other in seen):
+            return narrowed
+        case _:
+            return found
+
+
+def without_consequences(
+    bugs: Sequence[KnownBug], run: RunSignatures, settings: Sequence[SettingValue]
+) -> tuple[Signature, ...]:
+    """Return the signatures that ``bugs`` must explain to name the finding of a shortened run.
+
+    Usually these are the finding's own signatures. But an unknown finding may follow a known bug
+    that `KnownBug.corrupts_state`, as a panic may follow a wrong truncation. The broken rules up to
+    that bug's step then replace the signatures of what follows.
+    """
+    if matching_bugs(bugs, [(found, settings) for found in run.of_finding]):
+        return run.of_finding
+    for origin, signature in run.breaches:
+        if any(bug.corrupts_state for bug in matching_bugs(bugs, [(signature, settings)])):
+            early = [found for breach, found in run.breaches if breach.action <= origin.action]
+            breaches, after = {found for _, found in run.breaches}, AFTER + signature.violates
+            # A violation that is no broken rule stays, unless it is marked as following that bug.
+            others = (
+                found
+                for found in run.of_finding
+                if found not in breaches and after not in found.needs
+            )
+            return *early, *others
+    return run.of_finding
+
+
+def shipped_schedules(owner: Library | Project) -> dict[str, Path]:
+    """Return the paths of the schedules of the known bugs by name, in alphabetical order."""
+    paths = owner.known_bugs_file.parent.glob("*.txt") if owner.known_bugs_file else ()
+    return dict(sorted((path.stem, path) for path in paths))

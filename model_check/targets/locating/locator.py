@@ -1,0 +1,240 @@
+"""Names the functions of a Raft library that most likely have the bug behind a finding.
+
+*Probes* in the build record the blocks of code that each step executes: the step's *spectrum*.
+Functions rank high if the finding's run executes them, and passing runs seldom do. Given a *base*,
+the build before the user's change, changed functions come first, led by those that run in the first
+step on which the two builds differ.
+
+A *cause* is one presumed bug, a *breach* is a step that breaks a rule of Raft, and `TOTALITY` is
+the property that a crash violates.
+"""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from collections.abc import Iterator, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing, suppress
+from dataclasses import dataclass, replace
+from functools import cached_property
+
+from model_check.kernel.machine import cores
+from model_check.kernel.monitor import TOTALITY
+from model_check.raft.age import age_of
+from model_check.runs.configurations import voters_at_start
+from model_check.stepped.confirming.confirm import outcome_change
+from model_check.stepped.confirming.live_servers import LiveServers
+from model_check.stepped.confirming.reader import StepReader
+from model_check.stepped.protocol.observed import ForeignReplay
+from model_check.stepped.protocol.process import AdapterFailed
+from model_check.stepped.protocol.schedule import local_event
+from model_check.stepped.setup import ForeignSetup
+from model_check.targets.build import TOOLCHAINS
+from model_check.targets.catalogue import Library, LibraryError
+from model_check.targets.locating.changes import changed_lines
+from model_check.targets.locating.location import CauseLocation, CodePlace
+from model_check.targets.locating.ranking import FunctionRanking, SuspectFunction, step_weights
+from model_check.targets.locating.recording import (
+    PassingSpectra,
+    RunSpectra,
+    passing_spectra,
+    run_spectra,
+)
+from model_check.targets.locating.stacks import library_stack, stack_without_sources
+from model_check.targets.probes.table import ProbeTable, read_probe_table
+from model_check.targets.source_code import SourceFunction
+from spec.monitor.run import RuleViolation
+
+MOST_FUNCTIONS = 5
+"""The maximum number of functions that are named for one cause."""
+MOST_PROCESSES = 2
+"""The number of runs that are recorded at the same time."""
+
+
+def probe_table_of(library: Library, command: Sequence[str]) -> ProbeTable | None:
+    """Return the table of the build that ``command`` starts; None if it has no probes."""
+    return read_probe_table(TOOLCHAINS[library.language].build_of(command))
+
+
+def with_crash_first(places: list[CodePlace], stack: Sequence[CodePlace]) -> list[CodePlace]:
+    """Return ``places`` led by the line of the innermost frame, in place of its function's line."""
+    if not stack:
+        return places
+    site = stack[0]
+    same = [place for place in places if (place.name, place.file) == (site.name, site.file)]
+    # Several functions may have one name. The line of a change stays, since it is a second hint.
+    nearest = min(same, key=lambda place: abs(place.line - site.line), default=None)
+    if nearest and nearest.line == site.line:
+        site = nearest
+    return [
+        site,
+        *(place for place in places if place != site and (place != nearest or place.changed)),
+    ]
+
+
+class SourceLocator(ABC):
+    """Locates the findings of one check, in a shipped library or in a user's project."""
+
+    setup: ForeignSetup
+    base: tuple[str, ...] | None
+    """The command of the adapter for the library as it was before the user's change."""
+
+    def locate(
+        self, causes: Mapping[int, tuple[ForeignReplay, RuleViolation | None]]
+    ) -> Iterator[CauseLocation]:
+        """Yield the location of each numbered cause, given its run and the breach to blame, if any.
+
+        Raises:
+            AdapterFailed: if the adapter fails.
+        """
+        # Each run needs a new process, whose start takes most of the time in a JVM.
+        pool = ThreadPoolExecutor(min(cores(), MOST_PROCESSES))
+        try:
+            recorded = {
+                cause: pool.submit(run_spectra, self._setup_of(run), self._table, run)
+                for cause, (run, _) in causes.items()
+            }
+            for cause, (run, breach) in causes.items():
+                yield self._location(cause, run, breach, recorded[cause].result())
+        finally:
+            pool.shutdown(cancel_futures=True)
+
+    def _location(
+        self, cause: int, run: ForeignReplay, breach: RuleViolation | None, spectra: RunSpectra
+    ) -> CauseLocation:
+        """Return the suspicious functions of one cause, and its stack if it is a crash."""
+        table, setup = self._table, self._setup_of(run)
+        steps, printed = spectra
+        assert run.violation is not None
+        violated, explanation = run.violation.property, run.violation.explanation
+        crash = f"{printed}\n{explanation}" if violated == TOTALITY else ""
+        stack = self._stack(crash, spectra) if crash else []
+        weights = step_weights(run, breach.action if breach else len(run.moments))
+        # A traceback quotes the callers' code, which would then seem to fit the finding's words.
+        explanation = explanation.partition("\nTraceback ")[0]
+        if breach is not None:
+            explanation = f"{breach.rule.id} {breach.rule.statement} {breach.mismatch}"
+        is_unsafe = breach is not None and not breach.rule.serves_liveness
+        suspects = (self._ranking_beside_harmless if is_unsafe else self._ranking).suspects(
+            steps, weights, explanation, [frame.name for frame in stack]
+        )
+        diverges_at = self._divergence(setup, run)
+        probes = (table.probes[block] for block in steps[diverges_at]) if diverges_at else ()
+        diverging = {table.function_at(probe.file, probe.line) for probe in probes}
+        changed = self._changed.keys()
+        first = changed & diverging
+        suspects.sort(
+            key=lambda suspect: (suspect.function not in first, suspect.function not in changed)
+        )
+        places = self._shown([*map(self._place_of, suspects)], spectra)
+        places = with_crash_first(places, stack)
+        return CauseLocation(
+            cause=cause, functions=places[:MOST_FUNCTIONS], stack=stack, diverges_at=diverges_at
+        )
+
+    def _place_of(self, suspect: SuspectFunction) -> CodePlace:
+        """Return the suspicious line, or in a changed function the nearest change."""
+        function, changes = suspect.function, self._changed.get(suspect.function, [])
+        line = min(changes, key=lambda line: abs(line - suspect.line), default=suspect.line)
+        return CodePlace(name=function.name, file=function.file, line=line, changed=bool(changes))
+
+    @cached_property
+    @abstractmethod
+    def _table(self) -> ProbeTable:
+        """The sources and the probes of the adapter's build."""
+
+    @abstractmethod
+    def _base_sources(self) -> Mapping[str, str] | None:
+        """Return the text of the base's files, if there is a base."""
+
+    @abstractmethod
+    def _stack(self, crash: str, spectra: RunSpectra) -> list[CodePlace]:
+        """Return the library's frames in the output of a ``crash``."""
+
+    @abstractmethod
+    def _shown(self, places: list[CodePlace], spectra: RunSpectra) -> list[CodePlace]:
+        """Return the ``places`` of a run that may be named."""
+
+    @cached_property
+    def _passing(self) -> PassingSpectra:
+        all_are_named = 0 < len(self._changed) <= MOST_FUNCTIONS
+        return passing_spectra(self.setup, self._table, is_brief=all_are_named)
+
+    @cached_property
+    def _ranking(self) -> FunctionRanking:
+        return FunctionRanking(self._table, self._passing.steps)
+
+    @cached_property
+    def _ranking_beside_harmless(self) -> FunctionRanking:
+        """The ranking for a bug of safety, for which steps with a harmless bug pass, too."""
+        steps, harmless = self._passing
+        return FunctionRanking(self._table, [*steps, *harmless]) if harmless else self._ranking
+
+    @cached_property
+    def _changed(self) -> dict[SourceFunction, list[int]]:
+        """The functions that differ from the base, with the first line of each change."""
+        base = self._base_sources()
+        return changed_lines(self._table.sources, base) if base else {}
+
+    def _setup_of(self, run: ForeignReplay) -> ForeignSetup:
+        """Return the setup in which the servers start as in ``run``."""
+        setup, servers = self.setup.configured_like(run.initial), len(run.initial)
+        bounds = replace(setup.space.bounds, servers=servers, voters=voters_at_start(run.initial))
+        space = replace(setup.space, bounds=bounds, age=setup.space.age or age_of(run.initial))
+        return replace(setup, adapter=replace(setup.adapter, servers=servers), space=space)
+
+    def _divergence(self, setup: ForeignSetup, run: ForeignReplay) -> int | None:
+        """Return the number of the first action that has another outcome on the base, if any."""
+        if self.base is None:
+            return None
+        adapter = replace(setup.adapter, command=self.base)
+        # The base may lack a setting or an event of the run.
+        with suppress(AdapterFailed), closing(adapter.start()) as cluster:
+            servers = LiveServers(cluster, StepReader.of(adapter, cluster))
+            for number, moment in enumerate(run.moments, start=1):
+                if (happened := local_event(moment.action)) and moment.before and moment.outcome:
+                    outcome = servers.step(happened[0], moment.before, happened[1])
+                    if outcome_change(moment.outcome, outcome, is_exact=False):
+                        return number
+        return None
+
+
+@dataclass(frozen=True)
+class FindingLocator(SourceLocator):
+    """Locates findings in a shipped library. The resulting paths are relative to its package."""
+
+    library: Library
+    setup: ForeignSetup
+    base: tuple[str, ...] | None = None
+
+    def locate(
+        self, causes: Mapping[int, tuple[ForeignReplay, RuleViolation | None]]
+    ) -> Iterator[CauseLocation]:
+        """Yield the location of each numbered cause.
+
+        Raises:
+            LibraryError: if the build has no probes. The stacks of Java are yielded before that.
+        """
+        if not self._table.probes:
+            for cause, (run, _) in causes.items() if self.library.language == "java" else ():
+                if run.violation and run.violation.property == TOTALITY:
+                    printed = run_spectra(self._setup_of(run), self._table, run).printed
+                    stack = stack_without_sources(printed, self.library)
+                    yield CauseLocation(cause=cause, stack=stack)
+            raise LibraryError("the library has no sources that compile with raft-ref's probes")
+        yield from super().locate(causes)
+
+    @cached_property
+    def _table(self) -> ProbeTable:
+        return probe_table_of(self.library, self.setup.adapter.command) or ProbeTable({})
+
+    def _base_sources(self) -> Mapping[str, str] | None:
+        base = probe_table_of(self.library, self.base) if self.base else None
+        return base.sources if base else None
+
+    def _stack(self, crash: str, spectra: RunSpectra) -> list[CodePlace]:
+        return library_stack(crash, self._table, self.library)
+
+    def _shown(self, places: list[CodePlace], spectra: RunSpectra) -> list[CodePlace]:
+        code = self.library.protocol_code
+        return [place for place in places if place.changed or code.has(place.file, place.name)]

@@ -1,0 +1,142 @@
+"""Orders a library's functions by how much they set a finding's run apart from passing steps.
+
+A block of code is suspicious if few passing steps execute it, and a step near the finding does.
+Classic formulas such as Ochiai's consider only the failing step. But a Raft bug often spoils hidden
+state some steps earlier, and a shortened run needs all its steps, so each has a weight. A missing
+line has no block, so a function collects the suspicion of all the blocks that it has executed. For
+example, with equal weights and texts, a block that no passing step executes scores about 40 times
+as much as a block that all execute.
+
+The text of a block counts too, as in localisation by information retrieval: long blocks, those that
+assign to a field, and those that share words with the finding are likelier. The constants were
+chosen on planted and known bugs; see ``docs/reference/locations.md``.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import Counter, defaultdict
+from collections.abc import Collection, Sequence, Set
+from math import sqrt
+from typing import NamedTuple
+
+from model_check.findings.stall import Stall
+from model_check.kernel.actions import Deliver
+from model_check.kernel.monitor import TOTALITY
+from model_check.stepped.protocol.observed import ForeignReplay
+from model_check.targets.probes.table import ProbeTable
+from model_check.targets.source_code import SourceFunction, code_lines
+
+SAME_SERVER, OTHER_SERVER = 0.3, 0.05
+"""The weights of the steps before the *decisive* step, which breaks the rule and weighs 1. The step
+that sent its message counts as a step of the same server."""
+LEAST_SHARE, RARITY_EXPONENT = 0.002, 0.6
+"""The constants for rarity: a block's score is divided by
+``(LEAST_SHARE + share) ** RARITY_EXPONENT``, where ``share`` is the share of the passing steps that
+execute it."""
+ON_STACK = 3
+"""The factor for a function on the stack of a crash."""
+_ASSIGNS_FIELD = re.compile(r" *[\w.*\[\]]+\.[\w\[\]]+[-+]?=[^=]")
+
+
+class SuspectFunction(NamedTuple):
+    """A function that the run executes."""
+
+    function: SourceFunction
+    line: int
+    """The first line of its most suspicious block."""
+    score: float
+
+
+def step_weights(run: ForeignReplay, decisive: int) -> list[float]:
+    """Return the weight of the servers' start, and of each action, given the number of the
+    ``decisive`` action.
+
+    In a *stall*, a run that ends without progress, all steps of its final cycle are decisive, or
+    else all steps after the faults have ended. A crash (`TOTALITY`) is decisive even if an earlier
+    step has broken a rule.
+    """
+    if isinstance(stall := run.violation, Stall):
+        first = stall.begins if stall.cycle is None else stall.cycle
+        return [OTHER_SERVER] + [SAME_SERVER] * first + [1.0] * (len(run.moments) - first)
+    *earlier, last = run.moments[:decisive]
+    received = last.action.message if isinstance(last.action, Deliver) else None
+    weights = [OTHER_SERVER]
+    for moment in earlier:
+        is_sender = moment.outcome is not None and received in moment.outcome.messages
+        weights.append(SAME_SERVER if is_sender or moment.node == last.node else OTHER_SERVER)
+    weights += [1.0] + [OTHER_SERVER] * (len(run.moments) - decisive)
+    if run.violation is not None and run.violation.property == TOTALITY:
+        weights[-1] = 1.0
+    return weights
+
+
+class FunctionRanking:
+    """Ranks the functions of one build, given the blocks that each ``passing`` step executes."""
+
+    def __init__(self, table: ProbeTable, passing: Sequence[Set[int]]) -> None:
+        self._table, self._code = table, _code_of_blocks(table)
+        self._counts = Counter(block for step in passing for block in step)
+        self._steps = max(len(passing), 1)
+
+    def suspects(
+        self,
+        steps: Sequence[Set[int]],
+        weights: Sequence[float],
+        description: str,
+        stack: Collection[str] = (),
+    ) -> list[SuspectFunction]:
+        """Return the functions that the ``steps`` of a finding execute, most suspicious first.
+
+        ``stack`` has the names of the functions on the stack of a crash.
+        """
+        heaviest: dict[int, float] = {}
+        for step, weight in zip(steps, weights, strict=True):
+            heaviest |= {block: weight for block in step if weight > heaviest.get(block, 0)}
+        stems = _stems(description)
+        by_function = defaultdict[SourceFunction, list[tuple[float, int]]](list)
+        for block, weight in sorted(heaviest.items()):
+            probe = self._table.probes[block]
+            if function := self._table.function_at(probe.file, probe.line):
+                rarity = (LEAST_SHARE + self._counts[block] / self._steps) ** -RARITY_EXPONENT
+                score = weight * rarity * _prior(self._code[block], function.name, stems)
+                score *= ON_STACK if function.name in stack else 1
+                by_function[function].append((score, probe.line))
+        suspects = (
+            SuspectFunction(function, max(blocks)[1], sum(score for score, _ in blocks))
+            for function, blocks in by_function.items()
+        )
+        return sorted(suspects, key=lambda suspect: -suspect.score)
+
+
+def _prior(code: Sequence[str], function: str, stems: Set[str]) -> float:
+    """Return the factor for the text of a block, given the ``stems`` of the finding's words. For
+    example, four lines that assign to a field and share one word with the finding get 2 * 2 * 3."""
+    shared = len(_stems(" ".join([function, *code])) & stems)
+    assigns = any(map(_ASSIGNS_FIELD.match, code))
+    return sqrt(len(code) or 1) * (1 + assigns) * (1 + 2 * min(shared, 2))
+
+
+def _stems(text: str) -> set[str]:
+    """Return the first five letters of each word of at least four, also within identifiers.
+
+    >>> sorted(_stems("COMMIT-OWN-TERM: log.committed < lastIndex"))
+    ['commi', 'index', 'last', 'term']
+    """
+    return {word[:5].lower() for word in re.findall(r"[A-Za-z][a-z]{3,}|[A-Z]{4,}", text)}
+
+
+def _code_of_blocks(table: ProbeTable) -> defaultdict[int, list[str]]:
+    """Return the lines of each block, without those of inner blocks and those of mere brackets."""
+    owners: dict[tuple[str, int], int] = {}
+    # Each probe spans one block. The longest come first, so inner blocks take over their lines.
+    for block, probe in sorted(
+        enumerate(table.probes), key=lambda numbered: numbered[1].line - numbered[1].last_line
+    ):
+        owners |= {(probe.file, line): block for line in range(probe.line, probe.last_line + 1)}
+    lines = {file: code_lines(file, text) for file, text in table.sources.items()}
+    code = defaultdict[int, list[str]](list)
+    for (file, line), block in owners.items():
+        # A //line directive in Go may name a line that the file does not have.
+        code[block] += (text for text in lines[file][line - 1 : line] if text.strip("(){};,"))
+    return code

@@ -1,0 +1,157 @@
+"""Takes runs on a library's adapter, and records the blocks of code that each step executes.
+
+The *adapter* is the program through which the checker drives the library. Its build has a *probe*
+in each block: probe ``n`` sets byte ``n`` of a shared file, which is cleared before each step and
+read after it. Comparing a finding's run with passing steps then shows where the bug may be.
+"""
+
+from __future__ import annotations
+
+import mmap
+import re
+from collections.abc import Iterator
+from contextlib import closing, contextmanager
+from dataclasses import replace
+from pathlib import Path
+from tempfile import NamedTemporaryFile
+from typing import NamedTuple, TypeAlias
+
+from model_check.encoding.messages import ForeignMessage
+from model_check.findings.cost import CASCADING_VIOLATIONS, risks_no_data
+from model_check.kernel.monitor import TOTALITY
+from model_check.runs.guided.search import GuidedSearch
+from model_check.runs.run import Run
+from model_check.runs.servers import Stepped
+from model_check.stepped.protocol.observed import ForeignEvent, ForeignReplay, ObservedState
+from model_check.stepped.protocol.process import AdapterFailed
+from model_check.stepped.protocol.schedule import local_event
+from model_check.stepped.servers.adapter import AdapterServers
+from model_check.stepped.setup import ForeignSetup
+from model_check.targets.probes.table import VARIABLE, ProbeTable
+from raft_ref import NodeId
+from raft_ref.entry import CLASS_ADAPTER
+from spec.rules import RULES_BY_ID
+
+PASSING_STEPS = 800
+"""The number of random steps with which findings are compared."""
+FEW_PASSING_STEPS = 250
+"""The same in a unit test, where tracing more would take longer than finding the bug; and where
+the few changed functions rank first in any case."""
+_WITH_STACKS = 'export RAFT_REF_STACKS=1 RUST_BACKTRACE=1; exec "$@" 2>>"$0"'
+"""A shell script that asks the adapter for stacks, and appends its standard error to ``$0``."""
+
+
+StepSpectrum: TypeAlias = frozenset[int]
+"""The blocks that one step has executed."""
+
+
+class RunSpectra(NamedTuple):
+    """The blocks that each step of a finding's run executes, and the output of its last step."""
+
+    steps: list[StepSpectrum]
+    """The start of the servers, and then each action, so that an action's number is its index."""
+    printed: str
+    """The adapter's standard error during a crashing last step, with its stack."""
+
+
+class _ProbedServers(AdapterServers):
+    """Servers that append the spectrum of each step to `spectra`, a list that their copies with
+    other settings share."""
+
+    def __init__(self, setup: ForeignSetup, hits: mmap.mmap) -> None:
+        super().__init__(setup)
+        self._hits = hits
+        self.spectra = [self._blocks()]
+
+    def _blocks(self) -> frozenset[int]:
+        return frozenset(hit.start() for hit in re.finditer(b"\1", self._hits[:]))
+
+    def _step(
+        self, node: NodeId, state: ObservedState, event: ForeignEvent
+    ) -> Stepped[ForeignMessage]:
+        self._hits[:] = bytes(len(self._hits))
+        stepped = super()._step(node, state, event)
+        self.spectra.append(self._blocks())
+        return stepped
+
+    def repeat(self, run: ForeignReplay, errors: Path) -> None:
+        """Take the actions of ``run``, and empty the file ``errors`` before the last."""
+        for number, moment in enumerate(run.moments, start=1):
+            if number == len(run.moments):
+                errors.write_bytes(b"")
+            if (happened := local_event(moment.action)) and moment.before is not None:
+                failure = self._step(happened[0], moment.before, happened[1]).failure
+                if failure is not None and number < len(run.moments):
+                    raise AdapterFailed(f"a server now fails at action {number} ({failure})")
+            else:
+                self.spectra.append(frozenset())
+
+
+class PassingSpectra(NamedTuple):
+    """The spectra of random steps with which a finding's run is compared."""
+
+    steps: list[StepSpectrum]
+    """The steps that violate nothing."""
+    harmless: list[StepSpectrum]
+    """The steps that break only a rule which safety does not need. Such a bug may show whenever its
+    function runs, which must not make that function look rare in the search for another bug."""
+
+
+class _PassingSearch(GuidedSearch[ForeignMessage]):
+    """A search that takes random runs, and discards the spectrum of each violating step."""
+
+    def __init__(self, servers: _ProbedServers) -> None:
+        super().__init__(servers, "passing steps")
+        self._probed = servers
+        self.harmless: list[StepSpectrum] = []
+
+    def take_runs(self, steps: int) -> None:
+        """Take ``steps`` steps, but stop once crashes and hangs have cost `PASSING_STEPS`."""
+        for _ in self._runs(steps):
+            if self._probed.waste > PASSING_STEPS:
+                return
+
+    def _goes_on_after(self, run: Run[ForeignMessage]) -> bool:
+        """Go on, unless the cluster is damaged. If a second, harmless bug ended every run early,
+        all code after it would look as rare as the bug that is sought."""
+        spectrum = self._probed.spectra.pop()
+        if run.violated in RULES_BY_ID and risks_no_data(run.violated):
+            self.harmless.append(spectrum)
+        if run.violated in (TOTALITY, *CASCADING_VIOLATIONS):
+            return False
+        run.violated = None
+        return True
+
+
+@contextmanager
+def _probed(setup: ForeignSetup, table: ProbeTable) -> Iterator[_ProbedServers]:
+    """Provide servers in a new process whose probes write to a temporary file."""
+    with NamedTemporaryFile() as file:
+        file.truncate(len(table.probes) or 1)  # an empty file cannot be mapped
+        command = "env", f"{VARIABLE}={file.name}", *setup.adapter.command
+        setup = replace(setup, adapter=replace(setup.adapter, command=command))
+        with mmap.mmap(file.fileno(), 0) as hits, closing(_ProbedServers(setup, hits)) as servers:
+            yield servers
+
+
+def run_spectra(setup: ForeignSetup, table: ProbeTable, run: ForeignReplay) -> RunSpectra:
+    """Repeat ``run`` on a new process of its own ``setup``, and return what it executes."""
+    with NamedTemporaryFile() as file:
+        errors, command = Path(file.name), ("sh", "-c", _WITH_STACKS, file.name)
+        adapter = replace(setup.adapter, command=(*command, *setup.adapter.command))
+        # Stacks are slow, also those of the panics that an adapter expects and catches.
+        is_crash = run.violation is not None and run.violation.property == TOTALITY
+        with _probed(replace(setup, adapter=adapter) if is_crash else setup, table) as servers:
+            servers.repeat(run, errors)
+        return RunSpectra(servers.spectra, file.read(1 << 20).decode(errors="replace"))
+
+
+def passing_spectra(
+    setup: ForeignSetup, table: ProbeTable, *, is_brief: bool = False
+) -> PassingSpectra:
+    """Return the spectra of random steps that do no harm. They are the same on each call."""
+    is_brief |= CLASS_ADAPTER in setup.adapter.command
+    with _probed(setup, table) as servers:
+        search = _PassingSearch(servers)
+        search.take_runs(FEW_PASSING_STEPS if is_brief else PASSING_STEPS)
+        return PassingSpectra(servers.spectra, search.harmless)

@@ -1,0 +1,61 @@
+"""Puts probes, which record the blocks that run, into a copy of a Rust or Java library.
+
+A call follows the opening brace of each function and branch. Branches without braces get no probe,
+nor do Rust's macros and ``const`` functions. The coverage tools of these languages would need an
+installation and a slower build, and take too long to report on each single step.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from pathlib import Path
+from typing import NamedTuple
+
+from model_check.targets.checkout import Checkout
+from model_check.targets.probes.table import RUNTIMES, ProbeTable, SourceProbe
+from model_check.targets.source_code import blocks_in
+
+
+class _ProbeSyntax(NamedTuple):
+    folder: str
+    """The folder of a package's sources."""
+    call: str
+    runtime: str
+    """The file that defines the called function."""
+    host: str
+    """The file in `folder` to which that definition is appended."""
+
+
+_SYNTAX = {
+    "rust": _ProbeSyntax("src", "crate::raft_ref_probe", "probes.rs", "lib.rs"),
+    "java": _ProbeSyntax(
+        "src/main/java", "raftref.Probes.hit", "Probes.java", "raftref/Probes.java"
+    ),
+}
+
+
+def library_sources(checkout: Checkout, language: str) -> dict[str, str]:
+    """Return the text of the library's source files, by their paths in its package."""
+    syntax = _SYNTAX[language]
+    folder, suffix = checkout.package / syntax.folder, Path(syntax.runtime).suffix
+    return {
+        Path(name).relative_to(checkout.package).as_posix(): content.decode(errors="replace")
+        for name, content in sorted(checkout.files.items())
+        if name.endswith(suffix) and Path(name).is_relative_to(folder)
+    }
+
+
+def with_probes(checkout: Checkout, language: str) -> tuple[Checkout, ProbeTable]:
+    """Return ``checkout`` with probes in the library's sources, and the table of these probes."""
+    syntax, sources = _SYNTAX[language], library_sources(checkout, language)
+    files, probes = dict(checkout.files), list[SourceProbe]()
+    for name, text in sources.items():
+        pieces, copied = list[str](), 0
+        for block in blocks_in(name, text):
+            pieces += text[copied : block.offset], f"{syntax.call}({len(probes)});"
+            probes.append(SourceProbe(name, block.line, block.last_line))
+            copied = block.offset
+        files[(checkout.package / name).as_posix()] = "".join([*pieces, text[copied:]]).encode()
+    host = (checkout.package / syntax.folder / syntax.host).as_posix()
+    files[host] = files.get(host, b"") + b"\n" + (RUNTIMES / syntax.runtime).read_bytes()
+    return replace(checkout, files=files), ProbeTable(sources, probes)

@@ -1,0 +1,95 @@
+"""Tells the files of a project's adapter from those of its Raft."""
+
+from __future__ import annotations
+
+import os
+import re
+from pathlib import PurePosixPath
+
+from model_check.targets.catalogue import LibraryError
+from model_check.targets.projects.file import Project
+from model_check.targets.projects.omissions import Omissions, from_root, is_build_file, matches
+from model_check.targets.projects.trees import Tree, read_file, work_tree
+
+_SPEAKS_PROTOCOL = re.compile(
+    rb"""["']unobservable\b|raft_ref\.(?:adapter|aio)|raftref/kit|raft[_-]ref[_-]kit"""
+)
+_ADAPTER_NAME = re.compile(r"(?i)adapter|raft[_-]?(ref|check)")
+_PROTOCOL_FILE = re.compile(r"(?i)(protocol|simulation\w*)\.(go|rs|java)")
+
+
+def project_tree(project: Project, omissions: Omissions | None = None) -> Tree:
+    """Return the project's `work_tree` without its ``omissions``, but with the project file and the
+    adapter even if Git ignores them."""
+    root, omissions = project.root, omissions or Omissions(project)
+    tree = work_tree(root, omissions.kept)
+    for name in from_root(project, ".", project.path.name, *project.table.adapter_files or ()):
+        if name.startswith("..") or any(matches(path, name) for path in tree):
+            continue
+        if (root / name).is_dir():
+            tree |= {f"{name}/{path}": file for path, file in work_tree(root / name).items()}
+        elif (root / name).is_file():
+            tree[name] = read_file(root / name)
+    return tree
+
+
+def adapter_files(project: Project, tree: Tree) -> set[str]:
+    """Return the paths in ``tree`` of the adapter's sources: those that the project declares, or
+    else those that speak the protocol, are named as adapters, or are in the adapter's command."""
+    texts = {name: file.content for name, file in tree.items() if not file.is_binary}
+    if project.table.adapter_files is not None:
+        patterns = from_root(project, *project.table.adapter_files)
+        return {name for name in texts if any(matches(name, pattern) for pattern in patterns)}
+    named = from_root(project, *re.findall(r"[\w./-]+", project.table.adapter or ""))
+    speaking = {name for name, text in texts.items() if _SPEAKS_PROTOCOL.search(text)}
+    homes = {PurePosixPath(name).parent for name in speaking}
+    return speaking | {
+        str(path)
+        for path in map(PurePosixPath, texts)
+        if str(path) in named
+        or _ADAPTER_NAME.match(path.name)
+        or (path.parent in homes and _PROTOCOL_FILE.fullmatch(path.name))
+    }
+
+
+def lent_files(project: Project, today: Tree, base: Tree) -> set[str]:
+    """Return the paths of today's files that a ``base`` without a project file needs.
+
+    Unless the project declares them, no source file of the base is replaced: it may hold the Raft.
+
+    Raises:
+        LibraryError: if the declaration names no file, or the Raft may be among the files.
+    """
+    own = adapter_files(project, today)
+    if (declared := project.table.adapter_files) is not None:
+        for written, pattern in zip(declared, from_root(project, *declared), strict=True):
+            if not any(matches(name, pattern) for name in own):
+                raise project.error("adapter_files", f"{written} names no text file", "correct it")
+        return own
+    new = {name for name, file in today.items() if name not in base and not file.is_binary}
+    old_folders = {folder for name in base for folder in PurePosixPath(name).parents}
+    homes = {PurePosixPath(name).parent for name in own & new} - old_folders
+    lent = {
+        name
+        for name in new
+        if name in own or is_build_file(name) or not homes.isdisjoint(PurePosixPath(name).parents)
+    }
+    _refuse_moved(lent, today, base)
+    words = {b"adapter", *(os.fsencode(home.parts[0]) for home in homes)}
+    return lent | {
+        name
+        for name in filter(is_build_file, today.keys() & base.keys())
+        if any(word in today[name].content and word not in base[name].content for word in words)
+    }
+
+
+def _refuse_moved(lent: set[str], today: Tree, base: Tree) -> None:
+    """Refuse a new file that has most lines of a deleted one."""
+    for deleted in sorted(name for name in base.keys() - today.keys() if not is_build_file(name)):
+        lines = {*filter(None, base[deleted].content.splitlines())}
+        for name in sorted(lent):
+            if 2 * len(lines.intersection(today[name].content.splitlines())) > len(lines):
+                raise LibraryError(
+                    f"{name} was {deleted} in the base, so it may be part of the Raft: list the "
+                    f"adapter's own files as adapter_files in the project file"
+                )

@@ -1,0 +1,267 @@
+"""Reads the table ``[conform]`` of a project file; see ``docs/reference/project-file.md``."""
+
+from __future__ import annotations
+
+import os
+import re
+import shlex
+from dataclasses import dataclass
+from difflib import get_close_matches
+from pathlib import Path
+from typing import Annotated, Any, Literal
+
+import msgspec
+
+from model_check.stepped.protocol.cluster import Adapter
+from model_check.targets.catalogue import LibraryError, ProtocolCode
+from raft_ref.files.documents import read_text, read_toml
+from raft_ref.files.errors import InputError
+from spec.monitor.profiles import PROFILE_KEYS, PROJECT_TABLE
+
+PROJECT_FILE = "raft-ref.toml"
+
+_Text = Annotated[str, msgspec.Meta(pattern=r"^\s*[^\s\0][^\0]*$")]
+_NEEDS = {
+    "build": "adapter",
+    "adapter_files": "adapter",
+    "exclude": "adapter",
+    "known_bugs": "adapter",
+    "language": "adapter",
+    "protocol_code": "adapter",
+    "source": "library",
+}
+_EXAMPLES = {
+    "build": '"make adapter"',
+    "adapter": '"./adapter --flag"',
+    "adapter_files": '["raft-check"]',
+    "exclude": '["assets", "*.iso"]',
+    "language": '"python", "go", "rust" or "java"',
+    "protocol_code": '{without_files = ["net/*"], without_functions = ["*.Describe"]}',
+    "depth": '"quick"',
+    "loss": "false",
+    "options": '{NAME = "VALUE"}',
+    **dict.fromkeys(("servers", "voters", "max_in_flight", "seed", "workers", "step_timeout"), "3"),
+}
+_PLAIN_COMMAND = re.compile(r"(?!exec )[\w./+-]+( +[\w./+=:,@-]+)*")
+"""Matches a command that needs no shell."""
+
+
+class ConformTable(msgspec.Struct, frozen=True, kw_only=True):
+    """The keys of ``[conform]``. From `library` on, each is the default of a flag."""
+
+    build: _Text | None = None
+    adapter: _Text | None = None
+    adapter_files: tuple[_Text, ...] | None = None
+    exclude: tuple[_Text, ...] | None = None
+    known_bugs: _Text | None = None
+    language: Literal["python", "go", "rust", "java"] | None = None
+    protocol_code: ProtocolCode | None = None
+    library: _Text | None = None
+    source: _Text | None = None
+    against: _Text | None = None
+    baseline: _Text | None = None
+    profile: _Text | None = None
+    servers: int | None = None
+    voters: int | None = None
+    network: _Text | None = None
+    max_in_flight: int | None = None
+    loss: bool | None = None
+    options: dict[_Text, str | bool | int | float] | None = None
+    depth: _Text | None = None
+    fail_on: _Text | None = None
+    seed: int | None = None
+    workers: int | None = None
+    budget: _Text | float | None = None
+    step_timeout: float | None = None
+
+
+@dataclass(frozen=True)
+class Project:
+    """A project file, in the user's work tree or in a copy."""
+
+    path: Path
+    """The absolute path of the file."""
+    table: ConformTable
+    environment: tuple[tuple[str, str], ...] = ()
+    """The variables that its commands get, beyond the user's."""
+    copy_root: Path | None = None
+    launcher: tuple[str, ...] = ()
+    """The words before the adapter's command that confine it."""
+
+    def __hash__(self) -> int:
+        return hash(self.path)
+
+    def __str__(self) -> str:
+        return os.path.relpath(self.path)
+
+    @property
+    def directory(self) -> Path:
+        """The directory in which its commands run."""
+        return self.path.parent
+
+    @property
+    def root(self) -> Path:
+        """The root of the copy or of the Git work tree; without either, `directory`."""
+        return self.copy_root or repository_root(self.directory) or self.directory
+
+    @property
+    def command(self) -> tuple[str, ...]:
+        """The command that starts the adapter, from any directory."""
+        text = as_argument(self.table.adapter or "")
+        words = text.split() if self.program else ["sh", "-c", text]
+        variables = ["env", *map("=".join, self.environment)] if self.environment else []
+        shell = "/bin/sh", "-c", 'cd "$0" && exec "$@"', str(self.directory)
+        return *self.launcher, *variables, *shell, *words
+
+    @property
+    def program(self) -> str | None:
+        """The first word of the adapter's command, unless the command needs a shell."""
+        text = as_argument(self.table.adapter or "").strip()
+        return text.split()[0] if _PLAIN_COMMAND.fullmatch(text) else None
+
+    @property
+    def known_bugs_file(self) -> Path | None:
+        """The file that names the project's known bugs."""
+        return Path(self.located(self.table.known_bugs)) if self.table.known_bugs else None
+
+    @property
+    def options(self) -> dict[str, str]:
+        """The adapter's options, as ``--option`` would give them."""
+        return {
+            name: str(value).lower() if isinstance(value, bool) else str(value)
+            for name, value in (self.table.options or {}).items()
+        }
+
+    def located(self, path: str) -> str:
+        """Return a ``path`` of the file as a path from the current directory."""
+        return os.path.relpath(self.directory / os.path.expanduser(path))
+
+    def error(self, key: str, cause: str, remedy: str) -> LibraryError:
+        """Return the error for the line with ``key``. A copy's file is unknown to the user, so it
+        is not named."""
+        if self.copy_root:
+            return LibraryError(cause)
+        return _error(Path(str(self)), key, cause, remedy)
+
+
+@dataclass(frozen=True, kw_only=True)
+class ProjectAdapter(Adapter):
+    """The adapter that a project file starts."""
+
+    project: Project
+
+    @property
+    def arguments(self) -> tuple[str, ...]:
+        """No words: a command finds the project file again, and repeats its build."""
+        return ()
+
+    @property
+    def named_files(self) -> list[Path]:
+        """The paths that the words of the file's command would have as files."""
+        words = shlex.split(self.project.table.adapter or "", comments=True)
+        return [*super().named_files, *(self.project.directory / word for word in words)]
+
+
+def as_argument(text: str) -> str:
+    """Return the argument that gives a program ``text`` in UTF-8, whatever the locale."""
+    return os.fsdecode(text.encode(errors="surrogateescape"))
+
+
+def project_of(adapter: Adapter) -> Project | None:
+    """Return the project whose file starts ``adapter``, if there is one."""
+    return adapter.project if isinstance(adapter, ProjectAdapter) else None
+
+
+def repository_root(directory: Path) -> Path | None:
+    """Return the root of the Git work tree that has the absolute path ``directory``, if any."""
+    folders = directory, *directory.parents
+    return next((folder for folder in folders if os.path.exists(folder / ".git")), None)
+
+
+def find_project(directory: Path, *, is_needed: bool = True) -> Project | None:
+    """Return the nearest project in or above ``directory``, within its repository.
+
+    Unless it ``is_needed``, a file that never mentions the table is passed over unparsed.
+
+    Raises:
+        LibraryError: if its file is not valid.
+    """
+    root = repository_root(directory := directory.resolve())
+    for folder in (directory, *directory.parents):
+        path = folder / PROJECT_FILE
+        # Anybody could have left commands in a directory such as /tmp.
+        is_trusted = os.path.isfile(path) and (
+            root or folder == directory or path.stat().st_uid == directory.stat().st_uid
+        )
+        if is_trusted and (is_needed or _mentions_table(path)) and (project := read_project(path)):
+            return project
+        if folder == root:
+            break
+    return None
+
+
+def _mentions_table(path: Path) -> bool:
+    try:
+        return PROJECT_TABLE in read_text(path)
+    except (OSError, InputError):
+        return False
+
+
+def read_project(path: Path) -> Project | None:
+    """Return the project in a file; None if the file has only a profile.
+
+    Raises:
+        LibraryError: if it is not valid.
+    """
+    shown = Path(os.path.relpath(path))
+    try:
+        tables = read_toml(shown)
+    except OSError as error:
+        raise LibraryError(f"cannot read {shown}: {error.strerror}") from None
+    except InputError as error:
+        raise LibraryError(str(error)) from None
+    for key in tables:
+        if key in ConformTable.__struct_fields__:
+            raise _error(shown, key, f"{key} is outside [conform]", "move it into that table")
+        _require_known(shown, key, (PROJECT_TABLE, *PROFILE_KEYS), "the file")
+    if (table := tables.get(PROJECT_TABLE)) is None:
+        return None
+    if not isinstance(table, dict):
+        raise _error(shown, PROJECT_TABLE, "conform is no table", "write [conform]")
+    return Project(path.parent.resolve() / path.name, _validated(table, shown))
+
+
+def _validated(table: dict[str, Any], path: Path) -> ConformTable:
+    for key, value in table.items():
+        if key in PROFILE_KEYS:
+            raise _error(path, key, f"{key} belongs to the profile", "move it above [conform]")
+        _require_known(path, key, ConformTable.__struct_fields__, "[conform]")
+        try:
+            msgspec.convert({key: value}, ConformTable)
+        except msgspec.ValidationError:
+            remedy = f"a value such as {_EXAMPLES[key]}" if key in _EXAMPLES else "a text in quotes"
+            raise _error(path, key, f"{key} cannot be {value!r}", f"write {remedy}") from None
+    if "adapter" in table and "library" in table:
+        raise _error(path, "library", "there is both an adapter and a library", "delete one")
+    for key, needed in _NEEDS.items():
+        if key in table and needed not in table:
+            raise _error(path, key, f"{key} needs the key {needed}", f"add it, or delete {key}")
+    try:
+        shlex.split(table.get("adapter", ""), comments=True)
+    except ValueError as error:
+        raise _error(path, "adapter", f"adapter is no command ({error})", "correct it") from None
+    return msgspec.convert(table, ConformTable)
+
+
+def _require_known(path: Path, key: str, known: tuple[str, ...], place: str) -> None:
+    if key not in known:
+        close = get_close_matches(key.lower(), known, 1)
+        remedy = f"write {close[0]}" if close else f"use one of {', '.join(known)}"
+        raise _error(path, key, f"{place} takes no key {key!r}", remedy)
+
+
+def _error(path: Path, key: str, cause: str, remedy: str) -> LibraryError:
+    text = read_text(path)
+    found = re.search(rf"""(?m)^[ \t\[]*(conform\.)?["']?{re.escape(key)}["']?\s*[=.\]]""", text)
+    number = text.count("\n", 0, found.start()) + 1 if found else 0
+    return LibraryError(str(InputError(cause, remedy, file=str(path), number=number)))

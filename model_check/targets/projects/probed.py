@@ -1,0 +1,272 @@
+"""Gives a user's own adapter probes, without changing the user's files.
+
+In Go, Rust and Java, the project's own ``build`` compiles a copy with probes. A Python adapter runs
+in place with a trace function, and so needs no project file.
+
+As in Go's own coverage, a block counts as run once it is entered. Rust's macros and ``const``
+functions, and the body of a Java ``if`` without braces, are not counted. Rust code behind a
+disabled feature counts as not run.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Callable, Collection, Iterable, Mapping
+from dataclasses import dataclass, field, replace
+from functools import partial
+from pathlib import Path, PurePosixPath
+
+from model_check.adapters.libraries import SHIPPED
+from model_check.stepped.protocol.cluster import Adapter
+from model_check.stepped.protocol.process import AdapterFailed
+from model_check.targets.catalogue import LibraryError, ProtocolCode
+from model_check.targets.go import find_go
+from model_check.targets.probes.basic_blocks import with_block_probes
+from model_check.targets.probes.go import COVER_OPTIONS, with_go_probes
+from model_check.targets.probes.python import PythonTracer
+from model_check.targets.probes.table import RUNTIMES, VARIABLE, ProbeTable, SourceProbe
+from model_check.targets.processes import run_tool
+from model_check.targets.projects.adapter_files import adapter_files, project_tree
+from model_check.targets.projects.build import built_copy
+from model_check.targets.projects.dependencies import (
+    IgnoredDependencies,
+    with_dependencies_if_needed,
+)
+from model_check.targets.projects.file import PROJECT_FILE, Project, project_of, repository_root
+from model_check.targets.projects.omissions import Omissions
+from model_check.targets.projects.protocol_code import (
+    SUFFIXES,
+    ProjectCode,
+    handwritten,
+    is_adapter,
+    project_code,
+)
+from model_check.targets.projects.trees import Tree, TreeFile
+from raft_ref.entry import CLASS_ADAPTER
+from raft_ref.files.packages import is_installed
+
+FIRST_START = 900.0
+"""Seconds within which an adapter with probes must start. A command such as ``cargo run`` compiles
+it then."""
+_TOOLS = {
+    "python": r"\bpython|\.py\b",
+    "go": r"\bgo\b",
+    "rust": r"\bcargo\b|\btarget/(?:debug|release)",
+    "java": r"\b(?:javac?|mvnw?|gradlew?)\b",
+}
+_CHECKSUMS = ".cargo-checksum.json"
+_WITH_LINE_NUMBERS = {"CARGO_PROFILE_RELEASE_DEBUG": "1", "CARGO_PROFILE_RELEASE_STRIP": "false"}
+_OWN_FOLDERS = {
+    SHIPPED.resolve().parents[2] / name for name in ("model_check", "raft_ref", "spec", "tests")
+}
+
+
+@dataclass(frozen=True)
+class ProbedProject:
+    """A user's adapter with probes."""
+
+    language: str
+    command: tuple[str, ...]
+    table: ProbeTable
+    root: Path
+    """The user's directory at which the paths of the `table` begin."""
+    adapter_files: Collection[str] = ()
+    """The files that the project file calls the adapter's."""
+    declared: ProtocolCode | None = None
+    python_files: Mapping[Path, str] = field(default_factory=dict)
+    """The name in the `table` of each file that Python may load."""
+
+    def protocol_code(self, hit: Iterable[int]) -> ProjectCode:
+        """Return the code to rank and to count, given the probes that some runs have ``hit``."""
+        return project_code(self.table, hit, self.adapter_files, self.declared or ProtocolCode())
+
+
+def has_sources(adapter: Adapter) -> bool:
+    """Return whether a project file, or the command of a Python program, leads to the sources."""
+    return project_of(adapter) is not None or _python_program(adapter) is not None
+
+
+def probed_project(adapter: Adapter, scratch: Path, say: Callable[[str], None]) -> ProbedProject:
+    """Return ``adapter`` with probes. `has_sources` must hold, and ``scratch`` outlast its use.
+
+    Raises:
+        LibraryError: if its language has no probes, or it does not build or start with them.
+    """
+    if (project := project_of(adapter)) is None:
+        program = _python_program(adapter)
+        assert program is not None
+        root = Path.cwd() if program.is_relative_to(Path.cwd()) else program.parent
+        return _traced(adapter, repository_root(program.parent) or root, {}, scratch)
+    tree = project_tree(project, omissions := Omissions(project))
+    language = language_of(project, tree)
+    sources = sources_in(tree, language)
+    if language == "python":
+        probed = _traced(adapter, project.root, sources, scratch)
+    else:
+        purpose = "with probes, which record the code that runs"
+        say(f"building a copy of the project {purpose}{omissions.note}")
+        edited, table = _with_probes(tree, sources, language, scratch)
+
+        def attempt(ignored: IgnoredDependencies, say: Callable[[str], None]) -> ProbedProject:
+            place = "probes-with-ignored" if ignored.files else "probes"
+            try:
+                copy = built_copy(project, ignored.files | edited, place, say, _WITH_LINE_NUMBERS)
+            except LibraryError as error:
+                raise type(error)(f"a copy with probes does not build: {error}") from None
+            built = ProbedProject(language, copy.command, table, project.root)
+            _require_hits(adapter, built, scratch / "first hits")
+            return built
+
+        probed = with_dependencies_if_needed(project, edited, attempt, say)
+    named = adapter_files(project, tree) if project.table.adapter_files else ()
+    return replace(probed, adapter_files=named, declared=project.table.protocol_code)
+
+
+def sources_in(tree: Tree, language: str) -> dict[str, str]:
+    """Return the text of the `handwritten` files of this language."""
+    # Cargo refuses a vendored crate that was edited, whatever its folder is called.
+    crates = tuple(it.removesuffix(_CHECKSUMS) for it in tree if it.endswith(f"/{_CHECKSUMS}"))
+    return handwritten(
+        {
+            name: file.content.decode(errors="surrogateescape")
+            for name, file in sorted(tree.items())
+            if name.endswith(SUFFIXES[language])
+            and file.kind != "link"
+            and not name.startswith(crates)
+        }
+    )
+
+
+def language_of(project: Project, tree: Tree) -> str:
+    """Return the language of the adapter. Among several adapters, the commands decide, and then
+    the place of the project file."""
+    commands = f"{project.table.build} {project.table.adapter}"
+    found = [
+        (
+            bool(re.search(_TOOLS[language], commands)),
+            (project.root / name).is_relative_to(project.directory),
+            language,
+        )
+        for language in SUFFIXES
+        for name, text in sources_in(tree, language).items()
+        if is_adapter(text)
+    ]
+    language = project.table.language or (max(found)[-1] if found else "")
+    if not language:
+        raise LibraryError(
+            "locations and coverage need a Raft in Python, Go, Rust or Java; if this is one, name "
+            f'it in {PROJECT_FILE}, as in language = "go"'
+        )
+    return language
+
+
+def _with_probes(
+    tree: Tree, sources: Mapping[str, str], language: str, scratch: Path
+) -> tuple[Tree, ProbeTable]:
+    insert = _go_inserter(scratch) if language == "go" else with_block_probes
+    edited, probes = dict(tree), list[SourceProbe]()
+    for name, text in sources.items():
+        code, found = insert(name, text, len(probes))
+        edited[name] = TreeFile(code.encode(errors="surrogateescape"))
+        probes += found
+    for name in _crate_roots(tree, sources) if language == "rust" else ():
+        edited[name] = TreeFile(
+            edited[name].content + b"\n" + (RUNTIMES / "probes.rs").read_bytes()
+        )
+    return edited, ProbeTable(sources, probes)
+
+
+def _go_inserter(scratch: Path) -> Callable[[str, str, int], tuple[str, list[SourceProbe]]]:
+    """Return the counterpart of `with_block_probes` for Go."""
+    go = find_go(scratch)
+    run = partial(run_tool, directory=scratch, environment=go.environment())
+    # Finding the tool takes longer than running it.
+    exit_code, printed = run([go.program, "tool", "-n", "cover"])
+    if exit_code:
+        raise LibraryError(f"go tool cover does not work: {printed.strip()}")
+
+    def insert(file: str, text: str, first: int) -> tuple[str, list[SourceProbe]]:
+        (scratch / "plain.go").write_bytes(text.encode(errors="surrogateescape"))
+        is_invalid, covered = run([printed.splitlines()[-1], *COVER_OPTIONS, "plain.go"])
+        # The project builds, so an invalid file is no part of the adapter.
+        code, probes = (text, []) if is_invalid else with_go_probes(covered, file, first)
+        return code if probes else text, probes
+
+    return insert
+
+
+def _crate_roots(tree: Tree, sources: Collection[str]) -> set[str]:
+    """Return the files that may be the root of a crate with some of the ``sources``."""
+    roots = set[str]()
+    for name, file in tree.items():
+        path = PurePosixPath(name)
+        if path.name == "Cargo.toml":
+            targets = re.findall(r"""path\s*=\s*["'](.+?\.rs)""", file.content.decode("latin-1"))
+            roots.update(os.path.normpath(path.parent / target) for target in targets)
+        elif path.suffix == ".rs" and (path.stem in ("lib", "main") or b"fn main(" in file.content):
+            roots.add(name)
+    folders = {folder for name in sources for folder in PurePosixPath(name).parents}
+    return {
+        name
+        for name in roots & tree.keys()
+        if tree[name].kind != "link" and PurePosixPath(name).parent in folders
+    }
+
+
+def _require_hits(adapter: Adapter, probed: ProbedProject, hits: Path) -> None:
+    """Raise `LibraryError` unless the ``probed`` command starts a program that has the probes."""
+    remedy = f"in {PROJECT_FILE}, build must compile the program that adapter starts"
+    hits.write_bytes(bytes(len(probed.table.probes) or 1))
+    _start(adapter, ("env", f"{VARIABLE}={hits}", *probed.command), remedy)
+    if not any(hits.read_bytes()):
+        raise LibraryError(f"the adapter was not rebuilt with probes: {remedy}")
+
+
+def _start(adapter: Adapter, command: tuple[str, ...], remedy: str) -> None:
+    try:
+        replace(adapter, command=command, step_timeout=FIRST_START).start().close()
+    except AdapterFailed as failed:
+        adapter.start().close()  # it may fail without probes, too
+        raise LibraryError(f"the adapter does not start with probes ({failed}): {remedy}") from None
+
+
+def _python_program(adapter: Adapter) -> Path | None:
+    """Return the script or module that the command runs, unless it is part of raft-ref."""
+    for before, word in zip(("", *adapter.command), adapter.command, strict=False):
+        module = word.replace(".", "/")
+        for name in (f"{module}.py", f"{module}/__main__.py") if before == "-m" else (word,):
+            if word != CLASS_ADAPTER and name.endswith(".py") and os.path.isfile(name):
+                path = Path(name).resolve()
+                return path if _OWN_FOLDERS.isdisjoint(path.parents) else None
+    return None
+
+
+def _traced(adapter: Adapter, root: Path, known: Mapping[str, str], scratch: Path) -> ProbedProject:
+    """Return a Python adapter that traces the ``known`` sources, and the user's other files that it
+    loads at its start or that lie beside those."""
+    tracer = PythonTracer(scratch)
+    command = tracer.command(adapter.command)
+    remedy = "Python must inherit PYTHONPATH, and run without -E, -I and -S"
+    _start(adapter, command, remedy)
+    if not (folders := {path.parent for path in tracer.loaded_files()}):
+        raise LibraryError(f"the adapter does not load raft-ref's probes: {remedy}")
+    names = {(root / name).resolve(): name for name in known}
+    by_text = {(Path(name).name, text): name for name, text in known.items() if text}
+    for folder in filter(_may_be_the_users, folders):
+        for path in filter(Path.is_file, {*folder.glob("*.py")} - names.keys()):
+            name, text = os.path.relpath(path, root), path.read_bytes().decode(errors="replace")
+            if original := by_text.get((path.name, text)):  # as after "pip install ."
+                names[path] = original
+            elif not is_installed(str(path)) and handwritten({name: text}):
+                names[path] = name
+    return ProbedProject("python", command, tracer.watch(names), root, python_files=names)
+
+
+def _may_be_the_users(folder: Path) -> bool:
+    """Return whether ``folder`` belongs neither to raft-ref nor to Python's standard library."""
+    around = folder, *folder.parents
+    is_standard = "site-packages" not in folder.parts and any(
+        (each / "os.py").exists() for each in around
+    )
+    return _OWN_FOLDERS.isdisjoint(around) and not is_standard

@@ -1,0 +1,139 @@
+"""Sets up an adapter in Go beside the user's module.
+
+On the kit, the adapter is a module of its own, so the user's keeps its Go version and needs no kit.
+"""
+
+from __future__ import annotations
+
+import re
+import shlex
+from collections.abc import Iterator
+from pathlib import Path
+
+from model_check.adapters.kits import KITS, kit_files
+from model_check.targets.catalogue import LibraryError
+from model_check.targets.projects.go_modules import (
+    DEFAULT_GO,
+    VENDORED,
+    directives,
+    vendor_folder,
+)
+from model_check.targets.projects.scaffold.files import Scaffold, quoted, render
+from model_check.targets.projects.scaffold.layout import Layout, relative
+from raft_ref.files.documents import read_text
+
+_SKELETON_VERSION = "1.19"
+_COMMENT = re.compile(r"(?s)/\*.*?\*/|//[^\n]*")
+
+
+def on_kit(layout: Layout) -> Scaffold:
+    """Return the adapter's module, and a test in the user's module."""
+    folder, own, work = layout.folder, layout.above("go.mod")[:1], layout.above("go.work")[:1]
+    used = [
+        file.parent / words[0] / "go.mod"
+        for file in work
+        for words in directives(read_text(file), "use")
+    ]
+    modules = {_module_path(file): file.parent for file in (*own, *used) if file.is_file()}
+    manifests = [*(home / "go.mod" for home in modules.values()), *work]
+    versions = map(_go_version, [kit_files("go")["go.mod"], *map(read_text, manifests)])
+    version = max(versions, key=_numbers)
+    # Go opens internal packages by the importer's path, whatever its module.
+    name = "/".join([*[*modules][:1], re.sub(r"(?a)\W+", "-", folder.name).strip("-") or "adapter"])
+    home = own[0].parent if own else folder
+    modules["raftref/kit"] = layout.project / KITS / "go"
+    replaced = {
+        old: new
+        for file in manifests
+        for old, new in _replacements(file, folder)
+        if old.split()[0] not in modules
+    }
+    replaced |= {module: _local(path, folder) for module, path in modules.items()}
+    required = {module: _first_version(module) for module in modules}
+    scaffold = Scaffold(
+        files={folder / file: render(f"go/{file}") for file in ("adapter.go", "example.go")},
+        needs=f"Go {version}",
+        # With -mod=mod, go.mod and go.sum follow the library's dependencies in every revision.
+        build=f"GOWORK=off go build -mod=mod {_vendor_flags(layout)}-buildvcs=false -o adapter .",
+        run="./adapter",
+    )
+    scaffold.files[folder / "go.mod"] = render(
+        "go/go.mod.jinja", name=name, version=version, required=required, replaced=replaced
+    )
+    if (home / "go.sum").is_file():
+        scaffold.files[folder / "go.sum"] = read_text(home / "go.sum")
+    _add_test(scaffold, layout, home)
+    return scaffold
+
+
+def _vendor_flags(layout: Layout) -> str:
+    """Return the flags with which the adapter gets the modules that the user has vendored."""
+    if vendor_folder(layout.folder, layout.checkout) is None:
+        return ""
+    files = shlex.quote(relative(layout.project / VENDORED, layout.folder))
+    return f"-modfile={files}/go.mod -overlay={files}/overlay.json "
+
+
+def complete_skeleton(scaffold: Scaffold, layout: Layout) -> None:
+    """Add a test to the plain skeleton, and let it compile in a module for an older Go."""
+    for manifest in layout.above("go.mod")[:1]:
+        if _numbers(_go_version(read_text(manifest))) < _numbers(_SKELETON_VERSION):
+            constraint = f"//go:build go{_SKELETON_VERSION}\n\n"  # sets a file's language version
+            scaffold.files = {path: constraint + text for path, text in scaffold.files.items()}
+    _add_test(scaffold, layout, layout.folder)
+
+
+def _add_test(scaffold: Scaffold, layout: Layout, home: Path) -> None:
+    path = home / "raft_ref_test.go"
+    package = "main" if home == layout.folder else _package_name(home)
+    project = relative(layout.project, home)
+    scaffold.files[path] = render(f"go/{path.name}.jinja", package=package, project=project)
+    if home == layout.project != layout.folder:
+        scaffold.test = "go test -run RaftRef"
+    else:  # as a named file, the test needs neither a module nor the kit
+        scaffold.test = f"go test {shlex.quote(relative(path, layout.project))}"
+
+
+def _package_name(directory: Path) -> str:
+    """Return the name of the package in a directory, or a new name if it has none."""
+    for path in sorted(directory.glob("[!._]*.go")):
+        text = path.read_text("utf-8", "replace")
+        found = re.search(r"\bpackage\s+(\w+)", _COMMENT.sub(" ", text))
+        if found and not re.search(r"(?m)^//(go:| \+)build (ignore|tools|mage|generate)\b", text):
+            return found[1].removesuffix("_test")
+    return "raftref"
+
+
+def _module_path(manifest: Path) -> str:
+    for words in directives(read_text(manifest), "module"):
+        return words[0]
+    raise LibraryError(f"{relative(manifest)} names no module: add the line `module PATH`")
+
+
+def _go_version(manifest: str) -> str:
+    return next(directives(manifest, "go"), [DEFAULT_GO])[0]
+
+
+def _numbers(version: str) -> list[int]:
+    return [*map(int, re.findall(r"\d+", version))]
+
+
+def _first_version(module: str) -> str:
+    """Return a version that fits the major version in a module's path."""
+    major = re.search(r"(?:/|^gopkg\.in/.*\.)v(\d+)$", module)
+    return f"v{major[1] if major else 0}.0.0"
+
+
+def _replacements(manifest: Path, folder: Path) -> Iterator[tuple[str, str]]:
+    """Yield both sides of each ``replace``, for a go.mod in ``folder``: Go inherits none."""
+    for words in directives(read_text(manifest), "replace"):
+        if words[-2:-1] == ["=>"]:
+            yield " ".join(words[:-2]), _local(manifest.parent / words[-1], folder)
+        elif words[-3:-2] == ["=>"]:
+            yield " ".join(words[:-3]), " ".join(words[-2:])
+
+
+def _local(path: Path, folder: Path) -> str:
+    text = relative(path, folder)
+    text = text if re.match(r"\.\.?(/|$)", text) else f"./{text}"
+    return text if re.fullmatch(r"[\w./-]+", text) else quoted(text)

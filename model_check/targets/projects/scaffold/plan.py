@@ -1,0 +1,91 @@
+"""Assembles a new project: the adapter, the project file, the ignore rules and a test."""
+
+from __future__ import annotations
+
+import os
+import shlex
+from pathlib import Path
+
+from model_check.adapters.skeletons import SKELETONS, skeleton_files
+from model_check.targets.projects.file import PROJECT_FILE
+from model_check.targets.projects.scaffold import go, rust
+from model_check.targets.projects.scaffold.files import Scaffold, quoted, render
+from model_check.targets.projects.scaffold.layout import Layout, relative
+
+ON_KIT = {"go": go.on_kit, "rust": rust.on_kit}
+"""The languages that have a kit."""
+
+
+def plan_project(
+    language: str, layout: Layout, *, on_kit: bool, is_quick: bool, profile: Path | None
+) -> Scaffold:
+    """Return the files of a project, which uses the user's ``profile`` if there is one.
+
+    Raises:
+        LibraryError, InputError: if a manifest of the user is not valid.
+    """
+    folder, file = layout.folder, layout.project / PROJECT_FILE
+    scaffold = ON_KIT[language](layout) if on_kit else _on_skeleton(language, layout)
+    keys = _commands(scaffold, language, layout)
+    if os.path.lexists(file):
+        lines = " and ".join(f"{key} = {quoted(value)}" for key, value in keys.items())
+        scaffold.advice.append(("edit", f"{relative(file)}: under [conform], set {lines}"))
+    else:
+        may_have_raft = folder == layout.checkout or any(folder.glob("*"))
+        scaffold.files[file] = render(
+            "raft-ref.toml.jinja",
+            keys=keys | ({"profile": relative(profile, layout.project)} if profile else {}),
+            folder=None if may_have_raft else relative(folder, layout.project),
+            is_quick=is_quick,
+        )
+    outputs, ignore = SKELETONS[language].outputs, folder / ".gitignore"
+    if outputs and os.path.lexists(ignore):
+        scaffold.advice.append(("edit", f"{relative(ignore)}: add {' and '.join(outputs)}"))
+    elif outputs:
+        scaffold.files[ignore] = "".join(f"{pattern}\n" for pattern in outputs)
+    sources = {path.stem.lower(): path for path in scaffold.files if path.parent == folder}
+    ending = f"and delete {sources['example'].name}" if on_kit else "in place of the example"
+    scaffold.advice.append(("next", f"call your Raft in {relative(sources['adapter'])}, {ending}"))
+    return scaffold
+
+
+def _on_skeleton(language: str, layout: Layout) -> Scaffold:
+    folder, skeleton = layout.folder, SKELETONS[language]
+    scaffold = Scaffold(
+        files={folder / name: text for name, text in skeleton_files(language).items()},
+        needs=skeleton.needs,
+        build=skeleton.build,
+        run=skeleton.run,
+    )
+    if language == "go":
+        go.complete_skeleton(scaffold, layout)
+    elif language == "rust":
+        scaffold.build, scaffold.run = rust.BUILD, rust.RUN
+        rust.add_test(scaffold, layout, folder)
+        rust.advise_on_vendoring(scaffold, layout)
+    elif language == "python":
+        test, project = folder / "test_raft_ref.py", relative(layout.project, folder)
+        scaffold.files[test] = render(f"python/{test.name}.jinja", project=project)
+        scaffold.test = shlex.join(["pytest", relative(test, layout.project)])
+    elif language == "c" and not any(folder.glob("*[Mm]akefile")):
+        scaffold.files[folder / "Makefile"], scaffold.build = render("c/Makefile"), "make"
+    return scaffold
+
+
+def _commands(scaffold: Scaffold, language: str, layout: Layout) -> dict[str, str]:
+    """Return the keys ``build`` and ``adapter``, for the project file's directory."""
+    build, run = scaffold.build, scaffold.run
+    folder = relative(layout.folder, layout.project)
+    folder = f"./{folder}" if folder.startswith("-") else folder
+    if folder != ".":
+        enter, (*interpreter, program) = f"cd {shlex.quote(folder)} && ", shlex.split(run)
+        build = build and enter + build
+        if language == "java":  # its class path is relative
+            run = f"{enter}exec {run}"
+        else:
+            run = shlex.join([*interpreter, f"{folder}/{program.removeprefix('./')}"])
+    if language == "python" and layout.checkout != layout.folder:
+        root = next((it.parent for it in layout.above("pyproject.toml")), layout.checkout)
+        sources = relative(root / "src" if (root / "src").is_dir() else root, layout.project)
+        run = f"PYTHONPATH=$PYTHONPATH:{shlex.quote(sources)} exec {run}"
+    return ({"build": build} if build else {}) | {"adapter": run}

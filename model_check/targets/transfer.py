@@ -1,0 +1,84 @@
+"""Copies a built adapter to the other machines of a Ray cluster.
+
+An *adapter* is the program that connects a Raft library to the checker. A machine gets the compiled
+files, so it needs no compiler, registry or checkout, and all workers check the same program. It
+keeps them in its own cache of builds.
+"""
+
+from __future__ import annotations
+
+import platform
+from collections.abc import Callable
+from dataclasses import dataclass
+from functools import cache
+from pathlib import Path
+
+from model_check.stepped.protocol.cluster import LOCAL_COMMANDS
+from model_check.stepped.protocol.process import AdapterFailed
+from model_check.targets.build import TOOLCHAINS
+from model_check.targets.cache import BuildCache
+from model_check.targets.catalogue import LibraryChoice, LibraryError
+from model_check.targets.checkout import Files, mirror
+from model_check.targets.maven import CLASS_ARCHIVE
+
+
+def installer_of(choice: LibraryChoice, command: tuple[str, ...]) -> Callable[[], None]:
+    """Return a picklable function after which a process on any machine can start the adapter that
+    has this ``command`` here."""
+    build = TOOLCHAINS[choice.library.language].build_of(command)
+    files = {
+        path.relative_to(build).as_posix(): path.read_bytes()
+        for path in build.rglob("*")
+        # The JVM's archive of loaded classes fits only the JVM and directory that made it.
+        if path.is_file() and path.name != CLASS_ARCHIVE
+    }
+    return _PackedBuild(choice, command, build.name, _platform(), files).register
+
+
+def _platform() -> str:
+    return f"{platform.system()} on {platform.machine()}"
+
+
+@dataclass(frozen=True)
+class _PackedBuild:
+    """The files of a build, with its command, cache key and platform on the machine that built
+    it."""
+
+    choice: LibraryChoice
+    command: tuple[str, ...]
+    key: str
+    built_for: str
+    files: Files
+
+    def register(self) -> None:
+        """Have the build installed at its first start, where an error reaches the user."""
+        LOCAL_COMMANDS[self.command] = cache(self._local_command)
+
+    def _local_command(self) -> tuple[str, ...]:
+        language = self.choice.library.language
+        problem = f"cannot install the adapter for {self.choice} on the node {platform.node()}"
+        if language != "java" and self.built_for != _platform():
+            raise AdapterFailed(
+                f"{problem}: it was built for {self.built_for}, not {_platform()}; use nodes of "
+                "one kind"
+            )
+        try:
+            return TOOLCHAINS[language].command(self._installed(TOOLCHAINS[language].program))
+        except LibraryError as error:
+            raise AdapterFailed(f"{problem}: {error}") from None
+        except OSError as error:
+            remedy = "set XDG_CACHE_HOME there to a writable directory with free space"
+            raise AdapterFailed(f"{problem}: {error}; {remedy}") from None
+
+    def _installed(self, program: str) -> Path:
+        """Return the build's directory in this machine's cache, where it is first written if need
+        be."""
+        # A copy may need a newer C library, so it must not pass for this machine's own build.
+        builds, key = BuildCache(self.choice.name), f"{self.key}-copy"
+        while (build := builds.use(self.key, program) or builds.use(key, program)) is None:
+            with builds.locked(lambda: None):
+                if builds.use(key, program) is None:
+                    mirror(self.files, output := builds.work / "copy")
+                    (output / program).chmod(0o755)
+                    builds.add(key, output)
+        return build

@@ -1,0 +1,1 @@
+"""Everything for a browser: results as `pages`, and the interactive `explorer`."""

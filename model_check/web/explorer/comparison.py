@@ -1,0 +1,62 @@
+"""The reference core on the actions of a mutant, or of servers that may break a rule.
+
+Once the two differ, they send different messages: where the mutant grants a vote, the core refuses
+it. So the core is given the message that it has sent in place of the other. If there is none, or an
+event cannot happen to it, it leaves the action out.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import NamedTuple
+
+from model_check.kernel.actions import Lose, Occur
+from model_check.stepped.describe import AnyMessage
+from model_check.web.explorer.moves import Move
+from model_check.web.explorer.run import LivePosition, SubjectAction, after, beginning, move_for
+from model_check.web.explorer.subjects import core_subject
+
+
+class CoreBeside(NamedTuple):
+    """The core after the same actions."""
+
+    position: LivePosition
+    left_out: tuple[int, ...]
+    """The numbers of the actions that could not happen to it."""
+
+
+def core_beside(positions: Sequence[LivePosition]) -> CoreBeside:
+    """The core after the actions that lead to the last of ``positions``."""
+    setup = replace(positions[0].subject.setup, mutant=None)
+    if positions[0].subject.kind == "rules":  # such a run has no action for a write that is in time
+        setup = replace(setup, bounds=replace(setup.bounds, disk="sync"))
+    core = beginning(core_subject(setup))
+    instead: dict[AnyMessage, AnyMessage] = {}
+    left_out = []
+    for position in positions[1:]:
+        following = after(core, _counterpart(core, position.actions[-1], instead))
+        if following is None:
+            left_out.append(position.number)
+            continue
+        core = following
+        own = {(type(each), each.destination): each for each in _just_sent(core)}
+        for each in _just_sent(position):
+            if each in _just_sent(core):
+                instead[each] = each
+            elif (type(each), each.destination) in own:
+                instead[each] = own[type(each), each.destination]
+    return CoreBeside(core, tuple(left_out))
+
+
+def _just_sent(position: LivePosition) -> tuple[AnyMessage, ...]:
+    moment = position.moment
+    return () if moment is None or moment.outcome is None else moment.outcome.messages
+
+
+def _counterpart(
+    core: LivePosition, action: SubjectAction, instead: dict[AnyMessage, AnyMessage]
+) -> Move:
+    if not isinstance(action, Occur) and not move_for(core, action).number:
+        action = replace(action, message=instead.get(action.message, action.message))
+    return move_for(core, action if isinstance(action, Lose) else replace(action, choice=0))

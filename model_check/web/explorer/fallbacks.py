@@ -1,0 +1,47 @@
+"""Showing a run with the fallbacks that it needs (`spec.monitor.fallbacks`)."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from functools import lru_cache, partial
+
+from model_check.web.explorer.moves import Moves
+from model_check.web.explorer.run import take
+from model_check.web.explorer.subjects import ExploredSubject
+from spec.monitor.fallbacks import Accusation, FallbackChoice, fits, rules_behind
+from spec.monitor.profiles import Profile
+
+
+def as_needed_for(subject: ExploredSubject, moves: Moves) -> ExploredSubject:
+    """``subject`` with those of its fallbacks that clear an alarm of the run.
+
+    Raises:
+        AddressError: if one of the moves is not possible.
+    """
+    checker = subject.checker
+
+    def alarms(profile: Profile) -> list[str]:
+        positions = take(_judged_by(subject, profile), moves)
+        return list(dict.fromkeys(it.name for each in positions for it in each.alarms))
+
+    def is_cleared(name: str, profile: Profile) -> bool:
+        is_usable = fits(profile, checker.features, checker.unobserved)
+        return is_usable and rules_behind(name, profile).isdisjoint(alarms(profile))
+
+    choice = FallbackChoice(checker.profile, subject.fallbacks)
+    while subject.fallbacks:
+        before = choice.profile
+        for name in alarms(before):
+            choice.clears(Accusation(name, partial(is_cleared, name)))
+        if choice.profile == before:
+            break
+    return _judged_by(subject, choice.profile)
+
+
+@lru_cache(maxsize=64)
+def _judged_by(subject: ExploredSubject, profile: Profile) -> ExploredSubject:
+    """It is cached, since positions are cached by the identity of their subject."""
+    if profile == subject.checker.profile:
+        return subject
+    foreign = subject.foreign and replace(subject.foreign, profile=profile)
+    return replace(subject, checker=replace(subject.checker, profile=profile), foreign=foreign)

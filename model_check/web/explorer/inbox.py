@@ -1,0 +1,80 @@
+"""The messages to a server, as a page shows them: those without an effect are folded.
+
+A message has no effect if its receiver would stay as it is, and a reply would at most tell a
+follower of a newer term. So a rejection that deposes a leader, or repairs a log, is an effect.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from dataclasses import dataclass
+
+from model_check.stepped.describe import AnyMessage
+from model_check.web.explorer.choices import Choice, arrival_of, messages_for
+from model_check.web.explorer.run import LivePosition, outcomes_of
+from model_check.web.pages.captions import has_local_effect
+from raft_ref import Follower, NodeId
+
+SHOWN, EXAMINED = 3, 12
+"""Unless the reader asks for all: the messages that are not folded, and those that are tried."""
+
+
+@dataclass(frozen=True, slots=True)
+class Arrivals:
+    """The messages that may arrive at a server."""
+
+    shown: tuple[Choice, ...]
+    without_effect: tuple[Choice, ...]
+    blocked: tuple[Choice, ...]
+    """Those that cannot arrive now."""
+    delivered: tuple[Choice, ...]
+    """Those that may arrive once more."""
+    more: int
+    """The number of messages that are left out."""
+
+
+def inbox_of(position: LivePosition, server: NodeId, *, whole: bool, folds: bool) -> Arrivals:
+    """The messages to ``server``: all if ``whole``, and else those that are next."""
+    flying, delivered = messages_for(position, server)
+    count, on_link = len(flying) + len(delivered), Counter(each.message.source for each in flying)
+    shown, without_effect, blocked = list[Choice](), list[Choice](), list[Choice]()
+    for sent in flying if whole else flying[:EXAMINED]:
+        choice = arrival_of(position, sent)
+        clears_the_way = position.system.network.keeps_order and on_link[sent.message.source] > 1
+        if not folds:
+            shown.append(choice)
+        elif not choice.steps:
+            blocked.append(choice)
+        elif clears_the_way or has_effect(position, sent.message):
+            shown.append(choice)
+        else:
+            without_effect.append(choice)
+    if not whole:
+        shown, delivered = shown[:SHOWN], []
+    again = tuple(arrival_of(position, each) for each in delivered)
+    more = count - len(shown) - len(without_effect) - len(blocked) - len(again)
+    return Arrivals(tuple(shown), tuple(without_effect), tuple(blocked), again, more)
+
+
+def has_effect(position: LivePosition, message: AnyMessage, *, is_reply: bool = False) -> bool:
+    """Whether the arrival of ``message`` may change a server now. If that is not known, it may."""
+    node = position.system.node
+    server, event = node.arrival(message)
+    state = position.servers[server - 1]
+    outcomes = outcomes_of(node, server, state, event)
+    if not outcomes or any(has_local_effect(state, each) for each in outcomes):
+        return True
+    if position.subject.kind == "rules":  # such a server sends all that it may in every step
+        return False
+    replies = (reply for each in outcomes for reply in each.messages)
+    return any(
+        is_reply or has_effect(position, each, is_reply=True)
+        for each in replies
+        if not _is_old_follower(position, each.destination, state.current_term)
+    )
+
+
+def _is_old_follower(position: LivePosition, server: NodeId, term: int) -> bool:
+    state = position.servers[server - 1]
+    is_known = "role" not in position.subject.checker.unobserved
+    return is_known and isinstance(state.role, Follower) and state.current_term < term

@@ -1,0 +1,85 @@
+"""The means to write a scenario: a run, with captions and exercises at some of its positions."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field, replace
+from typing import NamedTuple
+
+from model_check.web.explorer.address import ClusterAddress
+from model_check.web.explorer.moves import Move, Moves
+from model_check.web.explorer.run import LivePosition, take
+from model_check.web.explorer.subjects import core_subject
+from raft_ref import NodeId
+
+
+class Caption(NamedTuple):
+    """A remark on a position. With an answer, it is an exercise, and its text is a question."""
+
+    label: str
+    text: str
+    answer: str = ""
+
+
+@dataclass
+class Story:
+    """A run that is being written. Servers are given as digits: ``"23"`` is S2 and S3."""
+
+    cluster: ClusterAddress
+    moves: Moves = ()
+    captions: dict[Moves, Caption] = field(default_factory=dict)
+    """By the moves that lead to them, on any branch."""
+
+    @property
+    def position(self) -> LivePosition:
+        """The cluster now."""
+        return take(core_subject(self.cluster.setup()), self.moves)[-1]
+
+    def fork(self) -> Story:
+        """Another continuation, whose captions belong to this story."""
+        return replace(self)
+
+    def say(self, label: str, text: str, answer: str = "") -> None:
+        """Give this position a caption."""
+        self.captions[self.moves] = Caption(label, text, answer)
+
+    def do(self, word: str, server: NodeId, number: int | None = None) -> None:
+        """An event at a server, with its number if it has one."""
+        self.moves += (Move(word, server, str(number or "")),)
+
+    def request(self, server: NodeId, times: int = 1) -> None:
+        """Clients send new commands."""
+        for _ in range(times):
+            number = 1 + sum(move.word == "request" for move in self.moves)
+            self.moves += (Move("request", server, f"v{number}"),)
+
+    def change(self, server: NodeId, members: str) -> None:
+        """A server is asked for other members, written as in a move."""
+        self.moves += (Move("change", server, members),)
+
+    def send(self, source: NodeId, to: str, fate: str = "deliver") -> None:
+        """The latest message of ``source`` to each server meets its fate."""
+        for receiver in map(int, to):
+            sent = sorted(
+                (each.last_sent, each.number)
+                for each in self.position.messages
+                if (each.message.source, each.message.destination) == (source, receiver)
+            )
+            self.moves += (Move(fate, sent[-1][1]),)
+
+    def exchange(self, source: NodeId, peers: str) -> None:
+        """The latest request of ``source`` reaches each of its peers, and the reply comes back."""
+        for peer in peers:
+            self.send(source, peer)
+            self.send(int(peer), str(source))
+
+    def elect(self, server: NodeId, term: int, voters: str) -> None:
+        """A server times out until it stands in ``term``, and asks these voters."""
+        while self.position.servers[server - 1].current_term < term:
+            self.do("timeout", server)
+        self.exchange(server, voters)
+
+    def repair(self, leader: NodeId, followers: str) -> None:
+        """A leader exchanges messages with each follower until that has its log."""
+        for follower in followers:
+            while len({self.position.servers[at - 1].log for at in (leader, int(follower))}) > 1:
+                self.exchange(leader, follower)

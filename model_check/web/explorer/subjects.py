@@ -1,0 +1,159 @@
+"""The code that the servers run: the core, a mutant, all rules but one, or an implementation."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass, replace
+from functools import lru_cache
+from typing import Any, Literal, TypeAlias
+
+from model_check.encoding.decoding import AdapterProtocolError
+from model_check.kernel.monitor import Memory
+from model_check.kernel.node import Node, Outcome
+from model_check.kernel.system import System
+from model_check.raft.bounds import Bounds
+from model_check.raft.check import Setup
+from model_check.raft.custom_events import as_custom
+from model_check.raft.disk import monitor_of
+from model_check.raft.most_general import most_general_system
+from model_check.rules.necessity import NECESSITY
+from model_check.stepped.confirming.servers import foreign_system
+from model_check.stepped.confirming.step import can_occur
+from model_check.stepped.exploring.foreign_node import ForeignNode
+from model_check.stepped.exploring.learner import Learner
+from model_check.stepped.protocol.observed import ForeignEvent, ForeignOutcome, ObservedState
+from model_check.stepped.setup import JUDGED_AS_RULES, ForeignSetup, judgeable
+from model_check.web.explorer.address import UNBOUNDED
+from raft_ref import NodeId
+from spec.monitor.checker import RuleChecker
+from spec.monitor.fallbacks import Fallbacks
+from spec.most_general.server import GUARDS
+from spec.properties import properties_of
+from spec.property_forms import Property
+
+AnySystem: TypeAlias = System[Any, Any, Any, Any, Any, Memory]
+"""Servers whose states are `NodeState`s. Their events and messages are ours, or foreign ones."""
+ServersKind: TypeAlias = Literal["core", "mutant", "rules", "adapter", "recording"]
+
+
+@dataclass(frozen=True, eq=False)
+class ExploredSubject:
+    """Servers to explore, and what can be checked of them."""
+
+    kind: ServersKind
+    name: str
+    setup: Setup
+    system: Callable[[Bounds, Iterable[Property]], AnySystem]
+    """The servers within some bounds, with properties to check."""
+    properties: tuple[Property, ...]
+    checker: RuleChecker
+    foreign: ForeignSetup | None = None
+    """The adapter, for another implementation."""
+    fallbacks: Fallbacks = ()
+    """The departures that are added to the checker's profile if a run needs them."""
+
+    @property
+    def is_ours(self) -> bool:
+        """Whether it is the core or a mutant of it."""
+        return self.kind in ("core", "mutant")
+
+
+@lru_cache(maxsize=32)
+def core_subject(setup: Setup) -> ExploredSubject:
+    """The core, or the mutant of ``setup``."""
+
+    def system(bounds: Bounds, properties: Iterable[Property]) -> AnySystem:
+        return _checking(replace(setup, bounds=bounds).system(), bounds, properties)
+
+    kind: ServersKind = "mutant" if setup.mutant else "core"
+    name = setup.mutant or "the reference core"
+    properties = properties_of(setup.bounds.features)
+    return ExploredSubject(kind, name, setup, system, properties, setup.bounds.checker)
+
+
+@lru_cache(maxsize=8)
+def subject_without(rule: str) -> ExploredSubject:
+    """Most general servers that need not obey ``rule``, in the scope that shows its purpose."""
+    scope = NECESSITY[rule].searches[0]
+    servers = most_general_system(scope, (), [each for each in GUARDS if each.id != rule])
+    bounds = replace(
+        UNBOUNDED,
+        servers=scope.servers,
+        max_term=scope.max_term,
+        max_log=scope.max_log,
+        values=max(scope.values, 1),
+        restarts=scope.restarts,
+        disk="async" if scope.asynchronous_disks else "sync",
+        snapshots=scope.snapshots,
+        reads="lease" if scope.leases else "index" if scope.rounds else "none",
+        transfer=scope.transfers,
+    )
+    if scope.configurations:
+        bounds = replace(
+            bounds,
+            membership="joint" if scope.joint else "single",
+            effective="apply" if scope.on_apply else "append",
+            voters=len(scope.configurations[0]),
+        )
+    return ExploredSubject(
+        "rules",
+        f"anything that the rules allow, without {rule} ({scope})",
+        Setup(bounds=bounds),
+        lambda _, properties: _checking(servers, bounds, properties),
+        properties_of(scope.features),
+        RuleChecker(features=scope.features),
+    )
+
+
+def _checking(system: AnySystem, bounds: Bounds, properties: Iterable[Property]) -> AnySystem:
+    return System(system.node, system.network, monitor_of(bounds, properties))
+
+
+def foreign_subject(
+    kind: ServersKind,
+    name: str,
+    setup: ForeignSetup,
+    hidden: frozenset[str],
+    node: Callable[[Bounds], Node[Any, Any, Any, Any]],
+) -> ExploredSubject:
+    """Another implementation, of which the fields ``hidden`` cannot be observed."""
+    properties = properties_of(setup.features)
+    judged, _ = judgeable((each for each in properties if each.name not in JUDGED_AS_RULES), hidden)
+    return ExploredSubject(
+        kind,
+        name,
+        setup.space,
+        lambda bounds, properties: foreign_system(node(bounds), setup.space, properties),
+        judged,
+        setup.checker(hidden),
+        setup,
+    )
+
+
+def adapter_subject(setup: ForeignSetup, learner: Learner) -> ExploredSubject:
+    """The servers behind an adapter. ``learner`` asks them for each step once."""
+    setup = setup.declaring(learner.table.init.features)
+    name, hidden = learner.table.init.name, learner.table.hidden
+    return foreign_subject("adapter", name, setup, hidden, lambda at: _AskedNode(learner, at))
+
+
+class _AskedNode(ForeignNode):
+    """Servers behind an adapter, of which every failure is shown."""
+
+    def __init__(self, learner: Learner, bounds: Bounds) -> None:
+        super().__init__(learner, bounds)
+        self.tracks_losses = True  # the user's steps cannot be repeated
+
+    def allows(self, node: NodeId, state: ObservedState, event: ForeignEvent) -> bool:
+        """Whether ``event`` can occur. That includes the adapter's custom events, so that saved
+        runs can be opened."""
+        if (custom := as_custom(event)) is None:
+            return super().allows(node, state, event)
+        try:
+            return can_occur(self._learner.table.custom.declared(custom), state)
+        except AdapterProtocolError:
+            return False
+
+    def step(self, node: NodeId, state: ObservedState, event: ForeignEvent) -> ForeignOutcome:
+        failure = self._learner.step((node, state.as_reported, event)).failure
+        return Outcome(state, failure=failure) if failure else super().step(node, state, event)

@@ -1,0 +1,57 @@
+"""The messages of a run: which action sent each, and which are still in flight.
+
+Actions are given by their place in ``moments``, from 0.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Sequence
+
+from model_check.kernel.actions import Deliver, Lose
+from model_check.stepped.describe import AnyMessage, AnyMoment
+from raft_ref import NodeId
+
+
+def server_of(moment: AnyMoment) -> NodeId:
+    """The server at which an action happens."""
+    if isinstance(moment.action, Deliver | Lose):
+        return moment.action.message.destination
+    return moment.action.node
+
+
+def arrivals(moments: Sequence[AnyMoment]) -> Iterator[tuple[int | None, int, AnyMessage]]:
+    """Each message that arrives or is lost, after the actions in which it begins and ends.
+
+    A part of a run, or a trace, may lack the action that sent a message. That is then None.
+    """
+    sent: dict[AnyMessage, list[int]] = {}
+    gone: Counter[AnyMessage] = Counter()
+    for place, moment in enumerate(moments):
+        if isinstance(moment.action, Deliver | Lose):
+            message = moment.action.message
+            senders = sent.get(message, [])
+            # Copies of a message are taken to arrive in the order in which they were sent.
+            yield senders[: gone[message] + 1][-1] if senders else None, place, message
+            gone[message] = min(gone[message] + 1, len(senders))
+        for message in _sent_in(moment):
+            sent.setdefault(message, []).append(place)
+
+
+def in_flight(moments: Sequence[AnyMoment]) -> dict[tuple[int, NodeId], list[AnyMessage]]:
+    """The messages that have neither arrived nor been lost, by sending action and receiver."""
+    waiting: dict[AnyMessage, list[int]] = {}
+    for place, moment in enumerate(moments):
+        if isinstance(moment.action, Deliver | Lose):
+            del waiting.get(moment.action.message, [])[:1]
+        for message in _sent_in(moment):
+            waiting.setdefault(message, []).append(place)
+    found: dict[tuple[int, NodeId], list[AnyMessage]] = {}
+    for message, senders in waiting.items():
+        for place in senders:
+            found.setdefault((place, message.destination), []).append(message)
+    return found
+
+
+def _sent_in(moment: AnyMoment) -> tuple[AnyMessage, ...]:
+    return () if moment.outcome is None else moment.outcome.messages

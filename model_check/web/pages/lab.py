@@ -1,0 +1,29 @@
+"""The page of ``raft-ref lab``: the findings of a run with their places, and its failure."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from model_check.recorded.lab.report import LabReport
+from model_check.recorded.lab.text import advice_on, lab_rows
+from model_check.web.pages.environment import environment
+from model_check.web.pages.wires import WIRE_HELPERS
+
+
+def write_lab(report: LabReport, path: Path) -> None:
+    """Write the verdict to ``path`` as one self-contained page, without network or scripts.
+
+    Raises:
+        OSError: if it cannot be written.
+    """
+    failure = report.run.failure if report.run else None
+    template = environment().get_template("lab.html.j2")
+    text = template.render(
+        report=report,
+        wire=report.wire,
+        failure=failure,
+        advice=advice_on(failure, report) if failure else "",
+        rows=lab_rows(report),
+        **WIRE_HELPERS,
+    )
+    path.write_text(text, "utf-8", errors="backslashreplace")

@@ -1,0 +1,151 @@
+"""Pages about the bug catalogue, the rules and the proof, made from templates."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from pathlib import Path
+
+from jinja2 import Environment
+
+from model_check.liveness.step_bugs import STEP_BUGS
+from model_check.present.text.summary import STATEMENTS, describe_bounds, describe_exercised
+from model_check.raft.check import RaftReplay, Setup
+from model_check.raft.monitored import core_steps
+from model_check.raft.most_general import most_general_steps
+from model_check.raft.mutant_run import MutantRun, MutantVerdict
+from model_check.raft.mutants.catalogue import MUTANTS, breaking
+from model_check.raft.mutants.mutant import Mutant
+from model_check.raft.runs.replays import FIXED_RUNS, run_of_mutant
+from model_check.rules.necessity import NECESSITY
+from model_check.rules.runs import run_without
+from model_check.rules.text import describe_need
+from model_check.web.pages.captions import alarms_of
+from model_check.web.pages.diagram import diagram
+from model_check.web.pages.environment import environment, rule_page
+from model_check.web.pages.proof import proof_drawing
+from spec.monitor.checker import RuleChecker
+from spec.monitor.run import rule_violations
+from spec.proof.guards import WITHOUT_GUARD
+from spec.properties import ALL_PROPERTIES
+from spec.rules import ALL_RULES
+
+
+@dataclass(frozen=True, slots=True)
+class MutantPage:
+    """The result that the page of a mutant shows."""
+
+    mutant: Mutant
+    verdict: MutantVerdict
+    run: RaftReplay | None
+    is_shortest: bool
+    is_auxiliary: bool
+    """Whether it violates auxiliary properties, and no others."""
+    states: int | None = None
+    """The size of the search, if there has just been one."""
+
+
+def found_page(run: MutantRun) -> MutantPage:
+    """The result of a search."""
+    found, counterexample = run.result.exploration, run.result.counterexample
+    is_shortest = counterexample is not None and found.is_shortest
+    return MutantPage(
+        run.mutant, run.verdict, counterexample, is_shortest, bool(run.tripped), found.states
+    )
+
+
+def kept_page(mutant: Mutant) -> MutantPage:
+    """The result that is kept. The tests of the catalogue compare it with `found_page`."""
+    run = run_of_mutant(mutant)
+    return MutantPage(
+        mutant,
+        "killed" if mutant.kind == "bug" else mutant.kind,
+        run,
+        is_shortest=run is not None and not mutant.eager and mutant.beam is None,
+        is_auxiliary=run is not None and mutant.is_auxiliary,
+    )
+
+
+def write_mutants(runs: Sequence[MutantRun], directory: Path) -> None:
+    """Write a page for each of ``runs``, and an index, into ``directory``.
+
+    The pages are self-contained, without network or scripts.
+
+    Raises: OSError: if a file cannot be written.
+    """
+    _write_mutants(_templates(directory), [*map(found_page, runs)], directory)
+
+
+def write_rules(directory: Path) -> None:
+    """Write a page about all rules, and about the proof that they suffice, into ``directory``.
+
+    It links to the pages of mutants that are there.
+
+    Raises: OSError: if it cannot be written.
+    """
+    _write(_templates(directory), "rules", directory / "rules.html")
+
+
+def write_gallery(site: Path) -> None:
+    """Write the pages of all mutants, all rules and the proof into a site, from the kept runs.
+
+    Raises:
+        LookupError: if a kept run no longer leads to its violation.
+        OSError: if a file cannot be written.
+    """
+    directory = site / "gallery"
+    pages = _templates(directory, site="../")
+    _write_mutants(pages, [*map(kept_page, MUTANTS.values())], directory)
+    _write(pages, "rules", directory / "rules.html")
+    _write(pages, "proof_page", directory / "proof.html")
+    for rule in ALL_RULES:
+        run, breach = None if rule.serves_liveness else run_without(rule), None
+        if run is not None:
+            checker = RuleChecker(features=NECESSITY[rule.id].searches[0].features)
+            broken = rule_violations(run.initial, most_general_steps(run.moments), checker)
+            breach = next((each for each in broken if each.rule is rule), None)
+        _write(pages, "rule", site / rule_page(rule.id), rule=rule, run=run, breach=breach)
+
+
+def _templates(directory: Path, site: str | None = None) -> Environment:
+    directory.mkdir(parents=True, exist_ok=True)
+    pages = environment(site=site)
+    pages.globals |= {
+        "alarms_of": alarms_of,
+        "breaking": breaking,
+        "describe_exercised": describe_exercised,
+        "describe_need": describe_need,
+        "diagram": diagram,
+        "has_page": lambda mutant: (directory / f"{mutant}.html").is_file(),
+        "necessity": NECESSITY,
+        "proof_drawing": proof_drawing,
+        "properties": ALL_PROPERTIES,
+        "statements": STATEMENTS,
+        "step_bugs": STEP_BUGS,  # which have no lasso, and so no page
+        "without_guard": WITHOUT_GUARD,
+    }
+    return pages
+
+
+def _write(pages: Environment, template: str, path: Path, **values: object) -> None:
+    path.write_text(pages.get_template(f"{template}.html.j2").render(values), "utf-8")
+
+
+def _write_mutants(pages: Environment, results: Sequence[MutantPage], directory: Path) -> None:
+    _write(pages, "mutants", directory / "index.html", results=results)
+    for number, result in enumerate(results):
+        run, breach = result.run, None
+        if run is not None:
+            checker = result.mutant.bounds.checker
+            breach = next(rule_violations(run.initial, core_steps(run.moments), checker), None)
+        _write(
+            pages,
+            "mutant",
+            directory / f"{result.mutant.id}.html",
+            result=result,
+            breach=breach,
+            fix=FIXED_RUNS.get(result.mutant.id),
+            bounds=describe_bounds(Setup(bounds=result.mutant.bounds)),
+            previous=results[number - 1] if number else None,
+            following=results[number + 1] if number + 1 < len(results) else None,
+        )

@@ -1,0 +1,81 @@
+"""The page with the verdict on an implementation, its grounds, and every finding."""
+
+from __future__ import annotations
+
+import shlex
+from base64 import b64encode
+from collections.abc import Iterator
+from pathlib import Path
+from typing import cast
+
+from model_check.findings.promises import promise_of
+from model_check.findings.settings import settings_phrase
+from model_check.present.text.availability import limit_rows
+from model_check.present.text.causes import ExplainedRun
+from model_check.present.text.commands import explore_command, replay_command
+from model_check.present.text.conform_answer import explained_finding, marked_cause, worst_findings
+from model_check.present.text.layout import MOST_STEPS, key_steps
+from model_check.present.text.locations import location_rows
+from model_check.present.text.runs import RunRow, rows_of
+from model_check.present.text.summary import count, statement_of
+from model_check.present.text.verdict_text import VerdictText
+from model_check.stepped.protocol.observed import ForeignReplay, settings_of
+from model_check.stepped.schedules.writer import schedule_text
+from model_check.web.pages.captions import alarms_of
+from model_check.web.pages.diagram import folded_diagram
+from model_check.web.pages.environment import environment
+from model_check.web.pages.states import describe_state
+from spec.describe import describe_undecidable
+
+
+def write_verdict(text: VerdictText, path: Path) -> None:
+    """Write ``text`` to ``path`` as one self-contained page, without network or scripts.
+
+    Raises: OSError: if it cannot be written.
+    """
+    template = environment().get_template("verdict.html.j2")
+    explained = [explained_finding(text, *each) for each in text.costed]
+    causes = {at: marked_cause(explained[at]) for at in worst_findings(text)}
+    page = template.render(
+        explained=explained,
+        causes=causes,
+        order=[*causes, *(at for at in range(len(explained)) if at not in causes)],
+        key_steps=lambda cause: key_steps(cause.steps, MOST_STEPS),
+        text=text,
+        rows=[row for row in text.all_rows if row[1]],
+        location_rows=location_rows,
+        limit_rows=limit_rows,
+        count=count,
+        describe_undecidable=describe_undecidable,
+        statement_of=statement_of,
+        promise_of=promise_of,
+        alarms_of=alarms_of,
+        diagram_of=lambda finding: folded_diagram(
+            finding.run, alarms_of(finding.run, finding.breach), text.hidden
+        ),
+        actions_of=lambda finding: _actions(finding, text.hidden),
+        schedule_of=lambda finding: schedule_text(text.setup, finding.run),
+        settings_in=lambda run: settings_phrase(settings_of(run.initial)),
+        link_to=_link_to,
+        command_with=lambda file: shlex.join(replay_command(text.setup, file)),
+        explorer_with=lambda file: shlex.join(explore_command(text.setup, file)),
+    )
+    # A command line may be of any bytes, and none of them is a reason to have no page.
+    path.write_text(page, "utf-8", errors="backslashreplace")
+
+
+def _actions(
+    finding: ExplainedRun, hidden: frozenset[str]
+) -> Iterator[tuple[RunRow, str, tuple[str, ...]]]:
+    """For each move: what happened, the fields that the server showed after it, and what is wrong
+    with it."""
+    run, alarms = cast(ForeignReplay, finding.run), alarms_of(finding.run, finding.breach)
+    for row in rows_of(run, alarms):
+        moment, number = row.move.moment, row.move.numbers[0]
+        then = "" if moment.outcome is None else describe_state(moment.outcome.state, hidden)
+        yield row, then, alarms.get(number, ())
+
+
+def _link_to(schedule: str) -> str:
+    """A schedule as a data URL."""
+    return f"data:text/plain;base64,{b64encode(schedule.encode()).decode()}"

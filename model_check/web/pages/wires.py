@@ -1,0 +1,29 @@
+"""The page of ``raft-ref wire``: each finding as a diagram of the messages that prove it."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from model_check.recorded.wire import text
+from model_check.recorded.wire.report import WireFinding, WireReport
+from model_check.web.pages.environment import environment
+
+
+def write_wires(report: WireReport, path: Path) -> None:
+    """Write the verdicts to ``path`` as one self-contained page, without network or scripts.
+
+    Raises:
+        OSError: if it cannot be written.
+    """
+    template = environment().get_template("wires.html.j2")
+    page = template.render(report=report, **WIRE_HELPERS)
+    path.write_text(page, "utf-8", errors="backslashreplace")
+
+
+def _servers_in(finding: WireFinding) -> list[str]:
+    ends = {name for each in finding.messages for name in (each.source, each.destination)}
+    return sorted((name for name in ends if name is not None), key=lambda name: (len(name), name))
+
+
+WIRE_HELPERS = {"text": text, "servers_in": _servers_in}
+"""The values that ``wire_parts.html.j2`` needs."""

@@ -1,0 +1,40 @@
+"""Wherever the budget ends after a violation was met, the check reports a finding."""
+
+import sys
+from dataclasses import replace
+
+import pytest
+
+from model_check.kernel.deadline import Deadline
+from model_check.plan.costs import with_costs
+from model_check.plan.execution import run_plan
+from model_check.plan.foreign import foreign_subject
+from model_check.plan.guided import GuidedRung
+from model_check.plan.variants import with_further_causes
+from model_check.raft.bounds import Bounds
+from model_check.raft.check import Setup
+from model_check.stepped.protocol.cluster import Adapter
+from model_check.stepped.setup import ForeignSetup
+from tests.plan.test_ladder import rung_named
+from tests.support import in_process
+from tests.support.deadlines import alarm_at_call
+from tests.support.paths import PEERS
+
+
+@pytest.mark.expensive
+@pytest.mark.parametrize("calls", [1, 3, 30, 300, 3_000, 10_000, 30_000])
+@pytest.mark.usefixtures("shared_self_tests")
+def test_the_signal_may_come_in_any_phase(calls, monkeypatch):
+    monkeypatch.setattr(Adapter, "start", in_process.start)
+    command, bug = (sys.executable, str(PEERS / "toy/adapter.py")), ("bug", "ignores-logs")
+    adapter = Adapter(command=command, servers=3, options=(bug,), step_timeout=60)
+    setup = ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
+    rung = replace(rung_named("adapter", "random-1"), steps=300)
+    with (
+        foreign_subject(setup, Deadline()) as subject,
+        alarm_at_call(monkeypatch, GuidedRung._add_findings, calls) as deadline,
+    ):
+        result = run_plan(subject, [rung], deadline)
+        result = with_costs(with_further_causes(result, deadline), deadline)
+    assert deadline.left == 0
+    assert result.costed

@@ -1,0 +1,27 @@
+"""All tests of this folder run within `small_oracle`. Two fixtures undo a part of it."""
+
+from __future__ import annotations
+
+import pytest
+
+from model_check.raft.runs.stored import recorded_runs
+from model_check.stepped.play import plan
+from model_check.stepped.protocol.cluster import Adapter, Cluster
+from tests.stepped.small import small_oracle
+from tests.support.conversations import conversations  # noqa: F401
+
+
+@pytest.fixture(scope="module", autouse=True)
+def _small():
+    with small_oracle():
+        yield
+
+
+@pytest.fixture
+def real_processes(monkeypatch):
+    monkeypatch.setattr(Adapter, "start", lambda adapter: Cluster(adapter))
+
+
+@pytest.fixture
+def all_recorded_runs(monkeypatch):
+    monkeypatch.setattr(plan, "recorded_runs", recorded_runs)
