@@ -93,17 +93,17 @@ class OracleSpeed:
         return None if middle == float("inf") else middle
 
 
-class _Rung(msgspec.Struct):
+class _ReportedSearch(msgspec.Struct):
     bounds: object
     size: int
     seconds: float
 
 
 class _Report(msgspec.Struct):
-    """The fields that a ladder's report has in every release."""
+    """The fields that a plan's report has in every release."""
 
     verdict: str
-    rungs: list[_Rung]
+    rungs: list[_ReportedSearch]
 
 
 def measure_oracles(
@@ -150,14 +150,14 @@ def measure_oracles(
 def _steps_per_processor_second(
     command: Sequence[str], verb: str, budget: float, arguments: Sequence[str]
 ) -> float:
-    """Only the time of the rungs that take runs counts: no search for consequences."""
-    report, done = _ladder(command, verb, budget, ["--depth=quick", "--workers=1", *arguments])
+    """Only the time of the searches that take runs counts: no search for consequences."""
+    report, done = _searched(command, verb, budget, ["--depth=quick", "--workers=1", *arguments])
     runs = _runs_in(report, command, budget)
     seconds = sum(each.seconds for each in runs) * done.processor_seconds / done.seconds
     return sum(each.size for each in runs) / seconds
 
 
-def _runs_in(report: _Report, command: Sequence[str], budget: float) -> list[_Rung]:
+def _runs_in(report: _Report, command: Sequence[str], budget: float) -> list[_ReportedSearch]:
     runs = [each for each in report.rungs if each.bounds is None and each.size]
     if not runs:
         raise BenchFailed(f"{' '.join(command)} finished no runs in {budget:g} s; give more")
@@ -169,7 +169,7 @@ def _steps_per_second(command: Sequence[str], budget: float, options: Iterable[s
     report = _conform(command, budget, options)
     elapsed = time.monotonic() - started
     runs = _runs_in(report, command, budget)
-    # Rungs may run side by side, so their seconds only say how the elapsed time was shared.
+    # Searches may run side by side, so their seconds only say how the elapsed time was shared.
     share = sum(each.seconds for each in runs) / sum(each.seconds for each in report.rungs)
     return sum(each.size for each in runs) / (share * elapsed)
 
@@ -184,10 +184,10 @@ def _first_finding(
 
 def _conform(command: Sequence[str], budget: float, options: Iterable[str]) -> _Report:
     arguments = [*(f"--option={each}" for each in OPTIONS), *options]
-    return _ladder(command, "conform", budget, arguments)[0]
+    return _searched(command, "conform", budget, arguments)[0]
 
 
-def _ladder(
+def _searched(
     command: Sequence[str], verb: str, budget: float, arguments: Iterable[str]
 ) -> tuple[_Report, TimedProcess]:
     done = timed([*command, verb, f"--budget={budget}s", "--json=-", *arguments])
@@ -195,6 +195,6 @@ def _ladder(
         return msgspec.json.decode(done.output, type=_Report), done
     except msgspec.DecodeError:
         raise BenchFailed(
-            f"{' '.join(command)} gave no report of a ladder (exit code {done.exit_code}: "
+            f"{' '.join(command)} gave no report of a plan (exit code {done.exit_code}: "
             f"{done.complaint}); give the raft-ref program of a release from 2b9d725 on"
         ) from None

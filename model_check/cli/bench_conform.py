@@ -39,7 +39,7 @@ from model_check.cli.output import (
     usable,
     write_json,
 )
-from model_check.plan.rungs import DEPTHS, Depth
+from model_check.plan.search import DEPTHS, Depth
 from model_check.present.text.tables import show_table
 from model_check.targets.catalogue import LibraryError, choose
 from raft_ref.entry.systems import require

@@ -136,10 +136,10 @@ def _trial(
             base = stack.enter_context(closing(UntimedComparison(release, known, trial.clock)))
             subject = replace(subject, given=replace(subject.given, base=base))
         subject.simulates = simulates
-        for rung in subject.plan("deep"):
+        for search in subject.plan("deep"):
             if trial.is_over:
                 break
             # These two kinds follow stored runs and fixed scenarios.
-            if rung.steps and not (rung.is_aged or rung.has_lasting_faults):
-                trial.take(subject.searches.random_search(rung, trial.check))
+            if search.steps and not (search.is_aged or search.has_lasting_faults):
+                trial.take(subject.searches.random_search(search, trial.check))
         return trial.result(subject.seed, simulates=simulates)

@@ -12,13 +12,6 @@ from model_check.cli.answers import show_answer
 from model_check.cli.check_replay import show_run
 from model_check.cli.command import LongCommand
 from model_check.cli.exit_codes import EXIT_CODES
-from model_check.cli.ladder import (
-    LADDER_OPTIONS,
-    LadderOptions,
-    is_ladder,
-    ladder_exit_code,
-    run_ladder,
-)
 from model_check.cli.options.budget import BudgetOptions, deadline_of
 from model_check.cli.options.checkpoints import (
     CheckpointOptions,
@@ -46,6 +39,13 @@ from model_check.cli.output import (
     usable,
     write_json,
 )
+from model_check.cli.plan import (
+    PLAN_OPTIONS,
+    PlanOptions,
+    check_by_plan,
+    plan_exit_code,
+    uses_plan,
+)
 from model_check.cli.verbose import verbose_option
 from model_check.kernel.deadline import enforced
 from model_check.kernel.explore import AsymmetryError, Budget, UnsoundReductionError
@@ -55,11 +55,11 @@ from model_check.kernel.state_graph import GRAPH_LIMIT, GraphTooLarge
 from model_check.plan.core import CoreSubject
 from model_check.plan.features import ALL_FEATURES
 from model_check.plan.junit import as_junit
-from model_check.plan.report import core_ladder_report
+from model_check.plan.report import core_plan_report
 from model_check.plan.text import (
-    answer_of_core_ladder,
+    answer_of_core_plan,
     describe_core_finding,
-    summary_of_core_ladder,
+    summary_of_core_plan,
 )
 from model_check.plan.verdict import PlanResult
 from model_check.plan.watchdog import watchdog
@@ -92,7 +92,7 @@ _BY_HAND = (
     *names_in(CheckpointOptions),
 )
 """The parameters that choose a single exploration."""
-_OF_LADDER = (*LADDER_OPTIONS, "features", "excluded")
+_OF_PLAN = (*PLAN_OPTIONS, "features", "excluded")
 
 
 def _mutant(context: click.Context, _option: object, name: str | None) -> str | None:
@@ -169,7 +169,7 @@ class CheckOptions:
     beam: BeamOptions = group_field(BeamOptions)
     budget: BudgetOptions = group_field(BudgetOptions)
     checkpoints: CheckpointOptions = group_field(CheckpointOptions)
-    ladder: LadderOptions = group_field(LadderOptions)
+    plan: PlanOptions = group_field(PlanOptions)
     features: tuple[str, ...] = option_field(
         "--feature",
         type=click.Choice(sorted(ALL_FEATURES)),
@@ -233,13 +233,11 @@ def check_command(options: CheckOptions, /) -> int:
     refuse_to_share_stdout(options.show, options.json_path)
     require_writable(options.json_path, options.graph_path, options.schedule_path)
     of_guided = ["seed"] if options.beam.search == "bfs" else []
-    has_own_bounds = setup.mutant in ALL_MUTANTS and not given(
-        "max_seconds", *_OF_LADDER, *of_guided
-    )
+    has_own_bounds = setup.mutant in ALL_MUTANTS and not given("max_seconds", *_OF_PLAN, *of_guided)
     of_engine = [] if options.means.engine == "ray" else ["engine"]
     with watchdog():
-        if is_ladder((*_BY_HAND, *of_engine), _OF_LADDER) and not has_own_bounds:
-            return _check_ladder(options, setup)
+        if uses_plan((*_BY_HAND, *of_engine), _OF_PLAN) and not has_own_bounds:
+            return _check_by_plan(options, setup)
         return _check_once(options, setup, budget)
 
 
@@ -293,7 +291,7 @@ def _save(result: CheckResult, path: Path | None) -> None:
             path.write_text(core_schedule_text(result.setup, result.counterexample), "utf-8")
 
 
-def _check_ladder(options: CheckOptions, setup: Setup) -> int:
+def _check_by_plan(options: CheckOptions, setup: Setup) -> int:
     declared, excluded = frozenset(options.features), frozenset(options.excluded)
     profile, show = options.profile or PAPER, options.show
     if both := declared & excluded:
@@ -307,22 +305,22 @@ def _check_ladder(options: CheckOptions, setup: Setup) -> int:
         raise click.UsageError(
             f"--feature {name} needs {needed}: add that, and check --no-feature and --profile"
         )
-    require_writable(options.ladder.junit_path)
+    require_writable(options.plan.junit_path)
     deadline = deadline_of(options.budget.max_seconds)
-    result = run_ladder(
-        options.ladder, subject, deadline, where=options.means, profile=options.profile
+    result = check_by_plan(
+        options.plan, subject, deadline, where=options.means, profile=options.profile
     )
-    options.ladder.write_junit(as_junit(result, describe_core_finding))
-    if write_json(core_ladder_report(result), options.json_path):
-        answer = partial(answer_of_core_ladder, result, core_name(setup.core, setup.mutant))
-        show_answer(answer, partial(_show_ladder, result, show))
-    if result.rung_findings:
+    options.plan.write_junit(as_junit(result, describe_core_finding))
+    if write_json(core_plan_report(result), options.json_path):
+        answer = partial(answer_of_core_plan, result, core_name(setup.core, setup.mutant))
+        show_answer(answer, partial(_show_plan, result, show))
+    if result.search_findings:
         _save(result.findings[0].counterexample, options.schedule_path)
-    return ladder_exit_code(result)
+    return plan_exit_code(result)
 
 
-def _show_ladder(result: PlanResult[CheckResult], show: Rendering) -> None:
-    click.echo(summary_of_core_ladder(result), err=show != "table")
+def _show_plan(result: PlanResult[CheckResult], show: Rendering) -> None:
+    click.echo(summary_of_core_plan(result), err=show != "table")
     for number, finding in enumerate(result.findings):
         checked = finding.counterexample
         words = describe_core_finding(checked, finding.cost)

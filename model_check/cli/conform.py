@@ -20,13 +20,6 @@ from model_check.cli.conform_shared import (
 from model_check.cli.coverage import CoverageRecorder
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.known_bugs import bugs_to_pass_over, with_names
-from model_check.cli.ladder import (
-    LADDER_OPTIONS,
-    LadderOptions,
-    is_ladder,
-    ladder_exit_code,
-    run_ladder,
-)
 from model_check.cli.locations import located
 from model_check.cli.options.budget import (
     deadline_of,
@@ -38,13 +31,20 @@ from model_check.cli.options.groups import (
 )
 from model_check.cli.options.project import chosen
 from model_check.cli.output import live_status, require_writable
+from model_check.cli.plan import (
+    PLAN_OPTIONS,
+    PlanOptions,
+    check_by_plan,
+    plan_exit_code,
+    uses_plan,
+)
 from model_check.cli.saving import run_files, save_findings, save_limits
 from model_check.cli.verbose import verbose_option
-from model_check.plan.baseline import entries_of_ladder
+from model_check.plan.baseline import entries_of_plan
 from model_check.plan.foreign import ForeignSubject, foreign_subject
 from model_check.plan.junit import as_junit, error_as_junit
-from model_check.plan.report import foreign_ladder_report
-from model_check.plan.text import text_of_foreign_ladder
+from model_check.plan.report import foreign_plan_report
+from model_check.plan.text import text_of_foreign_plan
 from model_check.plan.verdict import PlanResult
 from model_check.present.json.against import against_part
 from model_check.present.text.against import with_base
@@ -62,7 +62,7 @@ from model_check.stepped.setup import ForeignSetup
 
 @dataclass(frozen=True, kw_only=True)
 class _ConformOptions(PlayOptions):
-    ladder: LadderOptions = group_field(LadderOptions)
+    plan: PlanOptions = group_field(PlanOptions)
     base: AgainstOptions = group_field(AgainstOptions)
     coverage_path: Path | None = option_field(
         "--coverage",
@@ -100,7 +100,7 @@ def conform_command(options: _ConformOptions, /) -> int:
     if (library := options.adapter.library) is not None and library.library.has_threads:
         from model_check.cli.conform_threads import conform_threads  # few checks need it
 
-        return conform_threads(library, options, options.ladder)
+        return conform_threads(library, options, options.plan)
     if _chooses_plan(options):
         return _check_by_plan(options)
     for ignored in chosen("against", "fail_on"):
@@ -111,26 +111,24 @@ def conform_command(options: _ConformOptions, /) -> int:
 def _chooses_plan(options: _ConformOptions) -> bool:
     """Return whether the options choose the fixed plan, and not a single search."""
     of_play = ["schedules", "walks", "voters", "properties", "rules"]
-    of_play += (
-        [] if options.adapter.project or chosen("library_name", *LADDER_OPTIONS) else ["seed"]
-    )
-    wants_plan = options.adapter.project or chosen(*LADDER_OPTIONS, "coverage_path", "against")
+    of_play += [] if options.adapter.project or chosen("library_name", *PLAN_OPTIONS) else ["seed"]
+    wants_plan = options.adapter.project or chosen(*PLAN_OPTIONS, "coverage_path", "against")
     of_play += [] if wants_plan else ["servers"]
-    of_play += [] if options.plan.engine == "ray" else ["engine"]
-    return is_ladder(of_play, [*LADDER_OPTIONS, "coverage_path", "against"])
+    of_play += [] if options.play.engine == "ray" else ["engine"]
+    return uses_plan(of_play, [*PLAN_OPTIONS, "coverage_path", "against"])
 
 
 def _check_by_plan(options: _ConformOptions) -> int:
     """Run the fixed plan, write its answer and files, and return the exit code."""
     library = options.adapter.library
-    known = options.known_findings(options.ladder.junit_path, options.coverage_path)
+    known = options.known_findings(options.plan.junit_path, options.coverage_path)
     base = options.base.built(
         library or options.adapter.project, options.adapter.unbuilt(options.bounds.servers)
     )
     path = options.coverage_path
     coverage = CoverageRecorder(library, path) if path and library else None
-    setup, sinks, write_junit = options.prepared_setup(), options.sinks, options.ladder.write_junit
-    require_writable(options.ladder.junit_path)
+    setup, sinks, write_junit = options.prepared_setup(), options.sinks, options.plan.write_junit
+    require_writable(options.plan.junit_path)
     try:
         # A user's adapter is started for this, and may fail.
         coverage = coverage or (CoverageRecorder(None, path, setup.adapter) if path else None)
@@ -138,11 +136,11 @@ def _check_by_plan(options: _ConformOptions) -> int:
         if changes := ChangeRecorder(base, setup.adapter.command, coverage) if base else None:
             changes.measure_adapter(
                 setup.adapter,
-                is_remote=options.plan.engine == "ray",
-                stops_at_first=options.ladder.stop_at_first,
+                is_remote=options.play.engine == "ray",
+                stops_at_first=options.plan.stop_at_first,
             )
         adapter = replace(setup.adapter, command=(changes or coverage or setup.adapter).command)
-        result, subject = _ladder(options, replace(setup, adapter=adapter, baseline=known))
+        result, subject = _searched(options, replace(setup, adapter=adapter, baseline=known))
     except KeyboardInterrupt:  # also at the deadline
         write_junit(error_as_junit("inconclusive: stopped while the adapter was being tested"))
         raise
@@ -151,20 +149,20 @@ def _check_by_plan(options: _ConformOptions) -> int:
         return adapter_failed(failed, setup, sinks, github=options.github)
     failure, against = subject.failure, against_part(base.name, result.old) if base else None
     error = None if failure is None else describe_failure(text_of_failure(setup, failure))
-    if options.ladder.junit_path is not None:  # its detection power takes a second
-        describe = text_of_foreign_ladder(result, subject).describe
+    if options.plan.junit_path is not None:  # its detection power takes a second
+        describe = text_of_foreign_plan(result, subject).describe
         write_junit(as_junit(result, describe, error, against))
-    if failure is not None and not result.rung_findings:
+    if failure is not None and not result.search_findings:
         return adapter_failed(failure, setup, sinks, github=options.github)
-    text = text_of_foreign_ladder(result, subject)
+    text = text_of_foreign_plan(result, subject)
     text = with_base(text, against) if against else text
-    text = with_baseline(text, result.known, known, is_complete=not result.unfinished_rungs)
+    text = with_baseline(text, result.known, known, is_complete=not result.unfinished_searches)
     text = _with_measurements(text, setup, coverage, changes)
     left = deadline_of(options.max_seconds).left if options.max_seconds else None
     locate = partial(located, text, seconds_left=left)
     text = locate(base.command, base.tree) if base else locate()
     text = replace(text, saved_runs=run_files(text.findings, options.schedule_path, text.costs))
-    sinks.show(partial(foreign_ladder_report, result, text), text)
+    sinks.show(partial(foreign_plan_report, result, text), text)
     show_late_failure(failure, setup)
     if options.github:
         annotate(text, err=sinks.reserves_stdout)
@@ -172,7 +170,7 @@ def _check_by_plan(options: _ConformOptions) -> int:
     save_findings(setup, text.findings, options.schedule_path, text.costs)
     save_limits(setup, text.availability_limits, options.schedule_path)
     is_broken = failure is not None and result.is_tolerated
-    return EXIT_CODES["adapter-failed"] if is_broken else ladder_exit_code(result)
+    return EXIT_CODES["adapter-failed"] if is_broken else plan_exit_code(result)
 
 
 def _with_measurements(
@@ -196,13 +194,13 @@ def _with_measurements(
     )
 
 
-def _ladder(
+def _searched(
     options: _ConformOptions, setup: ForeignSetup
 ) -> tuple[PlanResult[Finding], ForeignSubject]:
     # A stored run has its own cluster and settings, and more conditions than a baseline should.
     is_plain = not (chosen("servers") or setup.adapter.options or options.baseline.baseline_path)
-    known_bugs = bugs_to_pass_over(setup, options.ladder, uses_stored_runs=is_plain)
-    deadline, plan = deadline_of(options.max_seconds), options.plan
+    known_bugs = bugs_to_pass_over(setup, options.plan, uses_stored_runs=is_plain)
+    deadline, plan = deadline_of(options.max_seconds), options.play
 
     def check(setup: ForeignSetup) -> tuple[PlanResult[Finding], ForeignSubject]:
         with ExitStack() as stack:
@@ -213,12 +211,12 @@ def _ladder(
             else:
                 subject.refuse_undeclared_size()
             subject.known_bugs = known_bugs
-            result = run_ladder(
-                options.ladder, subject, deadline, where=plan, profile=options.limit
+            result = check_by_plan(
+                options.plan, subject, deadline, where=plan, profile=options.limit
             )
         return result, subject
 
     result, subject = options.baseline.checked(
-        setup, check, lambda done: entries_of_ladder(done[0], deadline), deadline, most_updates=8
+        setup, check, lambda done: entries_of_plan(done[0], deadline), deadline, most_updates=8
     )
     return with_names(result, subject, deadline), subject

@@ -66,7 +66,7 @@ class PlayOptions(CounterexampleOptions):
         "meanwhile. The last four are added to other random runs if the adapter declares such a "
         "feature.",
     )
-    plan: Plan = settings_field(Plan())
+    play: Plan = settings_field(Plan())
     max_seconds: float | None = parameter_field(max_seconds_option)
     baseline: BaselineOptions = group_field(BaselineOptions)
 
@@ -103,7 +103,7 @@ def play_runs(options: PlayOptions) -> int:
     deadline = deadline_of(options.max_seconds)
 
     def play(setup: ForeignSetup) -> Campaign:
-        plan = replace(options.plan, kinds=options.schedules or DEFAULT_KINDS)
+        plan = replace(options.play, kinds=options.schedules or DEFAULT_KINDS)
         with live_status("playing the first runs") as update, enforced(deadline):
             return run_campaign(
                 setup, plan, lambda progress: update(describe_progress(progress)), deadline

@@ -20,7 +20,6 @@ from model_check.cli.changed_lines import ChangeRecorder
 from model_check.cli.coverage import CoverageRecorder
 from model_check.cli.exit_codes import exit_code
 from model_check.cli.known_bugs import BugNames
-from model_check.cli.ladder import MOST_WORKERS, LadderOptions
 from model_check.cli.locations import package_folder
 from model_check.cli.options.adapter import AdapterOptions
 from model_check.cli.options.budget import deadline_of
@@ -28,6 +27,7 @@ from model_check.cli.options.library import library_command
 from model_check.cli.options.project import chosen, project_use
 from model_check.cli.options.usage import given, refuse
 from model_check.cli.output import live_status, require_writable, usable, write_json
+from model_check.cli.plan import MOST_WORKERS, PlanOptions
 from model_check.cli.sinks import Sinks
 from model_check.findings.base import kind_of
 from model_check.findings.baseline_file import NewEntry
@@ -80,7 +80,7 @@ class _Options(Protocol):
     """The other options of ``raft-ref conform`` that apply."""
 
     @property
-    def plan(self) -> Plan: ...
+    def play(self) -> Plan: ...
     @property
     def baseline(self) -> BaselineOptions: ...
     @property
@@ -99,17 +99,17 @@ class _Options(Protocol):
     def github(self) -> bool: ...
 
 
-def conform_threads(library: LibraryChoice, options: _Options, ladder: LadderOptions) -> int:
+def conform_threads(library: LibraryChoice, options: _Options, plan_options: PlanOptions) -> int:
     """Check the library, write the results, and return the exit code."""
-    plan, baseline = options.plan, options.baseline
+    plan, baseline = options.play, options.baseline
     json_path, keep = options.sinks.json_path, options.schedule_path
     _require_applicable(library)
     if file := project_use().file:
         click.echo(f"using {file}", err=True)
     if plan.seed > _LARGEST_SEED:
         raise click.UsageError(f"--seed must be at most {_LARGEST_SEED}")
-    require_writable(json_path, ladder.junit_path)
-    known = baseline.read(library, json_path, ladder.junit_path, options.coverage_path)
+    require_writable(json_path, plan_options.junit_path)
+    known = baseline.read(library, json_path, plan_options.junit_path, options.coverage_path)
     coverage = CoverageRecorder(library, options.coverage_path) if options.coverage_path else None
     if keep is not None:
         with usable(Path(keep)):
@@ -122,10 +122,10 @@ def conform_threads(library: LibraryChoice, options: _Options, ladder: LadderOpt
     runs = ThreadedPlan(
         harness=Path((recorder.command if recorder else harness)[0]),
         unusual=frozenset(library.library.unusual_conditions),
-        runs=RUNS[ladder.depth],
+        runs=RUNS[plan_options.depth],
         seed=plan.seed,
         workers=plan.workers or min(cores(), MOST_WORKERS),
-        stop_at_first=ladder.stop_at_first,
+        stop_at_first=plan_options.stop_at_first,
         baseline=known,
         known=tuple(entry for bug in known_bugs_of(library.library) for entry in bug.signatures),
         options=dict(options.adapter.adapter_options),
@@ -143,7 +143,7 @@ def conform_threads(library: LibraryChoice, options: _Options, ladder: LadderOpt
     report = structs.replace(report, locations=locations, notes=[*map(str, notes)])
     has_stdout, texts = write_json(report, json_path), [*cause_texts(report, outcome)]
     error = threaded_headline(report) if report.verdict == "inconclusive" else None
-    ladder.write_junit(causes_as_junit(texts, error, report.against))
+    plan_options.write_junit(causes_as_junit(texts, error, report.against))
     if has_stdout:
         show_lines(
             partial(threaded_answer, report, outcome, notes), threaded_lines(report, outcome)

@@ -24,9 +24,9 @@ from typing import TypeAlias
 import click
 
 from model_check.cli.against import answers_init
-from model_check.cli.ladder import LadderOptions
 from model_check.cli.options.building import building, tell
 from model_check.cli.options.library import library_command
+from model_check.cli.plan import PlanOptions
 from model_check.findings.base import kind_of
 from model_check.findings.cost import CASCADING_VIOLATIONS, DATA_DAMAGE, Cost
 from model_check.findings.known import KnownMatch, unknown_first
@@ -37,7 +37,7 @@ from model_check.kernel.deadline import Deadline
 from model_check.plan.costs import CUT_SHORT
 from model_check.plan.foreign import ForeignSubject
 from model_check.plan.known import BugsOfRelease, signatures_to_explain
-from model_check.plan.results import RungFinding
+from model_check.plan.results import SearchFinding
 from model_check.plan.verdict import PlanResult
 from model_check.runs.against.comparison import BaseComparison
 from model_check.stepped.confirming.finding import Finding
@@ -55,7 +55,7 @@ from model_check.targets.known_bugs import (
 from model_check.targets.projects.base import built_base, choose_project_base
 from model_check.targets.projects.file import ProjectAdapter
 
-_Cause: TypeAlias = tuple[Cost, list[RungFinding[Finding]]]
+_Cause: TypeAlias = tuple[Cost, list[SearchFinding[Finding]]]
 
 
 class BugNames:
@@ -118,7 +118,7 @@ class BugNames:
         return tuple(bug.harm.replace("`", "") for bug in self._bugs if bug.name in names)
 
     def to_explain(
-        self, finding: RungFinding[Finding]
+        self, finding: SearchFinding[Finding]
     ) -> list[tuple[Signature, Sequence[SettingValue]]]:
         """Return the signatures by which ``finding`` is named, with the settings of its run."""
         return signatures_to_explain(self._bugs, finding)
@@ -161,7 +161,7 @@ def _built_revision(checked: ProjectAdapter, revision: str) -> tuple[str, ...]:
 
 
 def bugs_to_pass_over(
-    setup: ForeignSetup, options: LadderOptions, *, uses_stored_runs: bool
+    setup: ForeignSetup, options: PlanOptions, *, uses_stored_runs: bool
 ) -> BugsOfRelease | None:
     """Return the known bugs on which a quick check spends less time; None if the exit code depends
     on their consequences. For a checkout, this builds the newest tested release."""
@@ -281,7 +281,7 @@ def _one_for_each_bug(causes: Sequence[_Cause]) -> list[_Cause]:
 
 
 def _are_shown_by(
-    findings: Sequence[RungFinding[Finding]],
+    findings: Sequence[SearchFinding[Finding]],
     subject: ForeignSubject,
     deadline: Deadline,
     command: tuple[str, ...],

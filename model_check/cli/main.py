@@ -24,7 +24,7 @@ from raft_ref.files.text import abridged
 _PLACES = {
     "check": "model_check.cli.check:check_command",
     "check replay": "model_check.cli.check_replay:check_replay_command",
-    "check rungs": "model_check.cli.ladder:rungs_command",
+    "check rungs": "model_check.cli.plan:searches_command",
     "liveness": "model_check.cli.liveness:liveness_command",
     "liveness known": "model_check.cli.liveness_studies:known_command",
     "liveness dead-ends": "model_check.cli.liveness_studies:dead_ends_command",
@@ -44,7 +44,7 @@ _PLACES = {
     "maelstrom": "model_check.cli.maelstrom:maelstrom_command",
     "linearizable": "model_check.cli.linearizable:linearizable_command",
     "mutants": "model_check.cli.mutants:mutants_command",
-    "mutants detection": "model_check.cli.ladder:detection_command",
+    "mutants detection": "model_check.cli.plan:detection_command",
     "mutants liveness": "model_check.cli.liveness_studies:liveness_mutants_command",
     "rules": "model_check.cli.rules:rules_command",
     "rules membership": "model_check.cli.membership:membership_command",

@@ -318,7 +318,7 @@ def _named_runs(
     if vectors is not None:
         yield from _traces(Path(vectors), chosen.bounds.servers)
     if chosen.schedules or vectors is None:
-        plan = replace(chosen.plan, kinds=chosen.schedules or DEFAULT_KINDS)
+        plan = replace(chosen.play, kinds=chosen.schedules or DEFAULT_KINDS)
         yield from named_runs(plan.for_features(features), chosen.bounds.servers)
 
 

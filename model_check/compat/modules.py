@@ -318,9 +318,9 @@ MOVED: dict[str, Homes] = {
     ),
     "model_check.pytest_plugin": "raft_ref.entry.pytest_plugin",
     # --- after 2b9d725 ---
-    "model_check.plan.rungs": (
-        "model_check.plan.plan: RUNGS",
-        "model_check.plan.rungs: PlayedRuns=SchedulesToPlay",
+    "model_check.plan.search": (
+        "model_check.plan.plan: RUNGS=SEARCHES",
+        "model_check.plan.search: Rung=PlannedSearch PlayedRuns=SchedulesToPlay",
     ),
     "model_check.raft.check": (
         "model_check.kernel.means: EngineName ENGINE_NAMES COMPILED_ENGINES ADDRESS_HELP",
@@ -566,7 +566,7 @@ MOVED: dict[str, Homes] = {
     "model_check.drive.stall": "model_check.findings.stall",
     "model_check.plan.aged": "model_check.plan.aged: AgedSurvey=OldClusterSearch",
     "model_check.ladder.climb": (
-        "model_check.plan.execution: * AFTER_SAFE=RUNGS_AFTER_HARMLESS "
+        "model_check.plan.execution: * AFTER_SAFE=SEARCHES_AFTER_HARMLESS "
         "FOR_COSTS=CONSEQUENCE_SHARE climb=run_plan"
     ),
     "model_check.plan.costs": (
@@ -574,7 +574,7 @@ MOVED: dict[str, Homes] = {
         "LOSS=LOST_COMMIT AFTER_DIVERGENCE=DIVERGENCE_DIVISOR"
     ),
     "model_check.plan.foreign_results": (
-        "model_check.plan.foreign_results: rung_fault=rung_finding"
+        "model_check.plan.foreign_results: rung_fault=search_finding"
     ),
     "model_check.plan.guided": (
         "model_check.plan.guided: RESERVE=RESERVED_SECONDS HURRY=SHORTEN_AT_ONCE_SHARE"
@@ -588,13 +588,13 @@ MOVED: dict[str, Homes] = {
     "model_check.plan.reference": (
         "model_check.plan.reference: SHARE=STEP_SHARE OFTEN=MIN_OCCURRENCES"
     ),
-    "model_check.plan.searches": "model_check.plan.searches: Scouts=SpeculativeSearches",
+    "model_check.plan.speculation": "model_check.plan.speculation: Scouts=SpeculativeSearches",
     "model_check.plan.subject": (
-        "model_check.plan.results: F=CounterexampleT RungFault=RungFinding"
+        "model_check.plan.results: F=CounterexampleT RungFault=SearchFinding"
     ),
     "model_check.plan.text": (
         "model_check.plan.notes: notes_on_uncombined",
-        "model_check.plan.plan_table: rungs_table",
+        "model_check.plan.plan_table: rungs_table=searches_table",
     ),
     "model_check.plan.verdict": (
         "model_check.plan.verdict: Climb=PlanResult MARGIN=ESTIMATE_MARGIN START=STARTUP_SECONDS"
@@ -684,6 +684,9 @@ MOVED: dict[str, Homes] = {
         "require_begun_rounds",
     ),
     # --- after babb078 ---
+    "model_check.cli.ladder": "model_check.cli.plan",
+    "model_check.ladder.rungs": "model_check.plan.search",
+    "model_check.ladder.searches": "model_check.plan.speculation",
     "model_check.drive": "model_check.runs",
     "model_check.explorer": "model_check.web.explorer",
     "model_check.ladder": "model_check.plan",

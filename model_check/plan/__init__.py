@@ -1,12 +1,12 @@
 """The default check of ``raft-ref check`` and ``raft-ref conform``: a fixed plan of many searches.
 
-No single search finds most bugs. The plan is called the *ladder*, and each search in it a *rung*.
+No single search finds most bugs.
 The system under test is the *subject* (`subject`): a Python step function (`core`), or an external
 implementation that is driven through an adapter (`foreign`, `foreign_searches`).
 
-- The plan. `rungs` defines a search, and `plan` selects and orders the searches. `runs` and `large`
-  list the searches that take random or scripted runs; `explorations`, `membership` and `features`
-  list small exhaustive searches.
+- The plan. `searches` defines a search, and `plan` selects and orders the searches. `runs` and
+  `large` list the searches that take random or scripted runs; `explorations`, `membership` and
+  `features` list small exhaustive searches.
 - Running it. `execution` spreads the searches over workers, and `guided` runs one random search.
   `results` has what a search returns, and `garbage` frees memory between searches.
 - The `verdict` is positive only if the whole plan was done, and every feature that the subject

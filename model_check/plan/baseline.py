@@ -21,7 +21,7 @@ from model_check.stepped.confirming.signatures import signatures_of
 from spec.rules import RULES_BY_ID
 
 
-def entries_of_ladder(result: PlanResult[Finding], deadline: Deadline) -> list[NewEntry]:
+def entries_of_plan(result: PlanResult[Finding], deadline: Deadline) -> list[NewEntry]:
     """Return the new entries for the findings of the fixed plan of searches, and for their
     *variants*: other runs that reach the same violations under different conditions."""
     findings = *result.findings, *other_variants(result, deadline)
@@ -31,9 +31,9 @@ def entries_of_ladder(result: PlanResult[Finding], deadline: Deadline) -> list[N
         for signature in finding.signatures.of_finding
     ]
     searches = [
-        rung_result.coverage.variants.signatures
-        for rung_result in result.results
-        if rung_result.coverage
+        search_result.coverage.variants.signatures
+        for search_result in result.results
+        if search_result.coverage
     ]
     return _new_entries(found, searches, result.subject.baseline)
 

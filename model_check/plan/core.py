@@ -2,8 +2,8 @@
 
 The core is the reference, a *mutant* (the reference with a function replaced, from the catalogue of
 bugs or by the user), or the user's own. `CoreSubject` makes it the system under test of the fixed
-plan of searches. Each search, or *rung*, takes coverage-guided random runs (if it has ``steps``) or
-explores all states within small bounds. A violation that it finds is a `RungFinding`.
+plan of searches. Each search takes coverage-guided random runs (if it has ``steps``) or
+explores all states within small bounds. A violation that it finds is a `SearchFinding`.
 
 A *profile* lists the harmless deviations from the paper's rules that are allowed. A *fallback* is
 such a deviation that is allowed automatically once a run shows it.
@@ -32,9 +32,9 @@ from model_check.kernel.explore import Budget, Exploration
 from model_check.kernel.means import Means
 from model_check.kernel.monitor import TOTALITY
 from model_check.plan.features import ALL_FEATURES, features_in
-from model_check.plan.guided import GuidedRung
-from model_check.plan.results import RungFinding, RungResult
-from model_check.plan.rungs import Rung
+from model_check.plan.guided import GuidedSearchRunner
+from model_check.plan.results import SearchFinding, SearchResult
+from model_check.plan.search import PlannedSearch
 from model_check.plan.subject import ObservedRun, Subject
 from model_check.plan.watchdog import watchdog
 from model_check.raft.bounds import ASYNC_DISK, Bounds
@@ -167,15 +167,20 @@ class CoreSubject(Subject[CheckResult]):
         self.features = self._features_to_check()
 
     def run(
-        self, rung: Rung, ignored: frozenset[str], deadline: Deadline, *, goes_on: bool = False
-    ) -> RungResult[CheckResult]:
-        """Run ``rung``, but withhold a finding that might prove harmless once it is shortened.
+        self,
+        search: PlannedSearch,
+        ignored: frozenset[str],
+        deadline: Deadline,
+        *,
+        goes_on: bool = False,
+    ) -> SearchResult[CheckResult]:
+        """Run ``search``, but withhold a finding that might prove harmless once it is shortened.
 
         A fallback may apply only after shortening has turned off the features that a random run
-        does not need. If there was no time for that, the rung counts as incomplete instead.
+        does not need. If there was no time for that, the search counts as incomplete instead.
         """
-        result = super().run(rung, ignored, deadline, goes_on=goes_on)
-        if not rung.steps:
+        result = super().run(search, ignored, deadline, goes_on=goes_on)
+        if not search.steps:
             return result
         for finding in result.findings:
             if not finding.is_shortened and self._may_be_allowed_with_fewer_features(finding):
@@ -184,7 +189,7 @@ class CoreSubject(Subject[CheckResult]):
                 result = replace(result, findings=others, incomplete=why)
         return result
 
-    def _may_be_allowed_with_fewer_features(self, finding: RungFinding[CheckResult]) -> bool:
+    def _may_be_allowed_with_fewer_features(self, finding: SearchFinding[CheckResult]) -> bool:
         """Whether only the features of its run keep a fallback profile from allowing
         ``finding``."""
         features = finding.counterexample.setup.bounds.features
@@ -198,17 +203,24 @@ class CoreSubject(Subject[CheckResult]):
 
     @watchdog()
     def search(
-        self, rung: Rung, ignored: frozenset[str], deadline: Deadline, *, goes_on: bool = False
-    ) -> RungResult[CheckResult]:
-        """Take the guided runs of ``rung``, or explore within its bounds."""
+        self,
+        search: PlannedSearch,
+        ignored: frozenset[str],
+        deadline: Deadline,
+        *,
+        goes_on: bool = False,
+    ) -> SearchResult[CheckResult]:
+        """Take the guided runs of ``search``, or explore within its bounds."""
         self.features = self._features_to_check()  # the allowed deviations may have changed
-        setup = self._setup_for(rung.bounds, ignored)
+        setup = self._setup_for(search.bounds, ignored)
         CALLED.discard(self.mutant or "")
         try:
-            if rung.steps:
+            if search.steps:
                 servers = CoreServers(setup, self._swarm)
-                return GuidedRung(self, rung, servers, _confirmed, deadline).result(goes_on=goes_on)
-            return self._explore(rung, setup, deadline)
+                return GuidedSearchRunner(self, search, servers, _confirmed, deadline).result(
+                    goes_on=goes_on
+                )
+            return self._explore(search, setup, deadline)
         finally:
             self._was_called |= self.mutant in CALLED
 
@@ -224,23 +236,27 @@ class CoreSubject(Subject[CheckResult]):
             has_fallbacks=True,
         )
 
-    def _explore(self, rung: Rung, setup: Setup, deadline: Deadline) -> RungResult[CheckResult]:
-        """Explore all states within the bounds of ``rung``, unless its membership variant differs
+    def _explore(
+        self, search: PlannedSearch, setup: Setup, deadline: Deadline
+    ) -> SearchResult[CheckResult]:
+        """Explore all states within the bounds of ``search``, unless its membership variant differs
         from the core's."""
-        if not self.profile.covers(rung.bounds.features):
-            return RungResult.skipped(rung, "the profile is for another variant")
-        is_on_append = rung.bounds.membership != "none" and rung.bounds.effective == "append"
+        if not self.profile.covers(search.bounds.features):
+            return SearchResult.skipped(search, "the profile is for another variant")
+        is_on_append = search.bounds.membership != "none" and search.bounds.effective == "append"
         if is_on_append and ON_APPLY in self._swarm.required:
-            return RungResult.skipped(rung, "this core changes members on apply")
-        is_plain = rung.stage == "plain"
+            return SearchResult.skipped(search, "this core changes members on apply")
+        is_plain = search.stage == "plain"
         means = Means(engine="reference") if is_plain else Means(workers=1, eager=True)
         result = check(setup, Budget(deadline=deadline), means)
         found, violation = result.exploration, result.exploration.violation
-        return RungResult(
-            rung=rung,
+        return SearchResult(
+            search=search,
             findings=()
             if violation is None
-            else (RungFinding((violation.property,), found.depth, result, deadline.ended is None),),
+            else (
+                SearchFinding((violation.property,), found.depth, result, deadline.ended is None),
+            ),
             incomplete=found.stopped_by and f"stopped by {found.stopped_by}",
             size=found.states,
             reached=found.reached,
@@ -274,13 +290,13 @@ class CoreSubject(Subject[CheckResult]):
             replace(self._setup_for(bounds, frozenset()), age=counterexample.setup.age), swarm
         )
 
-    def confirmed(self, run: Run[Message]) -> RungFinding[CheckResult]:
+    def confirmed(self, run: Run[Message]) -> SearchFinding[CheckResult]:
         """Return the finding of ``run``, after the model checker has replayed it."""
         return _confirmed(run)
 
     def shortest(
-        self, finding: RungFinding[CheckResult], deadline: Deadline
-    ) -> RungFinding[CheckResult]:
+        self, finding: SearchFinding[CheckResult], deadline: Deadline
+    ) -> SearchFinding[CheckResult]:
         """Search the same bounds breadth-first, without reductions, for this finding alone."""
         if finding.counterexample.exploration.is_shortest:
             return finding
@@ -294,10 +310,10 @@ class CoreSubject(Subject[CheckResult]):
         found = result.exploration
         if found.violation is None or found.violation.property not in finding.names:
             return finding
-        return RungFinding(finding.names, found.depth, result)
+        return SearchFinding(finding.names, found.depth, result)
 
 
-def _confirmed(run: Run[Message]) -> RungFinding[CheckResult]:
+def _confirmed(run: Run[Message]) -> SearchFinding[CheckResult]:
     """Replay ``run`` in the model checker, and return its finding with the smallest bounds that
     fit.
 
@@ -341,4 +357,4 @@ def _confirmed(run: Run[Message]) -> RungFinding[CheckResult]:
         notes=["a guided random run found this"],
     )
     result = CheckResult(replace(setup, bounds=bounds), "reference", found, replayed)
-    return RungFinding((name,), found.depth, result, failure=run.label if run.stall else None)
+    return SearchFinding((name,), found.depth, result, failure=run.label if run.stall else None)

@@ -1,6 +1,6 @@
 """Searches for the worst consequence of each bug that a check has found.
 
-A check first runs a fixed list of searches (the *rungs*). They mostly find *breaches*: steps in
+A check first runs a fixed list of searches. They mostly find *breaches*: steps in
 which one server breaks a rule. A user wants to know how many bugs there are, and whether each can
 lose data. So `with_costs` takes these steps on the system under test (the *subject*):
 
@@ -37,9 +37,9 @@ from model_check.kernel.monitor import TOTALITY
 from model_check.kernel.node import ExternalFailure
 from model_check.plan.execution import Workers
 from model_check.plan.grouping import FindingGroups, PresumedCause
-from model_check.plan.results import CounterexampleT, RungFinding
-from model_check.plan.rungs import Depth
-from model_check.plan.searches import PlannedSearch, SpeculativeSearches
+from model_check.plan.results import CounterexampleT, SearchFinding
+from model_check.plan.search import Depth
+from model_check.plan.speculation import ConsequenceSearchKey, SpeculativeSearches
 from model_check.plan.subject import Subject
 from model_check.plan.verdict import PlanResult
 from model_check.runs.consequences import stale_members
@@ -95,13 +95,13 @@ def with_costs(
     ``withheld`` catalogued bugs guide no search. ``workers`` only make it faster. With
     ``stop_at_first``, the searches of ``quick`` are brief, unless ``fail_on`` depends on them.
     """
-    if not result.rung_findings:
+    if not result.search_findings:
         return result
     analysis = _ConsequenceAnalysis(result, deadline, workers, withheld, fail_on, stop_at_first)
     try:
         with enforced(deadline), deadline.phase("looking for consequences"):
-            # The rungs report each violated property once, so an old finding may have hidden a new
-            # one. It is kept if --fail-on makes the verdict depend on the harm.
+            # The searches report each violated property once, so an old finding may have hidden a
+            # new finding. It is kept if --fail-on makes the verdict depend on the harm.
             if result.subject.base and fail_on == "any":
                 analysis.drop_old_harm()
             analysis.search_all(on_search)
@@ -158,10 +158,10 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
         if names & self._cut_short and not self._is_known(cause):
             return False
         # A rule that only a search for consequences has added to the cause needs no further search.
-        of_rungs = {
-            name for name in names if self._groups.found_by_rungs.issuperset(violated_by([name]))
+        of_searches = {
+            name for name in names if self._groups.found_by_searches.issuperset(violated_by([name]))
         }
-        return self._done >= (of_rungs or names)
+        return self._done >= (of_searches or names)
 
     def _is_known(self, cause: PresumedCause[CounterexampleT]) -> bool:
         """Whether ``cause`` is a documented bug, and this check gives such bugs less time."""
@@ -174,7 +174,7 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
     def _combined_cause(self) -> list[PresumedCause[CounterexampleT]]:
         return [cause for cause in self._groups.combined_cause() if not self._is_known(cause)]
 
-    def findings(self, fail_on: FailOn) -> tuple[RungFinding[CounterexampleT], ...]:
+    def findings(self, fail_on: FailOn) -> tuple[SearchFinding[CounterexampleT], ...]:
         """All findings with their costs: the worst cause first, and its worst finding first."""
         ranked = [
             self._groups.ranked(cause)
@@ -301,7 +301,9 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
             on_search(", ".join(cause.violated))
             self._search(cause)
 
-    def _plan_search(self, cause: PresumedCause[CounterexampleT]) -> PlannedSearch[CounterexampleT]:
+    def _plan_search(
+        self, cause: PresumedCause[CounterexampleT]
+    ) -> ConsequenceSearchKey[CounterexampleT]:
         """Return the search for one cause: the rules that it may break, and what it must avoid.
 
         For example, three causes break the rules A, B and C. The first has two findings, whose runs
@@ -337,7 +339,7 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
         is_weak = all(finding.is_unconvincing for finding in worst)
         must_convince = frozenset([worst[0].name] if is_weak else [])
         steps = self._most_steps // (LIVENESS_DIVISOR if are_liveness_rules(bug_rules) else 1)
-        return PlannedSearch(
+        return ConsequenceSearchKey(
             bug_rules=bug_rules,
             forbidden=frozenset(RULES_BY_ID.keys() & all_blamed - bug_rules - allowed),
             unwanted=frozenset(name for name in CONSEQUENCES if rank(name) >= worst_rank)

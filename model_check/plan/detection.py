@@ -1,9 +1,9 @@
 """Says how much a passed check means: which known bugs the same searches would have found.
 
 The known bugs are mutants of the reference Raft. ``raft-ref mutants detection`` runs each search of
-the fixed plan (each *rung*) on them, and stores the results in the ``.ndjson`` files beside this
-module. `detection` looks up the rungs that a check has completed. Some rungs let an external
-implementation's adapter take random runs by itself. The reference cannot do that, so those rungs
+the fixed plan on them, and stores the results in the ``.ndjson`` files beside this
+module. `detection` looks up the searches that a check has completed. Some searches let an external
+implementation's adapter take random runs by itself. The reference cannot do that, so those searches
 count for no bug.
 
 A *situation* is a class of steps, such as "a leader gets a vote request of a later term". A bug
@@ -22,7 +22,7 @@ from typing import get_args
 import msgspec
 
 from model_check.plan.features import ALL_FEATURES
-from model_check.plan.rungs import SubjectKind
+from model_check.plan.search import SubjectKind
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.mutants.catalogue import known_bugs
 from model_check.raft.situations import Situation
@@ -32,9 +32,9 @@ KNOWN_BUGS = known_bugs(ALL_FEATURES)
 
 
 class MatrixCell(msgspec.Struct, frozen=True, omit_defaults=True):
-    """The result of running one rung on one mutant, up to the first finding."""
+    """The result of running one search on one mutant, up to the first finding."""
 
-    rung: str
+    search: str = msgspec.field(name="rung")
     mutant: str | None
     """The id of the bug; None for the unchanged reference, which is run to measure the time."""
     found_by: tuple[str, ...]
@@ -50,7 +50,7 @@ class MatrixCell(msgspec.Struct, frozen=True, omit_defaults=True):
 @cache
 def matrix(kind: SubjectKind) -> tuple[MatrixCell, ...]:
     """Return the stored results for Python cores or for adapters. A bug has no results for the
-    rungs after the first that finds it."""
+    searches after the first that finds it."""
     lines = files(__package__).joinpath(f"{kind}.ndjson").read_bytes()
     return tuple(msgspec.json.Decoder(MatrixCell).decode_lines(lines))
 
@@ -85,21 +85,22 @@ def _topic_of_bug(bug: str) -> str:
 
 def detection(
     kind: SubjectKind,
-    rungs: Mapping[str, Collection[str]],
+    searches: Mapping[str, Collection[str]],
     invisible: Collection[str] = (),
     features: frozenset[str] = frozenset(),
     situations: Collection[Situation] | None = None,
 ) -> Detection:
-    """Return the known bugs that the completed ``rungs`` find, and the bugs that they miss.
+    """Return the known bugs that the completed ``searches`` find, and the bugs that they miss.
 
-    ``rungs`` maps each name to the properties and rules that the rung could not check. The
+    ``searches`` maps each name to the properties and rules that the search could not check. The
     ``invisible`` bugs count as missed, and bugs that need other ``features`` are left out. If the
     ``situations`` that were reached are given, a bug must show in one of them.
     """
     found = {
         cell.mutant
         for cell in matrix(kind)
-        if cell.rung in rungs and any(name not in rungs[cell.rung] for name in cell.found_by)
+        if cell.search in searches
+        and any(name not in searches[cell.search] for name in cell.found_by)
     }.difference(invisible)
     if situations is not None:
         by_event = defaultdict(list)  # by all fields but the last, which is the pending work

@@ -1,10 +1,10 @@
 """Runs the fixed plan of searches on a system under test, in this process or on workers.
 
-Each search is a *rung*, the system under test is the *subject*, and a violation that a rung finds
+The system under test is the *subject*, and a violation that a search finds
 is a *finding*. Results are taken in the order of the plan, whichever worker finishes first. So the
 verdict depends neither on the number of workers nor on their speed.
 
-The larger exhaustive searches need a compiled engine, which is built while the first rungs run.
+The larger exhaustive searches need a compiled engine, which is built while the first searches run.
 """
 
 from __future__ import annotations
@@ -30,27 +30,27 @@ from model_check.kernel.stop_reason import StopReason
 from model_check.kernel.worker_processes import LOSS, WorkerLost, leaving_interrupts_to_the_parent
 from model_check.plan.claims import FindingClaims
 from model_check.plan.reference import missed_situations
-from model_check.plan.results import CounterexampleT, RungResult
-from model_check.plan.rungs import Depth, Rung
+from model_check.plan.results import CounterexampleT, SearchResult
+from model_check.plan.search import Depth, PlannedSearch
 from model_check.plan.subject import NONDETERMINISM, Subject
 from model_check.plan.verdict import PlanResult
 from model_check.runs.failures import is_known
 
 POLL = 0.2
 """Seconds to wait for a worker before checking the deadline and the compiler again."""
-RUNGS_AFTER_HARMLESS = 3
+SEARCHES_AFTER_HARMLESS = 3
 """With ``stop_at_first``, the number of random searches to complete, counted from a finding that
-risks no data. A worse bug may first show in such a harmless way. A single rung is enough if it
+risks no data. A worse bug may first show in such a harmless way. A single search is enough if it
 *simulates* three or more servers: the adapter of an external implementation then takes many random
 runs by itself."""
 CONSEQUENCE_SHARE = 0.3
 """The last share of the time budget, which is reserved for finding the consequences of findings if
-the remaining rungs would not fit."""
+the remaining searches would not fit."""
 
 
 @dataclass(frozen=True)
 class Workers:
-    """Processes that run rungs."""
+    """Processes that run searches."""
 
     pool: Executor
     count: int
@@ -60,76 +60,77 @@ class Workers:
 
 def run_plan(
     subject: Subject[CounterexampleT],
-    rungs: Sequence[Rung],
+    searches: Sequence[PlannedSearch],
     deadline: Deadline,
     *,
     depth: Depth = "standard",
     stop_at_first: bool = False,
     workers: Workers | None = None,
-    on_rung: Callable[[PlanResult[CounterexampleT]], None] = lambda _: None,
+    on_search: Callable[[PlanResult[CounterexampleT]], None] = lambda _: None,
 ) -> PlanResult[CounterexampleT]:
-    """Run ``rungs`` until all are done, the deadline passes or an interrupt comes, and return the
-    results so far. ``on_rung`` is called after each rung."""
+    """Run ``searches`` until all are done, the deadline passes or an interrupt comes, and return
+    the results so far. ``on_search`` is called after each search."""
     count = workers.count if workers else 1
     so_far = PlanResult(
-        subject=subject, planned=rungs, depth=depth, workers=count, budget=deadline.seconds
+        subject=subject, planned=searches, depth=depth, workers=count, budget=deadline.seconds
     )
-    is_needed = any(rung.stage == "compiled" for rung in rungs)
+    is_needed = any(search.stage == "compiled" for search in searches)
     claims = TemporaryDirectory(prefix="raft-ref-", ignore_cleanup_errors=True)
     queue = _Queue(subject, deadline, workers, Path(claims.name), stop_at_first=stop_at_first)
-    queue.begin(rungs)
+    queue.begin(searches)
     try:
         with (
             claims,
             _compiling(is_needed=is_needed and (not workers or workers.are_local)) as compiler,
         ):
             queue.compiler = compiler
-            while len(so_far.results) < len(rungs):
+            while len(so_far.results) < len(searches):
                 profile, result = subject.profile, queue.next_result(_labels_found(so_far))
-                if not subject.profile.extends(profile) and not so_far.rung_findings:
-                    # This rung has added a deviation from the rules to the allowed set, the
-                    # profile. Earlier rungs have not checked its side conditions, so they run
+                if not subject.profile.extends(profile) and not so_far.search_findings:
+                    # This search has added a deviation from the rules to the allowed set, the
+                    # profile. Earlier searches have not checked its side conditions, so they run
                     # again.
-                    others = [rung for rung in rungs if rung != result.rung]
-                    so_far = replace(so_far, planned=(result.rung, *others), results=())
+                    others = [search for search in searches if search != result.search]
+                    so_far = replace(so_far, planned=(result.search, *others), results=())
                     queue.begin(others)
                 so_far = _with_result(so_far, result)
-                on_rung(so_far)
+                on_search(so_far)
                 if stop_at_first and _may_stop_early(so_far):
                     break
                 if _must_leave_time(so_far, deadline):
                     budget = f"the budget of {deadline.seconds:g} seconds"
                     reason = StopReason("time", f"{budget}, less the time for consequences")
                     return replace(so_far, stopped_by=reason)
-        if not so_far.rung_findings and not so_far.unfinished_rungs:
+        if not so_far.search_findings and not so_far.unfinished_searches:
             # The list of untested kinds of steps is optional: the verdict does not depend on it.
             with enforced(deadline), suppress(OutOfTime):
                 so_far = replace(so_far, missed_situations=missed_situations(so_far, deadline))
     except KeyboardInterrupt as interrupt:
         for result in queue.results_at_hand(f"stopped by {deadline.interrupted(interrupt)}"):
             so_far = _with_result(so_far, result)
-    return replace(so_far, stopped_by=deadline.ended if so_far.unfinished_rungs else None)
+    return replace(so_far, stopped_by=deadline.ended if so_far.unfinished_searches else None)
 
 
 def _may_stop_early(so_far: PlanResult[CounterexampleT]) -> bool:
-    """Whether a finding may risk data, or enough rungs have followed a harmless finding."""
+    """Whether a finding may risk data, or enough searches have followed a harmless finding."""
     if so_far.subject.is_unit_test:
-        return bool(so_far.rung_findings)
+        return bool(so_far.search_findings)
     since = itertools.dropwhile(lambda result: not result.findings, so_far.results)
-    rungs = [result.rung for result in since if result.rung.steps]
-    is_searched = len(rungs) >= RUNGS_AFTER_HARMLESS or any(
-        rung.simulates_quorums for rung in rungs
+    searches = [result.search for result in since if result.search.steps]
+    is_searched = len(searches) >= SEARCHES_AFTER_HARMLESS or any(
+        search.simulates_quorums for search in searches
     )
-    return is_searched or not all(finding.may_precede_worse for finding in so_far.rung_findings)
+    return is_searched or not all(finding.may_precede_worse for finding in so_far.search_findings)
 
 
 def _must_leave_time(so_far: PlanResult[CounterexampleT], deadline: Deadline) -> bool:
-    """Whether the remaining rungs would use up the time for finding the findings' consequences."""
+    """Whether the remaining searches would use up the time for finding the findings'
+    consequences."""
     if (
         deadline.left is None
         or deadline.seconds is None
         or deadline.ended
-        or not so_far.rung_findings
+        or not so_far.search_findings
     ):
         return False
     is_unfinished = len(so_far.results) < len(so_far.planned)
@@ -139,24 +140,24 @@ def _must_leave_time(so_far: PlanResult[CounterexampleT], deadline: Deadline) ->
 
 
 def _labels_found(so_far: PlanResult[CounterexampleT]) -> frozenset[str]:
-    return frozenset(name for finding in so_far.rung_findings for name in finding.labels)
+    return frozenset(name for finding in so_far.search_findings for name in finding.labels)
 
 
 def _with_result(
-    so_far: PlanResult[CounterexampleT], result: RungResult[CounterexampleT]
+    so_far: PlanResult[CounterexampleT], result: SearchResult[CounterexampleT]
 ) -> PlanResult[CounterexampleT]:
-    """Return ``so_far`` with ``result`` appended, minus the findings that earlier rungs have
+    """Return ``so_far`` with ``result`` appended, minus the findings that earlier searches have
     found."""
     new = (finding for finding in result.findings if finding.is_new(_labels_found(so_far)))
     return replace(so_far, results=(*so_far.results, replace(result, findings=tuple(new))))
 
 
 class _WorkerResult(NamedTuple):
-    """A worker's answer for one rung."""
+    """A worker's answer for one search."""
 
     pickled: bytes | None = None
-    """The rung's result, the worker's copy of the subject, and why the time ended, if it did. None
-    if these hold classes of a user's file that cannot be pickled."""
+    """The search's result, the worker's copy of the subject, and why the time ended, if it did.
+    None if these hold classes of a user's file that cannot be pickled."""
     is_deterministic: bool = True
 
 
@@ -167,7 +168,7 @@ def _result_so_far(future: Future[_WorkerResult]) -> _WorkerResult:
 
 
 class _Queue(Generic[CounterexampleT]):
-    """The rungs that are still to be run, and those that workers have begun."""
+    """The searches that are still to be run, and those that workers have begun."""
 
     def __init__(
         self,
@@ -184,22 +185,22 @@ class _Queue(Generic[CounterexampleT]):
         self.compiler: Thread | None = None
         """The thread that is alive while the engine is being compiled."""
         self._claims_of: dict[Future[_WorkerResult], FindingClaims] = {}
-        self._waiting: deque[Rung] = deque()
-        self._begun: deque[tuple[Rung, Future[_WorkerResult]]] = deque()
+        self._waiting: deque[PlannedSearch] = deque()
+        self._begun: deque[tuple[PlannedSearch, Future[_WorkerResult]]] = deque()
 
-    def begin(self, rungs: Sequence[Rung]) -> None:
-        """Replace the contents of the queue with ``rungs``."""
-        self._waiting, self._begun = deque(rungs), deque()
+    def begin(self, searches: Sequence[PlannedSearch]) -> None:
+        """Replace the contents of the queue with ``searches``."""
+        self._waiting, self._begun = deque(searches), deque()
 
-    def next_result(self, known: frozenset[str]) -> RungResult[CounterexampleT]:
-        """Return the result of the next rung, which need not find the ``known`` violations again.
+    def next_result(self, known: frozenset[str]) -> SearchResult[CounterexampleT]:
+        """Return the result of the next search, which need not find the ``known`` violations again.
 
-        A worker's rung is repeated in this process if its result cannot be pickled, or if it left a
-        violation to an earlier rung that then did not report it.
+        A worker's search is repeated in this process if its result cannot be pickled, or if it left
+        a violation to an earlier search that then did not report it.
 
         Raises:
             KeyboardInterrupt: on an interrupt or nondeterminism, or if the deadline passes before
-                the rung begins.
+                the search begins.
         """
         if self._workers is None:
             self._wait_until_possible()
@@ -217,14 +218,14 @@ class _Queue(Generic[CounterexampleT]):
             with self._deadline.finishing(inf if is_confirming else 4 * REPLAY_GRACE):
                 self._deadline.check()
         self._require_determinism()
-        rung, future = self._begun[0]
+        search, future = self._begun[0]
         try:
             pickled = future.result().pickled
         except BrokenExecutor:  # killed, as for lack of memory
             raise WorkerLost(LOSS) from None
         result = None if pickled is None else self._received(pickled)
         if result is None or not all(is_known(label, known) for label in result.deferred):
-            first, result = result, self._run_here(rung, known)
+            first, result = result, self._run_here(search, known)
             if first and self._deadline.ended:  # the repetition may not have got as far
                 labels = known.union(*(finding.labels for finding in result.findings))
                 missed = (finding for finding in first.findings if finding.is_new(labels))
@@ -233,39 +234,41 @@ class _Queue(Generic[CounterexampleT]):
         return result
 
     def _require_determinism(self) -> None:
-        """Stop if any rung has met nondeterminism, without waiting for the rungs before it."""
+        """Stop if any search has met nondeterminism, without waiting for the searches before it."""
         results = (_result_so_far(future) for _, future in self._begun)
         if not (
             self._subject.is_deterministic and all(result.is_deterministic for result in results)
         ):
             raise OutOfTime(NONDETERMINISM)
 
-    def results_at_hand(self, why: str) -> Iterator[RungResult[CounterexampleT]]:
-        """Yield the results of the rungs that were begun, without waiting. Unfinished rungs are
-        marked as incomplete for the reason ``why``."""
-        for rung, future in self._begun:
+    def results_at_hand(self, why: str) -> Iterator[SearchResult[CounterexampleT]]:
+        """Yield the results of the searches that were begun, without waiting. Unfinished searches
+        are marked as incomplete for the reason ``why``."""
+        for search, future in self._begun:
             pickled = _result_so_far(future).pickled
-            result: RungResult[CounterexampleT] = (
-                self._received(pickled) if pickled else RungResult(rung=rung)
+            result: SearchResult[CounterexampleT] = (
+                self._received(pickled) if pickled else SearchResult(search=search)
             )
             yield result if pickled and not result.deferred else replace(result, incomplete=why)
 
-    def _received(self, pickled: bytes) -> RungResult[CounterexampleT]:
+    def _received(self, pickled: bytes) -> SearchResult[CounterexampleT]:
         """Unpickle a worker's result, and merge what its copy of the subject has learnt."""
         result, subject_copy, ended = pickle.loads(pickled)  # noqa: S301 - from our worker
         if ended is not None:
             self._deadline.interrupted(OutOfTime(ended))
         return self._subject.adopted(result, subject_copy)
 
-    def _run_here(self, rung: Rung, known: frozenset[str]) -> RungResult[CounterexampleT]:
+    def _run_here(
+        self, search: PlannedSearch, known: frozenset[str]
+    ) -> SearchResult[CounterexampleT]:
         stop = self._stop_at_first
-        return self._subject.complete(rung, known, self._deadline, stop_at_first=stop)
+        return self._subject.complete(search, known, self._deadline, stop_at_first=stop)
 
     def _is_compiling(self) -> bool:
         return self.compiler is not None and self.compiler.is_alive()
 
     def _wait_until_possible(self) -> None:
-        """Wait for the compiler, if the next rung needs the compiled engine."""
+        """Wait for the compiler, if the next search needs the compiled engine."""
         self._deadline.check()
         if self.compiler and self._waiting[0].stage == "compiled" and self._is_compiling():
             with self._deadline.phase(COMPILING):
@@ -273,7 +276,7 @@ class _Queue(Generic[CounterexampleT]):
                 self._deadline.check()
 
     def _submit(self, workers: Workers, known: frozenset[str]) -> None:
-        """Give each idle worker a rung. The compiler counts as one worker."""
+        """Give each idle worker a search. The compiler counts as one worker."""
         deadline, is_compiling = self._deadline, self._is_compiling()
         idle = max(1, workers.count - is_compiling) - sum(
             not future.done() for _, future in self._begun
@@ -281,32 +284,32 @@ class _Queue(Generic[CounterexampleT]):
         for _ in range(min(idle, len(self._waiting))):
             if deadline.ended or (is_compiling and self._waiting[0].stage == "compiled"):
                 return
-            rung = self._waiting.popleft()
+            search = self._waiting.popleft()
             end = None if deadline.left is None else time.time() + deadline.left
             subject = copy(self._subject)
             subject.claims = next(self._claims)
-            arguments = subject, rung, known, deadline.seconds, end, self._stop_at_first
+            arguments = subject, search, known, deadline.seconds, end, self._stop_at_first
             try:
                 with leaving_interrupts_to_the_parent():
                     future = workers.pool.submit(_run_on_worker, *arguments)
                     self._claims_of[future] = subject.claims
-                    self._begun.append((rung, future))
+                    self._begun.append((search, future))
             except BrokenExecutor:
                 raise WorkerLost(LOSS) from None
 
 
 def _run_on_worker(
     subject: Subject[Any],
-    rung: Rung,
+    search: PlannedSearch,
     known: frozenset[str],
     seconds: float | None,
     end: float | None,
     stop_at_first: bool,
 ) -> _WorkerResult:
-    """Run a rung with a budget of ``seconds`` that ends at the wall-clock time ``end``."""
+    """Run a search with a budget of ``seconds`` that ends at the wall-clock time ``end``."""
     started = None if seconds is None or end is None else end - seconds
     deadline = Deadline(seconds, started=started, clock=time.time)
-    result = subject.complete(rung, known, deadline, stop_at_first=stop_at_first)
+    result = subject.complete(search, known, deadline, stop_at_first=stop_at_first)
     try:
         pickled = pickle.dumps((result, subject, deadline.ended))
     except (pickle.PicklingError, AttributeError, TypeError):
@@ -316,7 +319,7 @@ def _run_on_worker(
 
 @contextmanager
 def _compiling(*, is_needed: bool) -> Iterator[Thread | None]:
-    """Have the engine compiled while the first rungs run; gives the thread that waits for it."""
+    """Have the engine compiled while the first searches run; gives the thread that waits for it."""
     if not is_needed:
         yield None
         return

@@ -1,9 +1,9 @@
 """The table of the small exhaustive searches in the default check, each aimed at one kind of bug.
 
-Each `Rung` is one search of the fixed plan: its name, what it looks for, its engine (plain Python
-or compiled), and the bounds within which it visits every state. There are three servers unless the
-bounds say otherwise. Every step is checked against Raft's rules for a single server. A rule is
-broken long before a safety property is violated, so two servers are often enough.
+Each `PlannedSearch` is one search of the fixed plan: its name, what it looks for, its engine (plain
+Python or compiled), and the bounds within which it visits every state. There are three servers
+unless the bounds say otherwise. Every step is checked against Raft's rules for a single server. A
+rule is broken long before a safety property is violated, so two servers are often enough.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from functools import partial
 
 from model_check.plan.features import ALL_FEATURES, bounds_for, features_in, pairs
 from model_check.plan.membership import SEARCHES
-from model_check.plan.rungs import Rung
+from model_check.plan.search import PlannedSearch
 from model_check.raft.bounds import Bounds, following
 
 _within = partial(Bounds, values=1)
@@ -30,83 +30,85 @@ plural without a server allows that event at any time.
 
 
 EXPLORATIONS = (
-    Rung(
+    PlannedSearch(
         "restarts",
         "state that a crash loses",
         "plain",
         _within(servers=2, restarts=True, redirects=True),
     ),
-    Rung(
+    PlannedSearch(
         "votes",
         "two candidates in one term",
         "plain",
         _within(max_log=0, heartbeats=False, max_election_timeouts=2),
     ),
-    Rung(
+    PlannedSearch(
         "terms",
         "messages of other terms",
         "plain",
         _within(servers=2, max_term=2, max_election_timeouts=2, heartbeats=False),
     ),
-    Rung(
+    PlannedSearch(
         "one-server",
         "a server that is a majority by itself",
         "plain",
         _within(servers=1, max_term=3, max_log=3, restarts=True, leader_timeouts=True),
     ),
-    Rung("order", "entries that arrive late or twice", "compiled", Bounds(servers=2, max_log=2)),
-    Rung(
+    PlannedSearch(
+        "order", "entries that arrive late or twice", "compiled", Bounds(servers=2, max_log=2)
+    ),
+    PlannedSearch(
         "elections",
         "elections among crashes",
         "compiled",
         _within(max_term=2, max_log=0, restarts=True, max_election_timeouts=3),
     ),
-    Rung(
+    PlannedSearch(
         "leader-change", "a second leader", "compiled", _within(max_term=2, max_election_timeouts=2)
     ),
-    Rung(
+    PlannedSearch(
         "conflicts",
         "logs that conflict",
         "compiled",
         _scripted("timeout 1, request 1, request 1, timeout 2, request 2, heartbeats"),
     ),
-    Rung(
+    PlannedSearch(
         "leader-returns",
         "a leader that is elected again",
         "compiled",
         _scripted("timeout 1, request 1, request 1, timeout 2, request 2, timeout 1, request 1"),
     ),
-    Rung(
+    PlannedSearch(
         "three-terms",
         "entries of earlier terms",
         "compiled",
         _within(max_term=3, heartbeats=False, max_election_timeouts=3, only_timeout=(1, 2)),
     ),
-    Rung(
+    PlannedSearch(
         "four-servers",
         "half taken for a majority",
         "compiled",
         _within(servers=4, heartbeats=False, only_timeout=(1,)),
     ),
-    Rung(
+    PlannedSearch(
         "five-servers",
         "votes that are miscounted",
         "compiled",
         _within(servers=5, max_term=2, max_log=0, heartbeats=False, only_timeout=(1,)),
     ),
-    Rung(
+    PlannedSearch(
         "two-terms",
         "anything in two terms with one entry",
         "compiled",
         _within(max_term=2, restarts=True),
     ),
-    Rung(
+    PlannedSearch(
         "two-entries",
         "anything in two terms with two entries",
         "compiled",
         _within(max_term=2, max_log=2),
     ),
-    Rung(
+    PlannedSearch(
         "four-terms",
         "Figure 8, and runs like it",
         "compiled",
@@ -117,7 +119,7 @@ EXPLORATIONS = (
 
 
 OF_FEATURES = (
-    Rung(
+    PlannedSearch(
         "compaction",
         "code that forgets that a log may be compacted",
         "compiled",
@@ -127,7 +129,7 @@ OF_FEATURES = (
             snapshots=True,
         ),
     ),
-    Rung(
+    PlannedSearch(
         "snapshots",
         "snapshots that arrive late or twice",
         "compiled",
@@ -137,7 +139,7 @@ OF_FEATURES = (
             max_entries=2,
         ),
     ),
-    Rung(
+    PlannedSearch(
         "snapshot-conflicts",
         "a snapshot that conflicts with a log",
         "compiled",
@@ -146,7 +148,7 @@ OF_FEATURES = (
             snapshots=True,
         ),
     ),
-    Rung(
+    PlannedSearch(
         "snapshot-terms",
         "a snapshot of an earlier term",
         "compiled",
@@ -155,7 +157,7 @@ OF_FEATURES = (
             snapshots=True,
         ),
     ),
-    Rung(
+    PlannedSearch(
         "snapshot-gaps",
         "a follower that lacks the entries before a snapshot",
         "compiled",
@@ -164,7 +166,7 @@ OF_FEATURES = (
             snapshots=True,
         ),
     ),
-    Rung(
+    PlannedSearch(
         "reads",
         "reads at new and deposed leaders",
         "compiled",
@@ -176,7 +178,7 @@ OF_FEATURES = (
             redirects=True,
         ),
     ),
-    Rung(
+    PlannedSearch(
         "follower-reads",
         "read indexes that arrive late or twice",
         "compiled",
@@ -188,13 +190,13 @@ OF_FEATURES = (
             max_rounds=2,
         ),
     ),
-    Rung(
+    PlannedSearch(
         "leases",
         "leases that last too long",
         "compiled",
         _within(servers=2, max_term=2, max_election_timeouts=2, reads="lease"),
     ),
-    Rung(
+    PlannedSearch(
         "lease-votes",
         "votes within a lease",
         "compiled",
@@ -202,7 +204,7 @@ OF_FEATURES = (
             "timeout 3, timeout 1, heartbeat 1, restart 3, timeout 2", max_term=2, reads="lease"
         ),
     ),
-    Rung(
+    PlannedSearch(
         "snapshots-reads",
         "reads from a compacted log",
         "compiled",
@@ -213,13 +215,13 @@ OF_FEATURES = (
             reads="index",
         ),
     ),
-    Rung(
+    PlannedSearch(
         "snapshots-transfer",
         "a transfer among compacted logs",
         "compiled",
         _scripted("timeout 1, request 1, compactions", max_term=2, snapshots=True, transfer=True),
     ),
-    Rung(
+    PlannedSearch(
         "leases-transfer",
         "a lease that outlasts a transfer",
         "compiled",
@@ -236,13 +238,14 @@ OF_FEATURES = (
 
 
 OF_MEMBERSHIP = tuple(
-    Rung(name, looks_for, "compiled", bounds) for name, (looks_for, bounds) in SEARCHES.items()
+    PlannedSearch(name, looks_for, "compiled", bounds)
+    for name, (looks_for, bounds) in SEARCHES.items()
 )
 """The searches with membership changes."""
 
 
 OF_THE_CORE = (
-    Rung(
+    PlannedSearch(
         "snapshots-disks",
         "a snapshot among outstanding writes",
         "compiled",
@@ -254,13 +257,13 @@ OF_THE_CORE = (
             max_writes=2,
         ),
     ),
-    Rung(
+    PlannedSearch(
         "batches",
         "several entries in one message",
         "compiled",
         Bounds(servers=2, max_log=2, max_entries=2),
     ),
-    Rung(
+    PlannedSearch(
         "extensions",
         "pipelining and conflict hints",
         "compiled",
@@ -268,7 +271,7 @@ OF_THE_CORE = (
             servers=2, max_term=2, max_log=2, window=2, conflict_hints=True, max_election_timeouts=2
         ),
     ),
-    Rung(
+    PlannedSearch(
         "disks",
         "promises that leave before they are durable",
         "compiled",
@@ -281,7 +284,7 @@ OF_THE_CORE = (
             restarts=True,
         ),
     ),
-    Rung(
+    PlannedSearch(
         "disks-of-three",
         "a follower that writes a term and entries at once",
         "compiled",
@@ -291,20 +294,22 @@ OF_THE_CORE = (
 """The searches that need settings of the Python core, and do not run on other implementations."""
 
 
-def _rung_for_features(features: frozenset[str]) -> Rung:
+def _search_for_features(features: frozenset[str]) -> PlannedSearch:
     names = sorted(feature.replace("_", "-") for feature in features)
-    return Rung(f"with-{'+'.join(names)}", " with ".join(names), "compiled", bounds_for(features))
+    return PlannedSearch(
+        f"with-{'+'.join(names)}", " with ".join(names), "compiled", bounds_for(features)
+    )
 
 
-def covering(rungs: Sequence[Rung]) -> Iterator[Rung]:
-    """Yield generated searches that fill the gaps of ``rungs``: for each feature that no search
+def covering(searches: Sequence[PlannedSearch]) -> Iterator[PlannedSearch]:
+    """Yield generated searches that fill the gaps of ``searches``: for each feature that no search
     below ``--depth deep`` has, and for each pair of features that no search combines."""
-    usual = [features_in(rung.bounds) for rung in rungs if rung.depth != "deep"]
+    usual = [features_in(search.bounds) for search in searches if search.depth != "deep"]
     for name in sorted(ALL_FEATURES.difference(*usual)):
-        yield replace(_rung_for_features(frozenset({name})), depth="standard")
-    covered = [features_in(rung.bounds) for rung in rungs]
+        yield replace(_search_for_features(frozenset({name})), depth="standard")
+    covered = [features_in(search.bounds) for search in searches]
     yield from (
-        _rung_for_features(pair)
+        _search_for_features(pair)
         for pair in pairs()
         if not any(pair <= features for features in covered)
     )

@@ -1,7 +1,7 @@
 """An external Raft implementation as the system under test of ``raft-ref conform``.
 
 The implementation is driven step by step through an *adapter* process. `foreign_searches` runs each
-search, or *rung*, of the fixed plan. `ForeignSubject` decides which of their violations to report.
+search of the fixed plan. `ForeignSubject` decides which of their violations to report.
 
 Three kinds are not reported: the harmless deviations from the paper's rules that the *profile*
 allows, the known bugs in the user's *baseline*, and *old* violations, which the *base* (the build
@@ -25,11 +25,11 @@ from model_check.findings.stall import Stall
 from model_check.kernel.deadline import Deadline, OutOfTime, enforced
 from model_check.kernel.monitor import TOTALITY
 from model_check.kernel.node import ExternalFailure
-from model_check.plan.foreign_results import rung_finding
+from model_check.plan.foreign_results import search_finding
 from model_check.plan.foreign_searches import AdapterSearches
 from model_check.plan.plan import for_library
-from model_check.plan.results import RungFinding, RungResult
-from model_check.plan.rungs import Depth, Rung
+from model_check.plan.results import SearchFinding, SearchResult
+from model_check.plan.search import Depth, PlannedSearch
 from model_check.plan.subject import NONDETERMINISM, ObservedRun, Subject
 from model_check.raft.age import age_of
 from model_check.raft.bounds import ASYNC_DISK, Bounds
@@ -71,13 +71,13 @@ class KnownBugs(Protocol):
     """The documented bugs of an implementation; see `model_check.plan.known`."""
 
     def includes(
-        self, finding: RungFinding[Finding], subject: ForeignSubject, deadline: Deadline
+        self, finding: SearchFinding[Finding], subject: ForeignSubject, deadline: Deadline
     ) -> bool:
         """Return whether a shortened ``finding`` is confirmed as known."""
 
     def stored_finding(
         self, run: Run[ForeignMessage], subject: ForeignSubject, deadline: Deadline
-    ) -> RungFinding[Finding] | None:
+    ) -> SearchFinding[Finding] | None:
         """Return the finding of a stored run that stands in for ``run``, if there is such a run."""
 
 
@@ -116,12 +116,12 @@ class ForeignSubject(Subject[Finding]):
                 "list the vote requests in messages"
             )
 
-    def plan(self, depth: Depth) -> tuple[Rung, ...]:
-        """Return the rungs of its check at ``depth``; for a shipped library, fewer."""
-        rungs, choice = super().plan(depth), choice_of(self.given.adapter)
+    def plan(self, depth: Depth) -> tuple[PlannedSearch, ...]:
+        """Return the searches of its check at ``depth``; for a shipped library, fewer."""
+        searches, choice = super().plan(depth), choice_of(self.given.adapter)
         if choice is None or not self.simulates:
-            return rungs
-        return for_library(rungs, depth, choice.library.quick_share)
+            return searches
+        return for_library(searches, depth, choice.library.quick_share)
 
     def refuse_undeclared_size(self) -> None:
         """Search nothing if the Raft ignores the size of its cluster: findings would be false."""
@@ -194,7 +194,7 @@ class ForeignSubject(Subject[Finding]):
         hides a field that a side condition of the profile reads."""
         return is_cleared(counterexample, self.given, self.tested.hidden, profile)
 
-    def uncleared(self, finding: RungFinding[Finding]) -> RungFinding[Finding] | None:
+    def uncleared(self, finding: SearchFinding[Finding]) -> SearchFinding[Finding] | None:
         """Allow the harmless deviations in the run of ``finding``, and return what remains, or
         None.
 
@@ -202,7 +202,7 @@ class ForeignSubject(Subject[Finding]):
         the first broken rule that is not allowed.
         """
         counterexample = finding.counterexample
-        while (first := first_breach(counterexample)) and self.clears(rung_finding(first)):
+        while (first := first_breach(counterexample)) and self.clears(search_finding(first)):
             checker = self._checker_of(counterexample)
             if counterexample.violation.property in self.profile.weakened:
                 return None
@@ -215,50 +215,62 @@ class ForeignSubject(Subject[Finding]):
         if counterexample is finding.counterexample:
             return finding
         return replace(
-            finding, names=rung_finding(counterexample).names, counterexample=counterexample
+            finding, names=search_finding(counterexample).names, counterexample=counterexample
         )
 
     def search(
-        self, rung: Rung, ignored: frozenset[str], deadline: Deadline, *, goes_on: bool = False
-    ) -> RungResult[Finding]:
-        """Take the random or prepared runs of ``rung``, or explore within its bounds."""
-        if self.failure is not None and rung.is_exploration:
-            return RungResult.skipped(rung, "the adapter has failed")
+        self,
+        search: PlannedSearch,
+        ignored: frozenset[str],
+        deadline: Deadline,
+        *,
+        goes_on: bool = False,
+    ) -> SearchResult[Finding]:
+        """Take the random or prepared runs of ``search``, or explore within its bounds."""
+        if self.failure is not None and search.is_exploration:
+            return SearchResult.skipped(search, "the adapter has failed")
         searches = self.searches
         try:
             if self.is_deterministic:
-                result = searches.search(rung, ignored, deadline, goes_on=goes_on)
+                result = searches.search(search, ignored, deadline, goes_on=goes_on)
                 return self._with_old_marked(result)
         except KeyboardInterrupt as interrupt:  # as while a slow process is closed
             why = f"stopped by {deadline.interrupted(interrupt)}"
-            return RungResult(rung=rung, findings=(*searches.confirmed.values(),), incomplete=why)
+            return SearchResult(
+                search=search, findings=(*searches.confirmed.values(),), incomplete=why
+            )
         except AdapterFailed as failed:
             self.failure = self.failure or failed
             self.stop_if_nondeterministic(failed, deadline)
         if not self.is_deterministic:
             findings = tuple(searches.confirmed.values())
-            return RungResult(
-                rung=rung, findings=findings, incomplete=f"stopped by {NONDETERMINISM}"
+            return SearchResult(
+                search=search, findings=findings, incomplete=f"stopped by {NONDETERMINISM}"
             )
         # The adapter has failed, but a search that ends at its first finding may stop before that.
-        if goes_on and not rung.is_exploration:
-            first = self.search(rung, ignored, deadline)
+        if goes_on and not search.is_exploration:
+            first = self.search(search, ignored, deadline)
             if first.findings:
                 return first
-        return RungResult(rung=rung, incomplete="the adapter has failed")
+        return SearchResult(search=search, incomplete="the adapter has failed")
 
     def complete(
-        self, rung: Rung, known: frozenset[str], deadline: Deadline, *, stop_at_first: bool
-    ) -> RungResult[Finding]:
-        """Run ``rung``, and return its new findings, with counts of the old violations."""
+        self,
+        search: PlannedSearch,
+        known: frozenset[str],
+        deadline: Deadline,
+        *,
+        stop_at_first: bool,
+    ) -> SearchResult[Finding]:
+        """Run ``search``, and return its new findings, with counts of the old violations."""
         if self.base is None:
-            return super().complete(rung, known, deadline, stop_at_first=stop_at_first)
+            return super().complete(search, known, deadline, stop_at_first=stop_at_first)
         with closing(self.base):
             self.base.begin(deadline)
-            result = super().complete(rung, known, deadline, stop_at_first=stop_at_first)
+            result = super().complete(search, known, deadline, stop_at_first=stop_at_first)
             result = replace(result, old=self.base.old)
             # An exploration ignores a violation after its first run, so others are not compared.
-            if rung.is_exploration and result.old:
+            if search.is_exploration and result.old:
                 remarks = result.remark, "only one run to each old violation was compared"
                 result = replace(result, remark="; ".join(filter(None, remarks)))
             # A crash (TOTALITY) in the self-test casts no doubt on a pass if the crash is old.
@@ -273,9 +285,9 @@ class ForeignSubject(Subject[Finding]):
         """The runner of this subject's searches, with the deviations that are allowed now."""
         return AdapterSearches(self, self.setup, self.init, self.tested)
 
-    def _with_old_marked(self, result: RungResult[Finding]) -> RungResult[Finding]:
+    def _with_old_marked(self, result: SearchResult[Finding]) -> SearchResult[Finding]:
         """Compare the findings of an exploration with the base. Runs are compared as they go."""
-        if self.base is None or not result.rung.is_exploration:
+        if self.base is None or not result.search.is_exploration:
             return result
         marked = (
             replace(finding, is_old=self.is_shown_by(self.base, finding))
@@ -291,7 +303,9 @@ class ForeignSubject(Subject[Finding]):
     def _checker_of(self, finding: Finding) -> RuleChecker:
         return self.setup.checker_of(finding.run, self.tested.hidden)
 
-    def shortest(self, finding: RungFinding[Finding], deadline: Deadline) -> RungFinding[Finding]:
+    def shortest(
+        self, finding: SearchFinding[Finding], deadline: Deadline
+    ) -> SearchFinding[Finding]:
         """Return ``finding`` with the simplest library settings, if its run has drawn none."""
         found = finding.counterexample
         settings = found.run.initial[0].settings
@@ -312,10 +326,10 @@ class ForeignSubject(Subject[Finding]):
         self,
         run: Run[Any],
         deadline: Deadline,
-        confirmed: Callable[[Run[Any]], RungFinding[Finding]],
+        confirmed: Callable[[Run[Any]], SearchFinding[Finding]],
         *,
         is_hasty: bool = False,
-    ) -> RungFinding[Finding]:
+    ) -> SearchFinding[Finding]:
         """Return the shortened finding of ``run``. For a known bug, return the finding of its
         stored run, or else shorten with fewer attempts."""
         if known := self.known_bugs:
@@ -330,11 +344,11 @@ class ForeignSubject(Subject[Finding]):
                 deadline.interrupted(interrupt)
         return super().shortened_finding(run, deadline, confirmed, is_hasty=is_hasty)
 
-    def is_known(self, finding: RungFinding[Finding], deadline: Deadline) -> bool:
+    def is_known(self, finding: SearchFinding[Finding], deadline: Deadline) -> bool:
         """Whether ``finding`` is confirmed as one of the `known_bugs`."""
         return self.known_bugs is not None and self.known_bugs.includes(finding, self, deadline)
 
-    def with_signatures(self, finding: RungFinding[Finding]) -> RungFinding[Finding]:
+    def with_signatures(self, finding: SearchFinding[Finding]) -> SearchFinding[Finding]:
         """Return ``finding`` with its signatures. The broken rule that it names as its explanation
         becomes the first that is neither in the baseline nor old."""
         found = finding.counterexample
@@ -352,7 +366,7 @@ class ForeignSubject(Subject[Finding]):
         )
         if (self.baseline or accepted) and found.breach is not None:
             new = (breach for breach, _ in signatures.breaches if breach not in accepted)
-            finding = rung_finding(
+            finding = search_finding(
                 replace(found, breach=next(new, None)), is_shortened=finding.is_shortened
             )
         return replace(
@@ -360,7 +374,7 @@ class ForeignSubject(Subject[Finding]):
         )
 
     def is_shown_by(
-        self, other: BaseComparison, finding: RungFinding[Finding], *, with_breaches: bool = False
+        self, other: BaseComparison, finding: SearchFinding[Finding], *, with_breaches: bool = False
     ) -> bool:
         """Whether an ``other`` build shows ``finding``, in its run or a variation of it;
         ``with_breaches``, also every breach on the way."""
@@ -376,7 +390,7 @@ class ForeignSubject(Subject[Finding]):
 
     def finding_of(
         self, variant: VariantRun, known: Sequence[Signature], deadline: Deadline
-    ) -> RungFinding[Finding] | None:
+    ) -> SearchFinding[Finding] | None:
         """Replay, shorten and confirm ``variant``, another run to a reported violation. Return its
         finding, or None if it does not recur, is ``known``, or is an allowed deviation."""
         setup = self._setup_like(shape_of(variant.initial), variant.initial)
@@ -386,7 +400,7 @@ class ForeignSubject(Subject[Finding]):
                 if (run := variant.taken_on(servers)) is None:
                     return None
                 finding = self.shortened_finding(
-                    run, deadline, lambda shortest: rung_finding(confirmed(setup, shortest))
+                    run, deadline, lambda shortest: search_finding(confirmed(setup, shortest))
                 )
             finding = self.with_signatures(finding)
         except AdapterFailed as failed:
@@ -410,12 +424,12 @@ class ForeignSubject(Subject[Finding]):
                 raise
             return None
 
-    def confirmed(self, run: Run[ForeignMessage]) -> RungFinding[Finding]:
+    def confirmed(self, run: Run[ForeignMessage]) -> SearchFinding[Finding]:
         """Return the finding of ``run``, after repeating it on a new process."""
         initial = run.servers.initial
-        return rung_finding(confirmed(self._setup_like(shape_of(initial), initial), run))
+        return search_finding(confirmed(self._setup_like(shape_of(initial), initial), run))
 
-    def is_accepted_harm(self, finding: RungFinding[Finding], deadline: Deadline) -> bool:
+    def is_accepted_harm(self, finding: SearchFinding[Finding], deadline: Deadline) -> bool:
         """Whether a part of the run of ``finding`` does the same harm without its new breaches of
         rules, and is old or in the baseline.
 
@@ -448,7 +462,7 @@ class ForeignSubject(Subject[Finding]):
     def _setup_like(self, shape: ClusterShape, like: Sequence[NodeState]) -> ForeignSetup:
         """Return a setup with the initial term, index and settings of the states ``like``.
 
-        It checks all properties, even client redirection, for which the rungs check only a rule.
+        It checks all properties, even client redirection, for which the searches check only a rule.
         """
         voters = shape.voters if shape.voters < shape.servers else None
         setup = self.searches.setup_for(Bounds(servers=shape.servers, voters=voters), frozenset())
@@ -456,7 +470,7 @@ class ForeignSubject(Subject[Finding]):
         return replace(setup, space=replace(setup.space, properties=PROPERTY_NAMES))
 
 
-def _has_new_breach(finding: RungFinding[Finding]) -> bool:
+def _has_new_breach(finding: SearchFinding[Finding]) -> bool:
     """Whether the run of ``finding`` has a breach that is neither in the baseline nor old."""
     return len(finding.accepted_breaches) < len(finding.signatures.breaches)
 

@@ -1,8 +1,8 @@
 """Converts the results of checking an external Raft implementation to the plan's common types.
 
-A check is a fixed plan of searches, called *rungs*. On an external implementation, a rung gives a
+A check is a fixed plan of searches. On an external implementation, a search gives a
 `Campaign` (a batch of replayed schedules) or a `Conformance` (an exhaustive exploration). Both
-become a `RungResult`, and each of their findings a `RungFinding`.
+become a `SearchResult`, and each of their findings a `SearchFinding`.
 """
 
 from __future__ import annotations
@@ -11,8 +11,8 @@ from dataclasses import replace
 
 from model_check.findings.promises import is_promise
 from model_check.findings.stall import Stall
-from model_check.plan.results import RungFinding, RungResult
-from model_check.plan.rungs import Rung
+from model_check.plan.results import SearchFinding, SearchResult
+from model_check.plan.search import PlannedSearch
 from model_check.raft.vacuity import NO_COMMIT
 from model_check.stepped.confirming.finding import Finding
 from model_check.stepped.coverage import UNCONTESTED
@@ -20,22 +20,25 @@ from model_check.stepped.exploring.exploration import Conformance
 from model_check.stepped.play.campaign import Campaign
 
 
-def played_result(rung: Rung, played: Campaign) -> RungResult[Finding]:
-    """Return the `rung_result` of a batch of runs, with its steps, coverage and known bugs met."""
-    result, progress = rung_result(rung, played, played.stopped_by), played.progress
+def played_result(search: PlannedSearch, played: Campaign) -> SearchResult[Finding]:
+    """Return the `search_result` of a batch of runs, with its steps, coverage and known bugs
+    met."""
+    result, progress = search_result(search, played, played.stopped_by), played.progress
     result = replace(result, size=progress.steps, reached=progress.reached, source=played)
     return replace(result, known=frozenset(progress.known))
 
 
-def rung_result(
-    rung: Rung, checked: Campaign | Conformance, stopped_by: str | None
-) -> RungResult[Finding]:
-    """Return the result of ``rung``. If it ended by itself but has a *shortfall*, such as that no
+def search_result(
+    search: PlannedSearch, checked: Campaign | Conformance, stopped_by: str | None
+) -> SearchResult[Finding]:
+    """Return the result of ``search``. If it ended by itself but has a *shortfall*, such as that no
     leader was ever elected, it has tested too little and counts as skipped."""
     unconfirmed = checked.unconfirmed
     # The recorded runs of bugs ("mutants") with more than three servers need not commit anything on
     # a correct implementation.
-    needs_commit = rung.plan is None or rung.plan.kinds != ("mutants",) or rung.bounds.servers == 3
+    needs_commit = (
+        search.plan is None or search.plan.kinds != ("mutants",) or search.bounds.servers == 3
+    )
     lacking = "; ".join(
         str(shortfall)
         for shortfall in checked.shortfalls
@@ -43,10 +46,10 @@ def rung_result(
         if shortfall != UNCONTESTED and (needs_commit or shortfall.lack != NO_COMMIT)
     )
     skipped = f"skipped: {lacking}" if lacking else None
-    return RungResult(
-        rung=rung,
+    return SearchResult(
+        search=search,
         findings=tuple(
-            rung_finding(finding, is_shortened=not stopped_by) for finding in checked.findings
+            search_finding(finding, is_shortened=not stopped_by) for finding in checked.findings
         ),
         incomplete=f"stopped by {stopped_by}" if stopped_by else skipped,
         is_skipped=bool(lacking) and not stopped_by,
@@ -58,8 +61,8 @@ def rung_result(
     )
 
 
-def rung_finding(finding: Finding, *, is_shortened: bool = True) -> RungFinding[Finding]:
-    """Return ``finding`` as a `RungFinding`, named after its final violation and its first broken
+def search_finding(finding: Finding, *, is_shortened: bool = True) -> SearchFinding[Finding]:
+    """Return ``finding`` as a `SearchFinding`, named after its final violation and its first broken
     rule."""
     label, *rules = finding.labels
     names = finding.violation.property, *rules
@@ -68,4 +71,4 @@ def rung_finding(finding: Finding, *, is_shortened: bool = True) -> RungFinding[
     failure = label if finding.is_failure or is_promise(label) else None
     if isinstance(finding.violation, Stall):
         failure = finding.violation.label
-    return RungFinding(names, len(finding.run.moments), finding, is_shortened, failure=failure)
+    return SearchFinding(names, len(finding.run.moments), finding, is_shortened, failure=failure)

@@ -1,13 +1,14 @@
 """Runs one search of ``raft-ref conform`` on an external Raft implementation.
 
-The implementation is driven step by step through an *adapter* process. Each search, or *rung*, is
+The implementation is driven step by step through an *adapter* process. Each search is
 of one of three kinds: it takes coverage-guided random runs (if it has ``steps``), *plays* prepared
 schedules (if it has a ``plan``), or explores all states within small bounds. Its cluster and bounds
 are first adjusted to what the adapter supports.
 
-In some random rungs the adapter *simulates*: it takes many runs by itself, and the checker replays
-the unusual ones. In others, each of the ``strata`` grows one quantity, such as the log, very large.
-The subject's *base* is the build before the user's change, whose violations must not end a search.
+In some random searches the adapter *simulates*: it takes many runs by itself, and the checker
+replays the unusual ones. In others, each of the ``strata`` grows one quantity, such as the log,
+very large. The subject's *base* is the build before the user's change, whose violations must not
+end a search.
 """
 
 from __future__ import annotations
@@ -23,13 +24,13 @@ from model_check.kernel.deadline import Deadline
 from model_check.kernel.explore import Budget
 from model_check.kernel.means import Means
 from model_check.kernel.stop_reason import limit_of
-from model_check.plan.foreign_results import played_result, rung_finding, rung_result
-from model_check.plan.guided import GuidedRung
+from model_check.plan.foreign_results import played_result, search_finding, search_result
+from model_check.plan.guided import GuidedSearchRunner
 from model_check.plan.large import smaller
 from model_check.plan.lasting import lasting_fault_result
 from model_check.plan.played import PlayedSearch
-from model_check.plan.results import RungFinding, RungResult
-from model_check.plan.rungs import Rung, SchedulesToPlay
+from model_check.plan.results import SearchFinding, SearchResult
+from model_check.plan.search import PlannedSearch, SchedulesToPlay
 from model_check.plan.shortcuts import repeats_whole_runs, with_shortcuts
 from model_check.plan.subject import Subject
 from model_check.raft.bounds import ASYNC_DISK, Bounds
@@ -69,34 +70,36 @@ class AdapterSearches:
     setup: ForeignSetup
     init: InitOk
     tested: SelfTest
-    confirmed: dict[str, RungFinding[Finding]] = field(default_factory=dict)
+    confirmed: dict[str, SearchFinding[Finding]] = field(default_factory=dict)
     """The confirmed findings so far, by label. They still count if the adapter fails later."""
 
     def search(
-        self, rung: Rung, ignored: frozenset[str], deadline: Deadline, *, goes_on: bool
-    ) -> RungResult[Finding]:
-        """Run ``rung`` once, and return its findings except those with ``ignored`` labels. With
+        self, search: PlannedSearch, ignored: frozenset[str], deadline: Deadline, *, goes_on: bool
+    ) -> SearchResult[Finding]:
+        """Run ``search`` once, and return its findings except those with ``ignored`` labels. With
         ``goes_on``, random and played runs continue after a finding.
 
         Raises:
             AdapterFailed: if the adapter is at fault.
         """
-        if rung.has_lasting_faults:
-            servers, _, remark = self._servers_for(rung, ignored, shortcuts=False)
+        if search.has_lasting_faults:
+            servers, _, remark = self._servers_for(search, ignored, shortcuts=False)
             with closing(servers):
-                result = lasting_fault_result(self.subject, rung, servers, deadline)
+                result = lasting_fault_result(self.subject, search, servers, deadline)
             return replace(result, remark="; ".join(filter(None, (remark, result.remark))) or None)
-        if rung.steps:
-            guided = partial(self._take_guided_runs, rung, ignored, deadline, goes_on=goes_on)
-            return guided(shortcuts=False) if self._is_exact(rung) else with_shortcuts(guided)
-        setup = self.setup_for(rung.bounds if rung.plan else self._adapted_bounds(rung), ignored)
+        if search.steps:
+            guided = partial(self._take_guided_runs, search, ignored, deadline, goes_on=goes_on)
+            return guided(shortcuts=False) if self._is_exact(search) else with_shortcuts(guided)
+        setup = self.setup_for(
+            search.bounds if search.plan else self._adapted_bounds(search), ignored
+        )
         if not self._starts(setup):
             why = f"the adapter does not start with {setup.adapter.servers} servers"
             why += f", {voters} of them voters" if (voters := setup.adapter.voters) else ""
-            return RungResult.skipped(rung, why)
-        if rung.plan is not None:
-            return self._play(rung, rung.plan, setup, deadline, goes_on=goes_on)
-        return self._explore(rung, setup, deadline)
+            return SearchResult.skipped(search, why)
+        if search.plan is not None:
+            return self._play(search, search.plan, setup, deadline, goes_on=goes_on)
+        return self._explore(search, setup, deadline)
 
     def setup_for(self, bounds: Bounds, ignored: frozenset[str]) -> ForeignSetup:
         """Return the setup of a search within ``bounds``."""
@@ -117,40 +120,42 @@ class AdapterSearches:
 
     @contextmanager
     def random_search(
-        self, rung: Rung, before_each: Callable[[], None]
+        self, planned: PlannedSearch, before_each: Callable[[], None]
     ) -> Iterator[tuple[ContinuingSearch[ForeignMessage], int, Sequence[Stratum]]]:
-        """Provide the unstarted search of a random ``rung``, its number of steps, and the
+        """Provide the unstarted search of a random ``search``, its number of steps, and the
         descriptions of its large runs. With these, a benchmark can take the runs of `search`
         without shortening findings."""
-        servers, _, _ = self._servers_for(rung, frozenset(), shortcuts=not self._is_exact(rung))
+        servers, _, _ = self._servers_for(
+            planned, frozenset(), shortcuts=not self._is_exact(planned)
+        )
         with closing(servers):
             if self.subject.base:
                 self.subject.base.begin(Deadline())
-            given = servers, rung.seed_from(self.subject.seed), before_each
-            simulated, sized = _simulated_steps(rung, servers), self._sized(rung)
+            given = servers, planned.seed_from(self.subject.seed), before_each
+            simulated, sized = _simulated_steps(planned, servers), self._sized(planned)
             search = SimulationSearch(*given, simulated) if simulated else ContinuingSearch(*given)
             yield search, sized.steps, sized.strata
 
-    def _is_exact(self, rung: Rung) -> bool:
+    def _is_exact(self, search: PlannedSearch) -> bool:
         """Whether states must be restored by repeating whole runs, not by a shorter path to the
         same fingerprint."""
         is_partial = PARTIAL_FINGERPRINTS in self.init.provided
-        return is_partial or self.tested.failure is not None or repeats_whole_runs(rung)
+        return is_partial or self.tested.failure is not None or repeats_whole_runs(search)
 
-    def _sized(self, rung: Rung) -> Rung:
-        """Return ``rung``, scaled down unless the adapter can widen the library's limits."""
-        return rung if WIDE_LIMITS in self.init.provided else smaller(rung)
+    def _sized(self, search: PlannedSearch) -> PlannedSearch:
+        """Return ``search``, scaled down unless the adapter can widen the library's limits."""
+        return search if WIDE_LIMITS in self.init.provided else smaller(search)
 
     def _servers_for(
-        self, rung: Rung, ignored: frozenset[str], *, shortcuts: bool
+        self, search: PlannedSearch, ignored: frozenset[str], *, shortcuts: bool
     ) -> tuple[AdapterServers, ForeignSetup, str | None]:
-        """Return the servers for a random ``rung``, their setup, and perhaps a remark. If the
-        adapter cannot start the rung's cluster, the self-test's cluster is used, and the remark
+        """Return the servers for a random ``search``, their setup, and perhaps a remark. If the
+        adapter cannot start the search's cluster, the self-test's cluster is used, and the remark
         says so."""
-        voters = rung.bounds.voters if self.subject.features & MEMBERSHIP else None
-        setup = self.setup_for(replace(rung.bounds, voters=voters), ignored)
+        voters = search.bounds.voters if self.subject.features & MEMBERSHIP else None
+        setup = self.setup_for(replace(search.bounds, voters=voters), ignored)
         usual, remark = self.setup_for(self.setup.space.bounds, ignored), None
-        is_wide = bool(rung.strata) and WIDE_LIMITS in self.init.provided
+        is_wide = bool(search.strata) and WIDE_LIMITS in self.init.provided
         setup, usual = setup.widened(is_wide), usual.widened(is_wide)
         needs_two = (
             ASYNC_DISK in self.subject.features and SOLE_VOTER_WAITS not in self.init.provided
@@ -167,22 +172,22 @@ class AdapterSearches:
 
     def _take_guided_runs(
         self,
-        rung: Rung,
+        planned: PlannedSearch,
         ignored: frozenset[str],
         deadline: Deadline,
         *,
         goes_on: bool,
         shortcuts: bool,
-    ) -> RungResult[Finding]:
-        """Take the guided random runs of ``rung``. With ``shortcuts``, states are restored by the
+    ) -> SearchResult[Finding]:
+        """Take the guided random runs of ``search``. With ``shortcuts``, states are restored by the
         shortest known path."""
-        servers, setup, remark = self._servers_for(rung, ignored, shortcuts=shortcuts)
+        servers, setup, remark = self._servers_for(planned, ignored, shortcuts=shortcuts)
         finding_of = partial(_confirmed_finding, setup)
         with closing(servers):
-            runs = GuidedRung(
-                self.subject, self._sized(rung), servers, finding_of, deadline, self.confirmed
+            runs = GuidedSearchRunner(
+                self.subject, self._sized(planned), servers, finding_of, deadline, self.confirmed
             )
-            if simulated := _simulated_steps(rung, servers):
+            if simulated := _simulated_steps(planned, servers):
                 search = SimulationSearch(servers, runs.seed, runs.before_each, simulated)
                 result = runs.result_of(search, goes_on=goes_on)
                 if search.unreplayed_suspects and result.has_gone_on and not result.incomplete:
@@ -193,7 +198,7 @@ class AdapterSearches:
                 result = runs.result(goes_on=goes_on)
         result = replace(
             result,
-            rung=rung,
+            search=planned,
             provided=frozenset(servers.process.provided),
             sent=frozenset(servers.process.sent),
             inconclusive_reason=result.inconclusive_reason or servers.process.failed_start,
@@ -203,47 +208,47 @@ class AdapterSearches:
 
     def _play(
         self,
-        rung: Rung,
+        planned: PlannedSearch,
         runs: SchedulesToPlay,
         setup: ForeignSetup,
         deadline: Deadline,
         *,
         goes_on: bool,
-    ) -> RungResult[Finding]:
-        """Play the schedules of ``rung``: up to the first violation, or all if it ``goes_on``."""
+    ) -> SearchResult[Finding]:
+        """Play the schedules of ``search``: up to the first violation, or all if it ``goes_on``."""
         plan = Plan(
             kinds=runs.kinds, walks=runs.walks, workers=1, seed=runs.seed + self.subject.seed
         )
         past_violations = partial(self._play_past_violations, goes_on=goes_on)
         play = past_violations if goes_on or self.subject.base else _play_to_violation
-        search = partial(play, rung, plan, setup, deadline)
+        search = partial(play, planned, plan, setup, deadline)
         may_cache = plan.kinds == ("mutants",) and self.tested.failure is None
         return with_shortcuts(search) if may_cache else search(shortcuts=False)
 
     def _play_past_violations(
         self,
-        rung: Rung,
+        planned: PlannedSearch,
         plan: Plan,
         setup: ForeignSetup,
         deadline: Deadline,
         *,
         goes_on: bool,
         shortcuts: bool,
-    ) -> RungResult[Finding]:
+    ) -> SearchResult[Finding]:
         """Play the schedules past old violations, and if it ``goes_on``, past new findings too.
         With ``shortcuts``, steps are cached."""
         finding_of = partial(_confirmed_finding, setup)
         with closing(player_for(setup, CachingServers if shortcuts else AdapterServers)) as player:
             # A PlayedSearch checks only steps, so it would miss a violation in the initial state.
             if player.initial_violation:
-                return played_result(rung, run_campaign(setup, plan, deadline=deadline))
-            runs = GuidedRung(
-                self.subject, rung, player.servers, finding_of, deadline, self.confirmed
+                return played_result(planned, run_campaign(setup, plan, deadline=deadline))
+            runs = GuidedSearchRunner(
+                self.subject, planned, player.servers, finding_of, deadline, self.confirmed
             )
             search = PlayedSearch(player, plan, deadline, runs.before_each)
             found = runs.result_of(search, goes_on=goes_on)
-        result = played_result(rung, search.campaign())
-        # Violations or an early stop explain low coverage, so the rung does not count as skipped.
+        result = played_result(planned, search.campaign())
+        # Violations or an early stop explain low coverage, so the search does not count as skipped.
         if search.witnesses or found.incomplete:
             result = replace(result, incomplete=found.incomplete, is_skipped=False)
         return replace(
@@ -254,28 +259,30 @@ class AdapterSearches:
             has_gone_on=found.has_gone_on,
         )
 
-    def _explore(self, rung: Rung, setup: ForeignSetup, deadline: Deadline) -> RungResult[Finding]:
-        """Explore the states within the bounds of ``rung``. Reaching the rung's own limit on states
-        or steps counts as completing it, with a remark."""
+    def _explore(
+        self, search: PlannedSearch, setup: ForeignSetup, deadline: Deadline
+    ) -> SearchResult[Finding]:
+        """Explore the states within the bounds of ``search``. Reaching the search's own limit on
+        states or steps counts as completing it, with a remark."""
         if hidden := sorted(self.tested.hidden.intersection(NEEDED)):
-            return RungResult.skipped(rung, f"the adapter does not give {', '.join(hidden)}")
+            return SearchResult.skipped(search, f"the adapter does not give {', '.join(hidden)}")
         if PARTIAL_FINGERPRINTS in self.init.provided:
-            return RungResult.skipped(rung, "the adapter's fingerprints are partial")
+            return SearchResult.skipped(search, "the adapter's fingerprints are partial")
         means = Means(workers=1, eager=setup.space.network == "replayable")
-        budget = Budget(max_states=rung.max_states, deadline=deadline)
-        # No table of steps is shared: the result would depend on the worker's earlier rungs.
-        explored = conform(setup, budget, means, max_steps=rung.max_adapter_steps)
+        budget = Budget(max_states=search.max_states, deadline=deadline)
+        # No table of steps is shared: the result would depend on the worker's earlier searches.
+        explored = conform(setup, budget, means, max_steps=search.max_adapter_steps)
         if explored.nondeterminism:
             self.confirmed.update(
-                (finding.label, rung_finding(finding)) for finding in explored.findings
+                (finding.label, search_finding(finding)) for finding in explored.findings
             )
             raise explored.nondeterminism
         found = explored.exploration
-        cut = _describe_cut(rung, found.stopped_by)
-        result = rung_result(rung, explored, deadline.ended if cut else found.stopped_by)
+        cut = _describe_cut(search, found.stopped_by)
+        result = search_result(search, explored, deadline.ended if cut else found.stopped_by)
         result = replace(result, remark=cut)
         # A step of one server breaks these rules, but no run of the cluster to it was found. That
-        # is only a remark if the rung's own limits have ended the search for such a run.
+        # is only a remark if the search's own limits have ended the search for such a run.
         open_rules = [unresolved.potential_violation.rule.id for unresolved in explored.unresolved]
         if names := ", ".join((*open_rules, *explored.suspected)):
             why = f"{names} may be broken, and the search for such a run was not completed"
@@ -287,9 +294,9 @@ class AdapterSearches:
             )
         return replace(result, size=found.states, reached=found.reached)
 
-    def _adapted_bounds(self, rung: Rung) -> Bounds:
-        """The rung's bounds, counted from the term and the log with which the servers start."""
-        bounds = rung.bounds
+    def _adapted_bounds(self, search: PlannedSearch) -> Bounds:
+        """The search's bounds, counted from the term and the log with which the servers start."""
+        bounds = search.bounds
         # Compactions, reads and changes multiply the states, and have explorations of their own.
         if not bounds.snapshots and "snapshots" in self.subject.features:
             bounds = replace(bounds, max_compactions=0)
@@ -308,28 +315,28 @@ class AdapterSearches:
 
 
 def _play_to_violation(
-    rung: Rung, plan: Plan, setup: ForeignSetup, deadline: Deadline, *, shortcuts: bool
-) -> RungResult[Finding]:
+    search: PlannedSearch, plan: Plan, setup: ForeignSetup, deadline: Deadline, *, shortcuts: bool
+) -> SearchResult[Finding]:
     """Play the schedules up to the first violation. With ``shortcuts``, steps are cached."""
     kind = CachingServers if shortcuts else AdapterServers
-    return played_result(rung, run_campaign(setup, plan, deadline=deadline, kind=kind))
+    return played_result(search, run_campaign(setup, plan, deadline=deadline, kind=kind))
 
 
-def _describe_cut(rung: Rung, stopped_by: str | None) -> str | None:
-    """Return a remark on the limit of ``rung`` that has cut its exploration short, if one has."""
+def _describe_cut(search: PlannedSearch, stopped_by: str | None) -> str | None:
+    """Return a remark on the limit of ``search`` that has cut its exploration short, if one has."""
     if limit_of(stopped_by) == "states":
-        return f"only the first {rung.max_states:,} states"
+        return f"only the first {search.max_states:,} states"
     if limit_of(stopped_by) == "steps":
-        return f"not exhaustive, cut at {rung.max_adapter_steps:,} steps of the adapter"
+        return f"not exhaustive, cut at {search.max_adapter_steps:,} steps of the adapter"
     return None
 
 
-def _simulated_steps(rung: Rung, servers: AdapterServers) -> int:
-    """Return the number of steps that the adapter should simulate by itself in ``rung``. Its
+def _simulated_steps(search: PlannedSearch, servers: AdapterServers) -> int:
+    """Return the number of steps that the adapter should simulate by itself in ``search``. Its
     declared speed may depend on the number of servers."""
     init = servers.reader.init
     speed = init.simulation_speed if can_simulate(init, servers.setup) else 0
-    return ceil(rung.simulation_seconds * speed)
+    return ceil(search.simulation_seconds * speed)
 
 
 def _has_no_op(step: RecordedStep) -> bool:
@@ -340,5 +347,5 @@ def _has_no_op(step: RecordedStep) -> bool:
     return has_entry and not was_asked
 
 
-def _confirmed_finding(setup: ForeignSetup, run: Run[ForeignMessage]) -> RungFinding[Finding]:
-    return rung_finding(confirmed(setup, run))
+def _confirmed_finding(setup: ForeignSetup, run: Run[ForeignMessage]) -> SearchFinding[Finding]:
+    return search_finding(confirmed(setup, run))

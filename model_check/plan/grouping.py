@@ -1,6 +1,6 @@
 """Groups the findings of a check into *causes*, so that a report lists each presumed bug once.
 
-A check first runs a fixed list of searches (the *rungs*), and then searches for the consequences of
+A check first runs a fixed list of searches, and then searches for the consequences of
 what they found. Each *finding* is a run of the system under test (the *subject*) that ends in a
 violation: a broken *rule* (a condition on one step of one server), a violated safety property, a
 crash, or a *stall* (no progress in the run's final, fault-free phase). Grouping has four steps:
@@ -27,7 +27,7 @@ from model_check.findings.cost import DATA_DAMAGE, SAFETY_VIOLATIONS, rank_of_ha
 from model_check.findings.harm import MAY_NOT_CONVINCE, LesserHarm, lesser_harm
 from model_check.findings.promises import is_promise
 from model_check.findings.stall import PROGRESS, Stall
-from model_check.plan.results import CounterexampleT, RungFinding
+from model_check.plan.results import CounterexampleT, SearchFinding
 from model_check.plan.subject import Subject
 from model_check.plan.verdict import PlanResult
 from model_check.runs.consequences.cause_names import CauseNames, violated_by
@@ -52,13 +52,13 @@ from spec.rules import RULES_BY_ID
 class AnalysedFinding(Generic[CounterexampleT]):
     """A finding, with all breaches in its run, and that run as a guide for searches to follow."""
 
-    reported: RungFinding[CounterexampleT]
+    reported: SearchFinding[CounterexampleT]
     guide: Guide
     breaches: Sequence[RuleViolation]
     needed: Sequence[RuleViolation]
     """The breaches that its violation needs, the likeliest cause first."""
-    is_found_by_rung: bool
-    """Whether a rung found it, rather than a search for consequences."""
+    is_found_by_search: bool
+    """Whether a search found it, rather than a search for consequences."""
     follows_harm: bool
     """Whether it is a breach, a crash or a stall that comes after a violated safety property."""
     is_explained_stall: bool
@@ -115,29 +115,31 @@ class FindingGroups(Generic[CounterexampleT]):
     def __init__(self, result: PlanResult[CounterexampleT]) -> None:
         self._subject: Subject[CounterexampleT] = result.subject
         self.findings = [
-            self._analyse(reported, is_found_by_rung=True) for reported in result.rung_findings
+            self._analyse(reported, is_found_by_search=True) for reported in result.search_findings
         ]
-        self.found_by_rungs = {name for reported in result.rung_findings for name in reported.names}
-        """The names of the rules and properties that the rungs have found violated."""
+        self.found_by_searches = {
+            name for reported in result.search_findings for name in reported.names
+        }
+        """The names of the rules and properties that the searches have found violated."""
         self.cause_names = CauseNames(
             signature
-            for reported in result.rung_findings
+            for reported in result.search_findings
             for signature in reported.signatures.of_finding
         )
         self.routine = frozenset[str]()
         """The rules that the subject breaks even in a fault-free run; set by the caller. Nearly
         every run breaks them, so they are blamed only as a last resort."""
         self._earlier_violations = EarlierViolations.of_all(
-            rung_result.coverage.earlier_violations
-            for rung_result in result.results
-            if rung_result.coverage
+            search_result.coverage.earlier_violations
+            for search_result in result.results
+            if search_result.coverage
         )
 
-    def add(self, reported: RungFinding[CounterexampleT]) -> list[PresumedCause[CounterexampleT]]:
+    def add(self, reported: SearchFinding[CounterexampleT]) -> list[PresumedCause[CounterexampleT]]:
         """Add a finding of a search for consequences, and return the causes that it involves."""
         for signature in reported.signatures.of_finding:
             self.cause_names.add(signature)
-        self.findings.append(finding := self._analyse(reported, is_found_by_rung=False))
+        self.findings.append(finding := self._analyse(reported, is_found_by_search=False))
         return [
             cause
             for cause in self.causes(single_causes)
@@ -145,7 +147,7 @@ class FindingGroups(Generic[CounterexampleT]):
         ]
 
     def _analyse(
-        self, reported: RungFinding[CounterexampleT], *, is_found_by_rung: bool
+        self, reported: SearchFinding[CounterexampleT], *, is_found_by_search: bool
     ) -> AnalysedFinding[CounterexampleT]:
         """Find the breaches in the run of ``reported``, except those of accepted bugs."""
         run, steps, checker = self._subject.observed(reported.counterexample)
@@ -164,7 +166,7 @@ class FindingGroups(Generic[CounterexampleT]):
         guide = guide_of(run, steps)
         harm = lesser_harm(run.violation, steps) if run.violation else None
         return AnalysedFinding(
-            reported, guide, breaches, needed, is_found_by_rung, follows_harm, is_explained, harm
+            reported, guide, breaches, needed, is_found_by_search, follows_harm, is_explained, harm
         )
 
     def blame(self, finding: AnalysedFinding[CounterexampleT]) -> Blame:
@@ -191,10 +193,10 @@ class FindingGroups(Generic[CounterexampleT]):
     def _rules_to_blame(self, finding: AnalysedFinding[CounterexampleT]) -> tuple[str, ...]:
         """Return the rules that explain ``finding``.
 
-        Harm joins the cause of a rule that a rung has reported. If it needs none of those, it joins
-        that of an early sign of the same bug. For example, a follower acknowledges and commits an
-        unconfirmed entry in one step. The harm needs only the commit, but a rung has reported the
-        acknowledgement.
+        Harm joins the cause of a rule that a search has reported. If it needs none of those, it
+        joins that of an early sign of the same bug. For example, a follower acknowledges and
+        commits an unconfirmed entry in one step. The harm needs only the commit, but a search has
+        reported the acknowledgement.
         """
         if is_promise(finding.name) and not finding.follows_harm:
             # A promise is a guarantee in the library's documentation, which no rule of Raft covers.
@@ -251,7 +253,7 @@ class FindingGroups(Generic[CounterexampleT]):
 
     def ranked(self, cause: PresumedCause[CounterexampleT]) -> PresumedCause[CounterexampleT]:
         """Return ``cause`` with its worst finding first; in a tie, a finding that needs no other
-        cause. A finding that no rung made is dropped if it repeats an earlier finding's
+        cause. A finding that no search made is dropped if it repeats an earlier finding's
         violation.
 
         For example, a lost commit comes before two leaders, and those before the second vote.
@@ -264,6 +266,6 @@ class FindingGroups(Generic[CounterexampleT]):
 
         findings: list[AnalysedFinding[CounterexampleT]] = []
         for finding in sorted(cause.findings, key=order):
-            if finding.is_found_by_rung or all(kept.name != finding.name for kept in findings):
+            if finding.is_found_by_search or all(kept.name != finding.name for kept in findings):
                 findings.append(finding)
         return PresumedCause(cause.names, findings)

@@ -1,8 +1,8 @@
 """Runs one coverage-guided random search, and turns its violations into reportable findings.
 
-The search is one *rung* of the fixed plan that checks a system under test, the *subject*. For each
+The search is part of the fixed plan that checks a system under test, the *subject*. For each
 *label* (the name of a violation), the search keeps its simplest run as the *witness*. Each witness
-is then shortened, and confirmed by an independent replay, which gives a `RungFinding`.
+is then shortened, and confirmed by an independent replay, which gives a `SearchFinding`.
 
 Some violations are not reported. A harmless *deviation* from the paper's rules becomes allowed when
 a run first shows it (`Subject.takes_fallback`). The user's *baseline* lists accepted bugs. A
@@ -20,8 +20,8 @@ from model_check.findings.signature import Signature
 from model_check.kernel.deadline import Deadline, OutOfTime
 from model_check.kernel.explore import without_garbage_collection
 from model_check.plan.aged import OldClusterSearch
-from model_check.plan.results import CounterexampleT, RungFinding, RungResult
-from model_check.plan.rungs import Rung
+from model_check.plan.results import CounterexampleT, SearchFinding, SearchResult
+from model_check.plan.search import PlannedSearch
 from model_check.plan.subject import Subject
 from model_check.runs.failures import TOO_MANY, is_known
 from model_check.runs.guided.continuing import ContinuingSearch
@@ -39,51 +39,51 @@ SHORTEN_AT_ONCE_SHARE = 0.6
 that, it waits for the end of the search, since a simpler witness may turn up."""
 
 
-class GuidedRung(Generic[CounterexampleT, MessageT]):
-    """The guided runs of ``rung`` on ``servers``. ``confirmed`` repeats a run with a violation by
+class GuidedSearchRunner(Generic[CounterexampleT, MessageT]):
+    """The guided runs of ``search`` on ``servers``. ``confirmed`` repeats a run with a violation by
     independent means. Each finding is also put into ``kept`` by its label, where it outlasts an
     exception."""
 
     def __init__(
         self,
         subject: Subject[CounterexampleT],
-        rung: Rung,
+        search: PlannedSearch,
         servers: Servers[MessageT],
-        confirmed: Callable[[Run[MessageT]], RungFinding[CounterexampleT]],
+        confirmed: Callable[[Run[MessageT]], SearchFinding[CounterexampleT]],
         deadline: Deadline,
-        kept: dict[str, RungFinding[CounterexampleT]] | None = None,
+        kept: dict[str, SearchFinding[CounterexampleT]] | None = None,
     ) -> None:
         self._kept = {} if kept is None else kept
-        self._subject, self._rung, self._deadline = subject, rung, deadline
+        self._subject, self._search, self._deadline = subject, search, deadline
         self._servers: Servers[MessageT] = servers
-        self._confirmed: Callable[[Run[MessageT]], RungFinding[CounterexampleT]] = confirmed
-        self.seed = rung.seed_from(subject.seed)
+        self._confirmed: Callable[[Run[MessageT]], SearchFinding[CounterexampleT]] = confirmed
+        self.seed = search.seed_from(subject.seed)
         reserve = min(RESERVED_SECONDS, RESERVED_SHARE * (deadline.seconds or 0))
         self.before_each = partial(deadline.check, reserve)
-        self._findings: dict[str, RungFinding[CounterexampleT]] = {}
+        self._findings: dict[str, SearchFinding[CounterexampleT]] = {}
         self._deferred: set[str] = set()
-        """The labels that are left to an earlier rung, which runs in parallel and claims them."""
+        """The labels that are left to an earlier search, which runs in parallel and claims them."""
         self._offered: set[Signature] = set()
         if subject.base:
             subject.base.begin(deadline)
 
-    def result(self, *, goes_on: bool) -> RungResult[CounterexampleT]:
+    def result(self, *, goes_on: bool) -> SearchResult[CounterexampleT]:
         """Run the search, and return all findings if it ``goes_on``, or else the first finding."""
         given = self._servers, self.seed, self.before_each
-        # An aged rung follows the runs of known bugs at terms and indexes near an overflow.
-        if self._rung.is_aged:
+        # An aged search follows the runs of known bugs at terms and indexes near an overflow.
+        if self._search.is_aged:
             return self.result_of(OldClusterSearch(*given, self._subject.features), goes_on=goes_on)
-        if self._rung.has_rivals:
+        if self._search.has_rivals:
             return self.result_of(RivalSearch(*given), goes_on=goes_on)
         # Accepted and old violations must not end the search.
         if goes_on or self._subject.baseline or self._subject.base:
             return self.result_of(ContinuingSearch(*given), goes_on=goes_on)
         return self._result_of_first_violation()
 
-    def _result_of_first_violation(self) -> RungResult[CounterexampleT]:
+    def _result_of_first_violation(self) -> SearchResult[CounterexampleT]:
         search = GuidedSearch(self._servers, self.seed, self.before_each, heals=True)
         try:
-            run = search.violating_run(self._rung.steps, self._rung.strata)
+            run = search.violating_run(self._search.steps, self._search.strata)
         except KeyboardInterrupt as interrupt:
             return self._result(
                 search.coverage, f"stopped by {self._deadline.interrupted(interrupt)}"
@@ -95,12 +95,12 @@ class GuidedRung(Generic[CounterexampleT, MessageT]):
 
     def result_of(
         self, search: ContinuingSearch[MessageT], *, goes_on: bool
-    ) -> RungResult[CounterexampleT]:
+    ) -> SearchResult[CounterexampleT]:
         """Run ``search`` and return its findings. The result is empty if the search enables an
-        allowed deviation; the subject then repeats the rung under the new rules."""
+        allowed deviation; the subject then repeats the search under the new rules."""
         try:
             if self._search_until_deviation(search, goes_on=goes_on):
-                return RungResult(rung=self._rung)
+                return SearchResult(search=self._search)
             why = TOO_MANY if search.is_given_up else None
         except KeyboardInterrupt as interrupt:
             why = self._deadline.interrupted(interrupt)
@@ -114,7 +114,7 @@ class GuidedRung(Generic[CounterexampleT, MessageT]):
         deviation that the subject allows from now on, since that changes the rules for all runs."""
         subject, deadline = self._subject, self._deadline
         search.ends_runs_at_witness = not goes_on
-        for labels in search.discoveries(self._rung.steps, self._rung.strata):
+        for labels in search.discoveries(self._search.steps, self._search.strata):
             witnesses = (search.witnesses[label] for label in labels if subject.may_clear(label))
             for run in (*witnesses, *self._old_deviations()):
                 # A deviation may be allowed only without some features. On a Python core,
@@ -151,7 +151,7 @@ class GuidedRung(Generic[CounterexampleT, MessageT]):
         )
 
     def _add_findings(self, runs: Iterable[Run[MessageT]]) -> None:
-        """Add a finding for each run with a new label, unless an earlier rung will report it."""
+        """Add a finding for each run with a new label, unless an earlier search will report it."""
         claims = self._subject.claims
         for run in runs:
             if run.label in self._findings:
@@ -170,7 +170,7 @@ class GuidedRung(Generic[CounterexampleT, MessageT]):
 
     def _finding_of(
         self, run: Run[MessageT], *, shortens: bool = True
-    ) -> RungFinding[CounterexampleT]:
+    ) -> SearchFinding[CounterexampleT]:
         """Return the shortened and confirmed finding of ``run``. Confirming ignores the
         deadline."""
         if not shortens:
@@ -179,15 +179,17 @@ class GuidedRung(Generic[CounterexampleT, MessageT]):
             return self._finished(*base.new_runs[run.label])  # the run that was shown to be new
         return self._subject.shortened_finding(run, self._deadline, self._confirmed)
 
-    def _finished(self, shortest: Run[MessageT], is_minimal: bool) -> RungFinding[CounterexampleT]:
+    def _finished(
+        self, shortest: Run[MessageT], is_minimal: bool
+    ) -> SearchFinding[CounterexampleT]:
         with self._deadline.finishing():
             return replace(self._confirmed(shortest), is_shortened=is_minimal)
 
     def _result(
         self, coverage: SearchCoverage, incomplete: str | None
-    ) -> RungResult[CounterexampleT]:
-        return RungResult(
-            rung=self._rung,
+    ) -> SearchResult[CounterexampleT]:
+        return SearchResult(
+            search=self._search,
             findings=(*self._findings.values(),),
             incomplete=incomplete,
             size=coverage.steps,

@@ -1,6 +1,6 @@
 """Writes the result of a check as JUnit XML, which CI systems display.
 
-A check runs a fixed list of searches (*rungs*), and each is a test case. It fails if the
+A check runs a fixed list of searches, and each is a test case. It fails if the
 consequence (`Cost`) of one of its findings is unknown or severe enough for ``--fail-on``, and is
 skipped if it was not completed. Further test cases list the user's known bugs (the *baseline*) and,
 if nothing fails, give the verdict: an error if the check is inconclusive. The property
@@ -14,7 +14,7 @@ from collections.abc import Callable, Sequence
 from xml.etree.ElementTree import Element, SubElement, indent, tostring
 
 from model_check.findings.cost import Cost
-from model_check.plan.results import CounterexampleT, RungFinding
+from model_check.plan.results import CounterexampleT, SearchFinding
 from model_check.plan.text import notes_on_profile
 from model_check.plan.verdict import PlanResult
 from model_check.present.json.against import AgainstPart
@@ -43,26 +43,26 @@ def as_junit(
     def case(name: str, seconds: float = 0) -> Element:
         return SubElement(suite, "testcase", classname="raft-ref", name=name, time=f"{seconds:.3f}")
 
-    for rung_result in result.results:
-        element = case(rung_result.rung.name, rung_result.seconds)
-        if rung_result.findings:
-            findings = _with_consequences(result, rung_result.findings)
+    for search_result in result.results:
+        element = case(search_result.search.name, search_result.seconds)
+        if search_result.findings:
+            findings = _with_consequences(result, search_result.findings)
             text = "\n".join(describe(finding.counterexample, finding.cost) for finding in findings)
             if any(finding.cost is None or finding.cost.fails for finding in findings):
                 _add_outcome(element, "failure", text)
             else:
                 SubElement(element, "system-out").text = f"{_TOLERATED}\n{text}"
-        elif rung_result.incomplete is not None:
-            _add_outcome(element, "skipped", rung_result.incomplete)
-    for rung in result.planned[len(result.results) :]:
-        _add_outcome(case(rung.name), "skipped", "not begun")
+        elif search_result.incomplete is not None:
+            _add_outcome(element, "skipped", search_result.incomplete)
+    for search in result.planned[len(result.results) :]:
+        _add_outcome(case(search.name), "skipped", "not begun")
     known = baseline_rows(
-        result.subject.baseline, result.known, is_complete=not result.unfinished_rungs
+        result.subject.baseline, result.known, is_complete=not result.unfinished_searches
     )
     if rows := [*as_rows(known)]:
         SubElement(case("baseline"), "system-out").text = "\n".join(rows)
     _add_base(suite, against)
-    if not result.rung_findings or result.is_tolerated:
+    if not result.search_findings or result.is_tolerated:
         verdict = case("verdict")
         if (reason := error or result.why_worse_may_be_missed) is not None:
             _add_outcome(verdict, "error", error or f"inconclusive: {reason}")
@@ -73,9 +73,9 @@ def as_junit(
 
 
 def _with_consequences(
-    result: PlanResult[CounterexampleT], findings: Sequence[RungFinding[CounterexampleT]]
-) -> list[RungFinding[CounterexampleT]]:
-    """Return the later findings that show the consequences of a rung's ``findings``, followed by
+    result: PlanResult[CounterexampleT], findings: Sequence[SearchFinding[CounterexampleT]]
+) -> list[SearchFinding[CounterexampleT]]:
+    """Return the later findings that show the consequences of a search's ``findings``, followed by
     ``findings`` themselves, now with their `Cost` filled in. A cost includes the number of its bug,
     so equal costs identify the findings of one bug."""
     with_costs = [
@@ -87,7 +87,7 @@ def _with_consequences(
     consequences = [
         finding
         for finding in result.findings
-        if finding.cost in costs and not result.is_found_by_rung(finding)
+        if finding.cost in costs and not result.is_found_by_search(finding)
     ]
     return [*consequences, *with_costs]
 

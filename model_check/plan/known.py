@@ -23,7 +23,7 @@ from model_check.findings.signature import Signature
 from model_check.findings.stall import Stall
 from model_check.kernel.deadline import Deadline
 from model_check.plan.foreign import ForeignSubject, KnownBugs
-from model_check.plan.results import RungFinding
+from model_check.plan.results import SearchFinding
 from model_check.raft.age import OLD, age_of
 from model_check.raft.bounds import Bounds
 from model_check.runs.guided.continuing import ContinuingChecker
@@ -53,7 +53,7 @@ _UNREADABLE = ScheduleError, OSError, UnicodeError
 
 
 def signatures_to_explain(
-    bugs: Sequence[KnownBug], finding: RungFinding[Finding]
+    bugs: Sequence[KnownBug], finding: SearchFinding[Finding]
 ) -> list[tuple[Signature, Sequence[SettingValue]]]:
     """Return the signatures by which ``finding`` is named, with the settings of its run."""
     settings = settings_of(finding.counterexample.run.initial)
@@ -76,7 +76,7 @@ class BugsOfRelease(KnownBugs):
     """The findings that were tried on the release, and whether it has shown them."""
 
     def includes(
-        self, finding: RungFinding[Finding], subject: ForeignSubject, deadline: Deadline
+        self, finding: SearchFinding[Finding], subject: ForeignSubject, deadline: Deadline
     ) -> bool:
         """Return whether the entries of the bugs fit ``finding``, and the release shows it."""
         matches = matching_bugs(self.bugs, signatures_to_explain(self.bugs, finding))
@@ -84,7 +84,7 @@ class BugsOfRelease(KnownBugs):
 
     def stored_finding(
         self, run: Run[ForeignMessage], subject: ForeignSubject, deadline: Deadline
-    ) -> RungFinding[Finding] | None:
+    ) -> SearchFinding[Finding] | None:
         """Return the finding of the stored run that stands in for ``run``. Return None unless
         exactly one known bug fits, and has a stored run to the same violation."""
         signatures = _last_signatures(run) if self.uses_stored_runs else []
@@ -118,7 +118,7 @@ class BugsOfRelease(KnownBugs):
         return [paths[name] for name in (bug.name, *bug.more_schedules) if name in paths]
 
     def _release_shows(
-        self, finding: RungFinding[Finding], subject: ForeignSubject, deadline: Deadline
+        self, finding: SearchFinding[Finding], subject: ForeignSubject, deadline: Deadline
     ) -> bool:
         if not self.release:
             return True
@@ -140,7 +140,7 @@ class BugsOfRelease(KnownBugs):
         found: Signature,
         subject: ForeignSubject,
         deadline: Deadline,
-    ) -> RungFinding[Finding] | None:
+    ) -> SearchFinding[Finding] | None:
         """Return the first finding in the stored runs of ``bug`` that ends as the run ``like``
         does, and for the same reason: the violation and key of ``found``."""
         for path in self._runs_of(bug):
@@ -180,7 +180,7 @@ def _last_signatures(run: Run[ForeignMessage]) -> list[Signature]:
 
 def _finding_in(
     schedule: TextSchedule, like: Run[ForeignMessage], subject: ForeignSubject, deadline: Deadline
-) -> RungFinding[Finding] | None:
+) -> SearchFinding[Finding] | None:
     """Play ``schedule`` up to the violation of the run ``like``, and return its finding, if any."""
     bounds = Bounds(servers=schedule.servers, voters=schedule.voters)
     setup = subject.searches.setup_for(bounds, frozenset()).aged(schedule.age)

@@ -1,7 +1,7 @@
 """The table of the searches that look for bugs at size limits, such as a batch of over 1,024
 entries.
 
-Each search is one *rung* of the check's fixed plan, with a cluster and a list of strata. A
+Each search is part of the check's fixed plan, with a cluster and a list of strata. A
 `Stratum` is a load, a size and a budget of steps: ``(loads.ENTRIES, 2_100, 5_900)`` appends 2,100
 entries and then makes the servers use them, in 5,900 steps. Most sizes are a little above a power
 of two, since limits in code tend to be round numbers.
@@ -14,7 +14,7 @@ from dataclasses import replace
 from functools import partial
 
 from model_check.plan.features import ALL_FEATURES
-from model_check.plan.rungs import Depth, Rung, SubjectKind
+from model_check.plan.search import Depth, PlannedSearch, SubjectKind
 from model_check.raft.bounds import ASYNC_DISK, Bounds
 from model_check.runs.choosers import loads
 from model_check.runs.guided.large import Stratum
@@ -37,7 +37,7 @@ _drawn_settings = partial(Stratum, is_unlimited=False)
 """A stratum with random features, and random limits on batches and windows."""
 
 _Batch = tuple[Bounds, Sequence[Stratum]]
-"""The cluster and the strata of one rung."""
+"""The cluster and the strata of one search."""
 _THREE = Bounds()
 
 _STANDARD: Sequence[_Batch] = (
@@ -106,26 +106,26 @@ _BATCHES: Mapping[Depth, Sequence[_Batch]] = {
         (_THREE, [_most_features(loads.ENTRIES, 4_200, 40_000)]),
     ],
 }
-"""The rungs that each ``--depth`` adds. Small sizes come first, since their findings are faster to
-shorten."""
+"""The searches that each ``--depth`` adds. Small sizes come first, since their findings are faster
+to shorten."""
 
 
 MOST_ADDED_STEPS = 400
 """The most steps that `_for_adapters` adds to a stratum."""
 SMALLER_SIZE, FEWER_STEPS = 270, 1_200
-"""The limits on the size and the steps of a stratum in a `smaller` rung."""
+"""The limits on the size and the steps of a stratum in a `smaller` search."""
 
 
-def smaller(rung: Rung) -> Rung:
-    """Return ``rung`` with capped sizes and steps, for an external implementation whose adapter
+def smaller(search: PlannedSearch) -> PlannedSearch:
+    """Return ``search`` with capped sizes and steps, for an external implementation whose adapter
     cannot raise the limits on batches and windows to thousands of entries."""
     strata = (
         stratum._replace(
             size=min(stratum.size, SMALLER_SIZE), steps=min(stratum.steps, FEWER_STEPS)
         )
-        for stratum in rung.strata
+        for stratum in search.strata
     )
-    return replace(rung, strata=tuple(strata))
+    return replace(search, strata=tuple(strata))
 
 
 def _for_adapters(strata: Sequence[Stratum]) -> list[Stratum]:
@@ -145,12 +145,12 @@ def _for_adapters(strata: Sequence[Stratum]) -> list[Stratum]:
     ]
 
 
-def large(kind: SubjectKind) -> Iterator[Rung]:
-    """Yield the rungs of all depths, for a Python core or for an external implementation."""
+def large(kind: SubjectKind) -> Iterator[PlannedSearch]:
+    """Yield the searches of all depths, for a Python core or for an external implementation."""
     batches = ((depth, *batch) for depth, listed in _BATCHES.items() for batch in listed)
     for number, (depth, bounds, listed) in enumerate(batches, start=1):
         strata = listed if kind == "core" or depth == "quick" else _for_adapters(listed)
-        yield Rung(
+        yield PlannedSearch(
             f"large-{number}",
             "limits on sizes and counts, in large runs",
             "guided",

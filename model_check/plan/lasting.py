@@ -1,4 +1,4 @@
-"""Runs a search of the plan, or *rung*, for stalls under lasting faults behind an adapter."""
+"""Runs a search of the plan for stalls under lasting faults behind an adapter."""
 
 from __future__ import annotations
 
@@ -12,9 +12,9 @@ from model_check.findings.lasting_fault import SURVIVES
 from model_check.findings.stall import PROGRESS
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.explore import without_garbage_collection
-from model_check.plan.foreign_results import rung_finding
-from model_check.plan.results import RungFinding, RungResult
-from model_check.plan.rungs import Rung
+from model_check.plan.foreign_results import search_finding
+from model_check.plan.results import SearchFinding, SearchResult
+from model_check.plan.search import PlannedSearch
 from model_check.plan.subject import Subject
 from model_check.runs.availability.scenarios import (
     Scenario,
@@ -40,26 +40,28 @@ PROMISE_DRAWS = 16
 
 @without_garbage_collection()
 def lasting_fault_result(
-    subject: Subject[Finding], rung: Rung, servers: AdapterServers, deadline: Deadline
-) -> RungResult[Finding]:
-    """Return the findings and the limits of availability that ``rung`` shows on ``servers``."""
+    subject: Subject[Finding], planned: PlannedSearch, servers: AdapterServers, deadline: Deadline
+) -> SearchResult[Finding]:
+    """Return the findings and the limits of availability that ``search`` shows on ``servers``."""
     if missing := lacking(servers):
         promise = next((name for name in servers.promises if name.startswith(SURVIVES)), None)
         reason = promise and f"{promise} cannot be judged: provide {', '.join(missing)}"
-        return RungResult(rung=rung, unjudged={PROGRESS: missing}, inconclusive_reason=reason)
+        return SearchResult(
+            search=planned, unjudged={PROGRESS: missing}, inconclusive_reason=reason
+        )
     if len(servers.initial) < 3:
-        return RungResult.skipped(rung, "no majority remains under a fault")
+        return SearchResult.skipped(planned, "no majority remains under a fault")
     search = LastingFaultSearch[ForeignMessage](deadline.check, subject.base)
-    chance = Random(rung.seed_from(subject.seed))  # noqa: S311 - no secret
-    findings, limits = list[RungFinding[Finding]](), list[AvailabilityLimit]()
+    chance = Random(planned.seed_from(subject.seed))  # noqa: S311 - no secret
+    findings, limits = list[SearchFinding[Finding]](), list[AvailabilityLimit]()
 
-    def finding_of(run: Run[ForeignMessage]) -> RungFinding[Finding]:
+    def finding_of(run: Run[ForeignMessage]) -> SearchFinding[Finding]:
         with deadline.finishing():
-            return rung_finding(confirmed(servers.given, run))
+            return search_finding(confirmed(servers.given, run))
 
     try:
-        planned = search.runs(_trials(servers, chance), rung.steps)
-        for run in chain(planned, search.runs(_promised_trials(servers, chance, search))):
+        drawn = search.runs(_trials(servers, chance), planned.steps)
+        for run in chain(drawn, search.runs(_promised_trials(servers, chance, search))):
             if run.stall is None:
                 findings.append(subject.shortened_finding(run, deadline, finding_of))
             elif run.stall.is_limit:
@@ -72,8 +74,8 @@ def lasting_fault_result(
         stopped_by = deadline.interrupted(interrupt)
     # Other searches report the settings with which a cluster never works.
     undecided = "; ".join(why for why in search.undecided if why != NO_START or not search.survived)
-    return RungResult(
-        rung=rung,
+    return SearchResult(
+        search=planned,
         findings=tuple(findings),
         availability_limits=tuple(limits),
         survived=search.survived,

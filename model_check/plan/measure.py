@@ -1,10 +1,10 @@
 """Measures which search of the fixed plan is the first to find each known bug, and how long it
 takes.
 
-A search is a *rung*, and the known bugs are mutants of the reference Raft. A *cell* is the result
-of one rung on one mutant. ``raft-ref mutants detection`` stores the cells. Later checks use them to
-say how many known bugs they would have found, and to estimate their remaining time.
-The cells hold times, so a measurement on Ray needs machines of one kind.
+The known bugs are mutants of the reference Raft. A *cell* is the result
+of one search on one mutant. ``raft-ref mutants detection`` stores the cells. Later checks use them
+to say how many known bugs they would have found, and to estimate their remaining time. The cells
+hold times, so a measurement on Ray needs machines of one kind.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from model_check.plan.core import CoreSubject
 from model_check.plan.detection import MatrixCell
 from model_check.plan.features import features_in
 from model_check.plan.foreign import foreign_subject
-from model_check.plan.rungs import Rung, SubjectKind
+from model_check.plan.search import PlannedSearch, SubjectKind
 from model_check.plan.subject import Subject
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import CheckResult, Setup
@@ -35,30 +35,30 @@ from model_check.stepped.protocol.process import STEP_TIMEOUT
 from model_check.stepped.setup import ForeignSetup
 from raft_ref.features import WAYS_TO_SEND
 
-CellKey: TypeAlias = tuple[Rung, str | None]
-MeasureCell: TypeAlias = Callable[[Rung, str | None], MatrixCell]
+CellKey: TypeAlias = tuple[PlannedSearch, str | None]
+MeasureCell: TypeAlias = Callable[[PlannedSearch, str | None], MatrixCell]
 
 SECONDS_PER_CELL = 120.0
-"""Seconds after which a rung is taken not to find a bug."""
+"""Seconds after which a search is taken not to find a bug."""
 
 
-def measure_cell(kind: SubjectKind, rung: Rung, mutant: str | None) -> MatrixCell:
-    """Run ``rung`` on a mutant with one worker, up to the first finding.
+def measure_cell(kind: SubjectKind, search: PlannedSearch, mutant: str | None) -> MatrixCell:
+    """Run ``search`` on a mutant with one worker, up to the first finding.
 
     Raises:
         KeyboardInterrupt: on an interrupt.
     """
-    with _subject(kind, rung, mutant) as subject:
+    with _subject(kind, search, mutant) as subject:
         started, deadline = _processor_time(), Deadline(SECONDS_PER_CELL)
-        findings = subject.run(rung, frozenset(), deadline).findings
+        findings = subject.run(search, frozenset(), deadline).findings
         seconds = round(_processor_time() - started, 2)
     if deadline.ended == INTERRUPT:
         raise KeyboardInterrupt
     if not findings:
-        return MatrixCell(rung.name, mutant, (), 0, seconds)
+        return MatrixCell(search.name, mutant, (), 0, seconds)
     first = findings[0]
     return MatrixCell(
-        rung.name,
+        search.name,
         mutant,
         first.names,
         first.actions,
@@ -86,12 +86,14 @@ def _processor_time() -> float:
 
 
 @contextmanager
-def _subject(kind: SubjectKind, rung: Rung, mutant: str | None) -> Iterator[Subject[Any]]:
+def _subject(
+    kind: SubjectKind, search: PlannedSearch, mutant: str | None
+) -> Iterator[Subject[Any]]:
     """Give the mutant as a system under test: called directly, or behind the adapter protocol."""
     if kind == "core":
         yield CoreSubject(mutant=mutant)
         return
-    features = ((name, str(getattr(rung.bounds, name))) for name in DECLARED_BOUNDS)
+    features = ((name, str(getattr(search.bounds, name))) for name in DECLARED_BOUNDS)
     options = tuple(features) if mutant is None else (("mutant", mutant),)
     adapter = Adapter(command=COMMAND, servers=3, options=options, step_timeout=STEP_TIMEOUT)
     setup = ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
@@ -99,33 +101,33 @@ def _subject(kind: SubjectKind, rung: Rung, mutant: str | None) -> Iterator[Subj
         yield subject
 
 
-def is_worth_trying(rung: Rung, bug: str) -> bool:
-    """Whether the features of ``rung`` fit ``bug``. An exhaustive search must need the same
+def is_worth_trying(search: PlannedSearch, bug: str) -> bool:
+    """Whether the features of ``search`` fit ``bug``. An exhaustive search must need the same
     features as the bug; random and replayed runs use whatever features the mutant declares."""
-    if rung.has_lasting_faults:  # it checks no rule, and each known bug breaks one
+    if search.has_lasting_faults:  # it checks no rule, and each known bug breaks one
         return False
     bounds = MUTANTS[bug].bounds
-    if rung.is_exploration and rung.bounds.needed_features != bounds.needed_features:
+    if search.is_exploration and search.bounds.needed_features != bounds.needed_features:
         return False
-    return rung.is_for(features_in(bounds) | WAYS_TO_SEND)
+    return search.is_for(features_in(bounds) | WAYS_TO_SEND)
 
 
 def measure_matrix(
-    rungs: Sequence[Rung],
+    searches: Sequence[PlannedSearch],
     bugs: Sequence[str],
     measure: MeasureCell,
     prefetch: Callable[[Sequence[CellKey]], None] = ignore,
 ) -> Iterator[MatrixCell]:
-    """Yield the cells of each rung: on the unchanged core, and on the bugs not yet found.
+    """Yield the cells of each search: on the unchanged core, and on the bugs not yet found.
 
-    Before each cell, ``prefetch`` gets its key and the later keys of its rung, so that workers can
-    begin to measure them.
+    Before each cell, ``prefetch`` gets its key and the later keys of its search, so that workers
+    can begin to measure them.
     """
-    for rung in rungs:
-        tried = (bug for bug in bugs if is_worth_trying(rung, bug))
+    for search in searches:
+        tried = (bug for bug in bugs if is_worth_trying(search, bug))
         # The unchanged core is run only for its time, which for guided runs follows from the steps.
-        keys: list[CellKey] = [] if rung.steps else [(rung, None)]
-        keys += [(rung, bug) for bug in tried]
+        keys: list[CellKey] = [] if search.steps else [(search, None)]
+        keys += [(search, bug) for bug in tried]
         for position, key in enumerate(keys):
             prefetch(keys[position:])
             cell = measure(*key)

@@ -119,7 +119,7 @@ def implementation_notes(result: PlanResult[Finding], subject: ForeignSubject) -
     for warning in subject.tested.endless_fingerprints:
         brief = "a fingerprint keeps changing, so an exploration may never end"
         yield Note(str(warning), "warning", caveat=("warning", warning.problem, brief))
-    if result.results and (result.is_tolerated or not result.rung_findings):
+    if result.results and (result.is_tolerated or not result.search_findings):
         provided = subject.init.provided.union(*(search.provided for search in result.results))
         yield from notes_on_left_out(provided, subject.init.left_out)
     yield from plan_notes(result)
@@ -142,5 +142,5 @@ def implementation_notes(result: PlanResult[Finding], subject: ForeignSubject) -
         )
     # A check is vacuous if no run got far enough for it to be able to fail.
     vacuous = judged_vacuously(space, subject.tested.hidden, result.reached)
-    yield from describe_vacuous(vacuous, "these rungs")
+    yield from describe_vacuous(vacuous, "these searches")
     yield from notes_on_unsent(rules_without_messages(space, result.sent), vacuous, result.unjudged)

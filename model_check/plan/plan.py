@@ -1,16 +1,16 @@
 """The fixed plan of a default check: which searches run at each ``--depth``, and in which order.
 
-The plan is called the *ladder*, and each search in it a *rung*. There is one plan for a *core*
+There is one plan for a *core*
 (Raft as a Python step function), and one for an external implementation behind an *adapter*. A plan
 does not depend on the clock, so a pass means the same on every machine.
 
-A rung takes coverage-guided random runs (if it has ``steps``), *plays* prepared schedules (if it
+A search takes coverage-guided random runs (if it has ``steps``), *plays* prepared schedules (if it
 has a ``plan``), or explores all states within its bounds. Some adapters can *simulate*: take random
 runs by themselves, which is much faster. In their plan, simulations replace most other random runs.
 
 Each depth adds to the one before. For example, ``quick`` gives a core four small explorations, six
 batches of guided runs and one batch of large runs. An adapter plays the recorded runs of catalogued
-bugs in place of the explorations. The rungs come from these tables:
+bugs in place of the explorations. The searches come from these tables:
 
 - `EXPLORATIONS` and ``OF_...``: explorations of small clusters, each aimed at one kind of bug.
 - `covering` (cores only): explorations of the features, and pairs of them, that those leave out.
@@ -39,7 +39,6 @@ from model_check.plan.explorations import (
     covering,
 )
 from model_check.plan.large import large
-from model_check.plan.rungs import DEPTHS, Depth, Rung, Stage, SubjectKind
 from model_check.plan.runs import (
     AGED,
     LASTING,
@@ -50,24 +49,30 @@ from model_check.plan.runs import (
     is_replaced_by_simulations,
     simulations,
 )
+from model_check.plan.search import DEPTHS, Depth, PlannedSearch, Stage, SubjectKind
 from model_check.raft.bounds import Bounds
 
 
-def _with_depths(depths: Mapping[Depth, str], rungs: Iterable[Rung]) -> list[Rung]:
-    """Return ``rungs``, each with the depth under which ``depths`` lists its name, or its own."""
+def _with_depths(
+    depths: Mapping[Depth, str], searches: Iterable[PlannedSearch]
+) -> list[PlannedSearch]:
+    """Return ``searches``, each with the depth under which ``depths`` lists its name, or its
+    own."""
     by_name = {name: depth for depth, names in depths.items() for name in names.split()}
-    return [replace(rung, depth=by_name.get(rung.name, rung.depth)) for rung in rungs]
+    return [replace(search, depth=by_name.get(search.name, search.depth)) for search in searches]
 
 
-def _ordered(*rungs: Rung) -> tuple[Rung, ...]:
-    """Return ``rungs`` sorted by depth, and then by the kind of search."""
+def _ordered(*searches: PlannedSearch) -> tuple[PlannedSearch, ...]:
+    """Return ``searches`` sorted by depth, and then by the kind of search."""
     stages = get_args(Stage)
     return tuple(
-        sorted(rungs, key=lambda rung: (DEPTHS.index(rung.depth), stages.index(rung.stage)))
+        sorted(
+            searches, key=lambda search: (DEPTHS.index(search.depth), stages.index(search.stage))
+        )
     )
 
 
-# The strings list the names of rungs. A rung that is not listed runs only at `deep`.
+# The strings list the names of searches. A search that is not listed runs only at `deep`.
 _FOR_CORES = _with_depths(
     {
         "quick": "restarts terms votes one-server",
@@ -86,7 +91,7 @@ _FOR_ADAPTERS = _with_depths(
     },
     (
         *PLAYS,
-        *(replace(rung, stage="compiled") for rung in EXPLORATIONS),
+        *(replace(search, stage="compiled") for search in EXPLORATIONS),
         *OF_FEATURES,
         *OF_MEMBERSHIP,
     ),
@@ -103,39 +108,39 @@ _MOST_ADAPTER_STEPS_BESIDE_SIMULATIONS = 20_000
 """The limit on the steps in such a search if the adapter simulates. A search that is cut gives no
 certainty, so the time is better spent on simulation."""
 _MOST_WALKS_BESIDE_SIMULATIONS = 100
-"""The limit on the played random runs of each kind in one rung, for an adapter that simulates."""
+"""The limit on the played random runs of each kind in one search, for an adapter that simulates."""
 _GUIDED_SHARE = 0.15
 """The share of its guided steps that ``quick`` takes on a shipped library."""
 
 
-def _limited(rung: Rung) -> Rung:
-    """Return ``rung`` with the limits that an exploration needs behind an adapter."""
-    if not rung.is_exploration:
-        return rung
-    bounds = rung.bounds
+def _limited(search: PlannedSearch) -> PlannedSearch:
+    """Return ``search`` with the limits that an exploration needs behind an adapter."""
+    if not search.is_exploration:
+        return search
+    bounds = search.bounds
     if bounds.servers == 1:
         # Pre-votes do not raise the term, so its bound does not limit timeouts. Each timeout may
         # queue another message from the server to itself.
         bounds = replace(bounds, max_election_timeouts=2 * bounds.max_term)
-    steps = _MOST_ADAPTER_STEPS if rung.depth == "deep" else None
+    steps = _MOST_ADAPTER_STEPS if search.depth == "deep" else None
     return replace(
-        rung, bounds=bounds, max_states=_MOST_STATES[rung.depth], max_adapter_steps=steps
+        search, bounds=bounds, max_states=_MOST_STATES[search.depth], max_adapter_steps=steps
     )
 
 
-def _beside_simulations(rung: Rung) -> Rung:
-    """Return ``rung`` with the lower limit that it has if the adapter simulates."""
-    if rung.plan is not None:
-        walks = min(rung.plan.walks, _MOST_WALKS_BESIDE_SIMULATIONS)
-        return replace(rung, plan=replace(rung.plan, walks=walks))
-    if rung.max_adapter_steps is None:
-        return rung
+def _beside_simulations(search: PlannedSearch) -> PlannedSearch:
+    """Return ``search`` with the lower limit that it has if the adapter simulates."""
+    if search.plan is not None:
+        walks = min(search.plan.walks, _MOST_WALKS_BESIDE_SIMULATIONS)
+        return replace(search, plan=replace(search.plan, walks=walks))
+    if search.max_adapter_steps is None:
+        return search
     # One server has few states, so a higher limit may let its exploration finish.
-    factor = 3 if rung.bounds.servers == 1 else 1
-    return replace(rung, max_adapter_steps=factor * _MOST_ADAPTER_STEPS_BESIDE_SIMULATIONS)
+    factor = 3 if search.bounds.servers == 1 else 1
+    return replace(search, max_adapter_steps=factor * _MOST_ADAPTER_STEPS_BESIDE_SIMULATIONS)
 
 
-RUNGS: Mapping[SubjectKind, tuple[Rung, ...]] = {
+SEARCHES: Mapping[SubjectKind, tuple[PlannedSearch, ...]] = {
     "core": _ordered(*_FOR_CORES, *AGED, *guided("core"), *large("core"), *covering(_FOR_CORES)),
     "adapter": _ordered(
         *map(_limited, _FOR_ADAPTERS),
@@ -146,14 +151,14 @@ RUNGS: Mapping[SubjectKind, tuple[Rung, ...]] = {
         *LASTING,
     ),
 }
-"""All rungs of both plans, in the order in which they are run."""
+"""All searches of both plans, in the order in which they are run."""
 
 WITH_SIMULATIONS = _ordered(
     *simulations(),
     *(
-        _beside_simulations(rung)
-        for rung in RUNGS["adapter"]
-        if not is_replaced_by_simulations(rung)
+        _beside_simulations(search)
+        for search in SEARCHES["adapter"]
+        if not is_replaced_by_simulations(search)
     ),
 )
 """The plan for an adapter that takes random runs by itself."""
@@ -168,49 +173,55 @@ EXPLORED_STEPS_A_SECOND = 5000
 MOST_EXPLORATION_SECONDS = 20.0
 """The assumed time after which such an exploration has reached its limit on states."""
 UNMEASURED_SECONDS = 3.0
-"""The assumed time of any other rung that has no stored measurement."""
+"""The assumed time of any other search that has no stored measurement."""
 
 
-def ladder(
+def plan_of(
     kind: SubjectKind, depth: Depth, features: frozenset[str], *, simulates: bool = False
-) -> tuple[Rung, ...]:
-    """Return the rungs up to ``depth`` that apply to a Raft with these ``features``."""
+) -> tuple[PlannedSearch, ...]:
+    """Return the searches up to ``depth`` that apply to a Raft with these ``features``."""
     included = DEPTHS[: DEPTHS.index(depth) + 1]
-    rungs = WITH_SIMULATIONS if simulates else RUNGS[kind]
-    return tuple(rung for rung in rungs if rung.depth in included and rung.is_for(features))
+    searches = WITH_SIMULATIONS if simulates else SEARCHES[kind]
+    return tuple(
+        search for search in searches if search.depth in included and search.is_for(features)
+    )
 
 
-def with_servers(rungs: Sequence[Rung], servers: int) -> tuple[Rung, ...]:
+def with_servers(searches: Sequence[PlannedSearch], servers: int) -> tuple[PlannedSearch, ...]:
     """Return the plan for a Raft that runs only with this many ``servers``.
 
     Random runs are resized, and so are played runs unless the plan has them at that size.
     Explorations and runs in old clusters are made for their size, so the others are dropped.
     """
-    played = {rung.plan.kinds for rung in rungs if rung.plan and rung.bounds.servers == servers}
+    played = {
+        search.plan.kinds for search in searches if search.plan and search.bounds.servers == servers
+    }
     usual = Bounds().servers
 
-    def can_resize(rung: Rung) -> bool:
-        if rung.plan:
-            return rung.bounds.servers == usual and rung.plan.kinds not in played
+    def can_resize(search: PlannedSearch) -> bool:
+        if search.plan:
+            return search.bounds.servers == usual and search.plan.kinds not in played
         # These runs let a server fall behind while a majority goes on.
-        needs_three = rung.strata or rung.has_lasting_faults or rung.has_rivals
-        return not (rung.is_exploration or rung.is_aged or (needs_three and servers < usual))
+        needs_three = search.strata or search.has_lasting_faults or search.has_rivals
+        return not (search.is_exploration or search.is_aged or (needs_three and servers < usual))
 
-    def resized(rung: Rung) -> Rung:
+    def resized(search: PlannedSearch) -> PlannedSearch:
         # If members can change, spare servers stay, and a tiny cluster gives the initial voters.
-        has_spares = rung.bounds.voters or rung.bounds.servers < min(usual, servers)
-        voters = min(len(rung.bounds.initial_voters), servers - 1) if has_spares else 0
-        bounds = replace(rung.bounds, servers=servers, voters=voters or None)
-        return replace(rung, bounds=bounds, is_resized=True)
+        has_spares = search.bounds.voters or search.bounds.servers < min(usual, servers)
+        voters = min(len(search.bounds.initial_voters), servers - 1) if has_spares else 0
+        bounds = replace(search.bounds, servers=servers, voters=voters or None)
+        return replace(search, bounds=bounds, is_resized=True)
 
     return tuple(
-        rung if rung.bounds.servers == servers else resized(rung)
-        for rung in rungs
-        if rung.bounds.servers == servers or can_resize(rung)
+        search if search.bounds.servers == servers else resized(search)
+        for search in searches
+        if search.bounds.servers == servers or can_resize(search)
     )
 
 
-def for_library(rungs: Sequence[Rung], depth: Depth, quick_share: float) -> tuple[Rung, ...]:
+def for_library(
+    searches: Sequence[PlannedSearch], depth: Depth, quick_share: float
+) -> tuple[PlannedSearch, ...]:
     """Return the plan for a shipped library, trimmed by what each search finds of its real bugs.
 
     Its adapter checks the library's promises in each simulated step, so most bugs show early.
@@ -218,50 +229,52 @@ def for_library(rungs: Sequence[Rung], depth: Depth, quick_share: float) -> tupl
     ``deep`` adds only explorations of one server: its larger ones have too many states to finish.
     """
 
-    def reduced(rung: Rung) -> Rung:
-        if rung.simulation_seconds and rung.bounds.servers > 3:
+    def reduced(search: PlannedSearch) -> PlannedSearch:
+        if search.simulation_seconds and search.bounds.servers > 3:
             # Its runs are long, and so the costliest to replay and to shorten. All servers vote,
             # since a short search would seldom add the spare ones.
-            bounds = replace(rung.bounds, voters=None)
-            return replace(rung.simulating(quick_share / 2), bounds=bounds)
-        if rung.simulation_seconds:
-            return rung.simulating(quick_share)
-        if is_plain_guided(rung):
-            return replace(rung, steps=ceil(rung.steps * _GUIDED_SHARE), is_resized=True)
-        return rung
+            bounds = replace(search.bounds, voters=None)
+            return replace(search.simulating(quick_share / 2), bounds=bounds)
+        if search.simulation_seconds:
+            return search.simulating(quick_share)
+        if is_plain_guided(search):
+            return replace(search, steps=ceil(search.steps * _GUIDED_SHARE), is_resized=True)
+        return search
 
     if depth == "quick":
-        return tuple(map(reduced, rungs))
-    return tuple(rung for rung in rungs if not rung.max_adapter_steps or rung.bounds.servers == 1)
+        return tuple(map(reduced, searches))
+    return tuple(
+        search for search in searches if not search.max_adapter_steps or search.bounds.servers == 1
+    )
 
 
-def likeliest_first(rungs: Sequence[Rung]) -> tuple[Rung, ...]:
-    """Return ``rungs`` in the order for a check that ends at its first finding.
+def likeliest_first(searches: Sequence[PlannedSearch]) -> tuple[PlannedSearch, ...]:
+    """Return ``searches`` in the order for a check that ends at its first finding.
 
     It begins with a simulation of three or more servers, which shows most bugs within seconds. A
     whole check begins with the searches whose runs are the cheapest to shorten.
     """
-    first = next((rung for rung in rungs if rung.simulates_quorums), None)
-    return tuple(sorted(rungs, key=lambda rung: rung is not first))
+    first = next((search for search in searches if search.simulates_quorums), None)
+    return tuple(sorted(searches, key=lambda search: search is not first))
 
 
-def estimated_seconds(kind: SubjectKind, rungs: Iterable[Rung]) -> float:
-    """Return the processor time that ``rungs`` take on the reference Raft, on the machine of the
+def estimated_seconds(kind: SubjectKind, searches: Iterable[PlannedSearch]) -> float:
+    """Return the processor time that ``searches`` take on the reference Raft, on the machine of the
     stored measurements."""
-    return sum(_seconds_of(kind, rung) for rung in rungs)
+    return sum(_seconds_of(kind, search) for search in searches)
 
 
-def _seconds_of(kind: SubjectKind, rung: Rung) -> float:
-    """Estimate the time of one rung. For example, 10,000 guided steps of an adapter take 4 s."""
-    if rung.steps:
-        return rung.steps / STEPS_A_SECOND[kind] + rung.simulation_seconds
-    if rung.max_adapter_steps:
-        return min(rung.max_adapter_steps / EXPLORED_STEPS_A_SECOND, MOST_EXPLORATION_SECONDS)
-    if rung.plan and rung.plan.walks > 1:
-        return rung.plan.walks * STEPS_OF_A_WALK / STEPS_A_SECOND[kind]
-    return _measured_seconds(kind).get(rung.name, UNMEASURED_SECONDS)
+def _seconds_of(kind: SubjectKind, search: PlannedSearch) -> float:
+    """Estimate the time of one search. For example, 10,000 guided steps of an adapter take 4 s."""
+    if search.steps:
+        return search.steps / STEPS_A_SECOND[kind] + search.simulation_seconds
+    if search.max_adapter_steps:
+        return min(search.max_adapter_steps / EXPLORED_STEPS_A_SECOND, MOST_EXPLORATION_SECONDS)
+    if search.plan and search.plan.walks > 1:
+        return search.plan.walks * STEPS_OF_A_WALK / STEPS_A_SECOND[kind]
+    return _measured_seconds(kind).get(search.name, UNMEASURED_SECONDS)
 
 
 @cache
 def _measured_seconds(kind: SubjectKind) -> dict[str, float]:
-    return {cell.rung: cell.seconds for cell in matrix(kind) if cell.mutant is None}
+    return {cell.search: cell.seconds for cell in matrix(kind) if cell.mutant is None}

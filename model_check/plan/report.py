@@ -1,6 +1,6 @@
 """The JSON reports of plain ``raft-ref check`` and ``raft-ref conform``: their types and builders.
 
-Both commands run a fixed plan of searches, the *ladder*, in which each search is a *rung*. The
+Both commands run a fixed plan of searches. The
 system under test (the *subject*) is a Python step function (a *core*) or an external (*foreign*)
 implementation. Findings are grouped into *causes*, or presumed bugs, and the `Cost` of a cause is
 the consequences that were found for it.
@@ -10,7 +10,8 @@ The docstrings of the classes and their fields become the descriptions in the JS
 In them, *guided* runs are coverage-guided random runs, and *played* runs follow prepared schedules.
 *Simulated* runs are those that an implementation's adapter takes by itself. ``detection`` lists the
 catalogue's planted bugs that a check like this one finds and misses. A cause's ``needs`` are
-conditions such as "restart". A rung's ``remark`` is a caveat such as "only the first 1,000 states".
+conditions such as "restart". A search's ``remark`` is a caveat such as "only the first 1,000
+states".
 """
 
 from __future__ import annotations
@@ -28,9 +29,9 @@ from model_check.findings.cost import Cost, CostKind
 from model_check.findings.known import KnownMatch
 from model_check.kernel.explore import Exploration, Verdict
 from model_check.plan.detection import Detection
-from model_check.plan.results import CounterexampleT, RungResult
-from model_check.plan.rungs import Depth
-from model_check.plan.text import CORE_VERDICTS, milestone_names, notes_on_ladder
+from model_check.plan.results import CounterexampleT, SearchResult
+from model_check.plan.search import Depth
+from model_check.plan.text import CORE_VERDICTS, milestone_names, notes_on_plan
 from model_check.plan.verdict import PlanResult
 from model_check.present.json.against import AgainstPart
 from model_check.present.json.check import CheckReport, report
@@ -73,7 +74,7 @@ _FindingPartT = TypeVar("_FindingPartT", CheckReport, FindingPart)
 _CausePartT = TypeVar("_CausePartT", bound="CausePart")
 
 
-class RungPart(ReportPart, frozen=True, kw_only=True):
+class SearchPart(ReportPart, frozen=True, kw_only=True):
     """The result of one search of the plan."""
 
     name: str
@@ -87,11 +88,11 @@ class RungPart(ReportPart, frozen=True, kw_only=True):
     """The steps that the adapter has taken by itself, without the rules; missing for none."""
     seconds: Duration
     violated: Sequence[str]
-    """The properties and rules that this rung was the first to find violated."""
+    """The properties and rules that this search was the first to find violated."""
     incomplete: str | None
-    """Why the rung does not count as completed."""
+    """Why the search does not count as completed."""
     remark: str | None = None
-    """How a completed rung falls short of its bounds."""
+    """How a completed search falls short of its bounds."""
 
 
 class PlanPart(ReportPart, frozen=True, kw_only=True):
@@ -101,15 +102,15 @@ class PlanPart(ReportPart, frozen=True, kw_only=True):
     seed: Count
     features: Sequence[str]
     left: Sequence[str]
-    """The rungs that were cut short or not begun. There are none in a positive verdict."""
+    """The searches that were cut short or not begun. There are none in a positive verdict."""
     seconds_left: Duration
-    """An estimate of the time that the rungs in `left` would take."""
+    """An estimate of the time that the searches in `left` would take."""
     fitting_depth: Depth | None
-    """If rungs are left, a lesser depth that is estimated to fit into the budget."""
+    """If searches are left, a lesser depth that is estimated to fit into the budget."""
 
 
 class CoveragePart(ReportPart, frozen=True, kw_only=True):
-    """The coverage of the system under test, including that by rungs that were cut short."""
+    """The coverage of the system under test, including that by searches that were cut short."""
 
     steps: Count
     """The fully checked steps: those of guided runs, and of the replays of simulated runs."""
@@ -176,7 +177,7 @@ class ForeignCausePart(CausePart, frozen=True, kw_only=True):
     """The harm that is on record for those bugs, if it was not searched for again."""
 
 
-class LadderReport(Report, frozen=True, kw_only=True):
+class PlanReport(Report, frozen=True, kw_only=True):
     """The fields that the reports of both commands have."""
 
     plan: PlanPart
@@ -184,35 +185,35 @@ class LadderReport(Report, frozen=True, kw_only=True):
     detection: Detection
     profile: ProfileName
     notes: Sequence[str]
-    rungs: Sequence[RungPart]
+    rungs: Sequence[SearchPart]
     not_begun: Sequence[str]
     stopped_by: str | None
     reason: str | None
     """Why the verdict is `inconclusive`."""
 
 
-class CoreLadderReport(LadderReport, frozen=True, kw_only=True):
+class CorePlanReport(PlanReport, frozen=True, kw_only=True):
     """The result of the plan on a core. `holds`: all of it was done, and all features had an
     effect."""
 
     command: Literal["check ladder"] = "check ladder"
     verdict: Verdict
     findings: Sequence[CheckReport]
-    """A finding for each property or rule that a rung has found violated, the worst first.
+    """A finding for each property or rule that a search has found violated, the worst first.
     `raft-ref check replay` takes the first."""
     causes: Sequence[CoreCausePart] = ()
     """The presumed bugs, the worst first. Each finding belongs to exactly one cause."""
     representative: CheckReport
-    """One exploration in full: the first finding, or else the largest rung that was completed."""
+    """One exploration in full: the first finding, or else the largest search that was completed."""
 
 
 class PlayedPart(ReportPart, frozen=True, kw_only=True):
-    """The sums over the rungs that play runs as `raft-ref conform play` does."""
+    """The sums over the searches that play runs as `raft-ref conform play` does."""
 
     servers: Positive
-    """The servers in the first of these rungs; others may have more."""
+    """The servers in the first of these searches; others may have more."""
     seed: Count
-    """The seed of the first of these rungs."""
+    """The seed of the first of these searches."""
     schedules: Sequence[ScheduleKind]
     """The kinds of runs."""
     walks: Count
@@ -228,7 +229,7 @@ class PlayedPart(ReportPart, frozen=True, kw_only=True):
     properties: Judged
 
 
-class ForeignLadderReport(LadderReport, frozen=True, kw_only=True):
+class ForeignPlanReport(PlanReport, frozen=True, kw_only=True):
     """The result of the plan on an implementation. `conforms` means what `holds` does for a
     core."""
 
@@ -243,8 +244,8 @@ class ForeignLadderReport(LadderReport, frozen=True, kw_only=True):
     network: NetworkName
     unjudged: Unjudged
     findings: Sequence[FindingPart]
-    """A finding for each property or rule that a rung has found violated, the worst first. Each was
-    repeated on a fresh process."""
+    """A finding for each property or rule that a search has found violated, the worst first. Each
+    was repeated on a fresh process."""
     causes: Sequence[ForeignCausePart] = ()
     """The presumed bugs, the worst first. Each finding belongs to exactly one cause."""
     availability_limits: Sequence[AvailabilityLimit] = ()
@@ -255,15 +256,15 @@ class ForeignLadderReport(LadderReport, frozen=True, kw_only=True):
     code_coverage: CodeCoverage | None = None
 
 
-def core_ladder_report(result: PlanResult[CheckResult]) -> CoreLadderReport:
-    """The report of a ladder on a core."""
-    findings = _finding_parts(result, report, of_rungs=True)
+def core_plan_report(result: PlanResult[CheckResult]) -> CorePlanReport:
+    """The report of a plan on a core."""
+    findings = _finding_parts(result, report, of_searches=True)
     return part_from(
-        CoreLadderReport,
+        CorePlanReport,
         None,
         **_common_fields(result),
         verdict=CORE_VERDICTS[result.outcome],
-        notes=[*notes_on_ladder(result)],
+        notes=[*notes_on_plan(result)],
         findings=findings,
         causes=[_cause_part(CoreCausePart, result, cost, report) for cost in result.costs],
         representative=findings[0] if findings else report(_largest_exploration(result)),
@@ -272,9 +273,11 @@ def core_ladder_report(result: PlanResult[CheckResult]) -> CoreLadderReport:
 
 def _largest_exploration(result: PlanResult[CheckResult]) -> CheckResult:
     """Return the largest exploration, preferably complete; an empty result if none was begun."""
-    rungs = result.completed or result.results
+    searches = result.completed or result.results
     explored = (
-        rung_result.source for rung_result in rungs if isinstance(rung_result.source, CheckResult)
+        search_result.source
+        for search_result in searches
+        if isinstance(search_result.source, CheckResult)
     )
     empty = CheckResult(
         Setup(bounds=Bounds()), "reference", Exploration(stopped_by=result.stopped_by), None
@@ -282,11 +285,11 @@ def _largest_exploration(result: PlanResult[CheckResult]) -> CheckResult:
     return max(explored, key=lambda checked: checked.exploration.states, default=empty)
 
 
-def foreign_ladder_report(result: PlanResult[Finding], text: VerdictText) -> ForeignLadderReport:
-    """The report of a ladder on an implementation."""
+def foreign_plan_report(result: PlanResult[Finding], text: VerdictText) -> ForeignPlanReport:
+    """The report of a plan on an implementation."""
     part_of = partial(finding_part, text.setup)
     return part_from(
-        ForeignLadderReport,
+        ForeignPlanReport,
         text,
         **_common_fields(result),
         adapter=text.setup.adapter.command,
@@ -294,7 +297,7 @@ def foreign_ladder_report(result: PlanResult[Finding], text: VerdictText) -> For
         project_file=text.setup.adapter.project_file or None,
         options=dict(text.setup.adapter.options),
         network=text.setup.space.network,
-        findings=_finding_parts(result, part_of, of_rungs=True),
+        findings=_finding_parts(result, part_of, of_searches=True),
         causes=[_cause_part(ForeignCausePart, result, cost, part_of) for cost in result.costs],
         baseline=known_parts(text.setup.baseline, text.known),
         played=_played_part(result, text.setup.adapter.servers),
@@ -303,9 +306,9 @@ def foreign_ladder_report(result: PlanResult[Finding], text: VerdictText) -> For
 
 def _played_part(result: PlanResult[Finding], servers: int) -> PlayedPart:
     played = [
-        rung_result.source
-        for rung_result in result.results
-        if isinstance(rung_result.source, Campaign)
+        search_result.source
+        for search_result in result.results
+        if isinstance(search_result.source, Campaign)
     ]
     progress = [batch.progress for batch in played]
     return PlayedPart(
@@ -328,9 +331,9 @@ def _common_fields(result: PlanResult[CounterexampleT]) -> dict[str, object]:
             depth=result.depth,
             seed=result.subject.seed,
             features=sorted(result.subject.features),
-            left=[rung.name for rung in result.unfinished_rungs],
+            left=[search.name for search in result.unfinished_searches],
             seconds_left=round(max(result.seconds_left, 0), 1),
-            fitting_depth=result.fitting_depth if result.unfinished_rungs else None,
+            fitting_depth=result.fitting_depth if result.unfinished_searches else None,
         ),
         "coverage": CoveragePart(
             steps=result.steps,
@@ -346,10 +349,10 @@ def _common_fields(result: PlanResult[CounterexampleT]) -> dict[str, object]:
         ),
         "detection": result.detection,
         "profile": result.subject.profile.name,
-        "rungs": [_rung_part(rung_result) for rung_result in result.results],
-        "not_begun": [rung.name for rung in result.planned[len(result.results) :]],
+        "rungs": [_search_part(search_result) for search_result in result.results],
+        "not_begun": [search.name for search in result.planned[len(result.results) :]],
         "stopped_by": result.stopped_by,
-        "reason": None if result.rung_findings else result.inconclusive_reason,
+        "reason": None if result.search_findings else result.inconclusive_reason,
     }
 
 
@@ -357,12 +360,12 @@ def _finding_parts(
     result: PlanResult[CounterexampleT],
     part_of: Callable[[CounterexampleT], _FindingPartT],
     *,
-    of_rungs: bool,
+    of_searches: bool,
 ) -> list[_FindingPartT]:
-    """The findings ``of_rungs``, or else those of the searches for consequences."""
+    """The findings ``of_searches``, or else those of the searches for consequences."""
     parts = []
     for finding in result.findings:
-        if result.is_found_by_rung(finding) == of_rungs:
+        if result.is_found_by_search(finding) == of_searches:
             cost = (
                 {"cause": finding.cost.cause, "consequence": str(finding.cost)}
                 if finding.cost
@@ -378,23 +381,23 @@ def _cause_part(
     cost: Cost,
     part_of: Callable[[CounterexampleT], _FindingPartT],
 ) -> _CausePartT:
-    of_rungs = enumerate(filter(result.is_found_by_rung, result.findings))
-    runs = _finding_parts(result, part_of, of_rungs=False)
+    of_searches = enumerate(filter(result.is_found_by_search, result.findings))
+    runs = _finding_parts(result, part_of, of_searches=False)
     return part_from(
         kind,
         cost,
-        findings=[position for position, finding in of_rungs if finding.cost == cost],
+        findings=[position for position, finding in of_searches if finding.cost == cost],
         runs=[run for run in runs if run.cause == cost.cause],
     )
 
 
-def _rung_part(result: RungResult[CounterexampleT]) -> RungPart:
-    rung = result.rung
-    bounds = msgspec.convert(Setup(bounds=rung.bounds).described_bounds(), BoundsPart)
-    return RungPart(
-        name=rung.name,
-        looks_for=rung.looks_for,
-        bounds=bounds if rung.is_exploration else None,
+def _search_part(result: SearchResult[CounterexampleT]) -> SearchPart:
+    search = result.search
+    bounds = msgspec.convert(Setup(bounds=search.bounds).described_bounds(), BoundsPart)
+    return SearchPart(
+        name=search.name,
+        looks_for=search.looks_for,
+        bounds=bounds if search.is_exploration else None,
         size=result.size,
         simulated_steps=(result.coverage.simulated_steps if result.coverage else 0) or UNSET,
         seconds=round(result.seconds, 3),

@@ -1,4 +1,4 @@
-"""The result of one search, or *rung*, of a check's fixed plan, and the findings in it.
+"""The result of one search of a check's fixed plan, and the findings in it.
 
 The *subject* is the system under test; see `model_check.plan.subject`. A violation does not count
 if it is in the *baseline*, the user's list of known bugs, or if the *base*, the build before a
@@ -16,7 +16,7 @@ from model_check.findings.availability import AvailabilityLimit
 from model_check.findings.base import OldViolations
 from model_check.findings.cost import Cost, risks_no_data
 from model_check.findings.signature import RunSignatures
-from model_check.plan.rungs import Rung
+from model_check.plan.search import PlannedSearch
 from model_check.raft.check import CheckResult
 from model_check.runs.failures import is_known
 from model_check.runs.guided.search import SearchCoverage
@@ -30,7 +30,7 @@ CounterexampleT = TypeVar("CounterexampleT")
 
 
 @dataclass(frozen=True)
-class RungFinding(Generic[CounterexampleT]):
+class SearchFinding(Generic[CounterexampleT]):
     """A violated property, a broken rule, or a failed step."""
 
     names: tuple[str, ...]
@@ -40,7 +40,7 @@ class RungFinding(Generic[CounterexampleT]):
     counterexample: CounterexampleT
     is_shortened: bool = True
     cost: Cost | None = None
-    """The consequences of the bug behind it, which are searched for after the last rung."""
+    """The consequences of the bug behind it, which are searched for after the last search."""
     failure: str | None = None
     """The label that tells it from others of the same name, if it is a failed step (a crash or a
     hang), a lack of progress, or a broken promise of the library's documentation."""
@@ -75,13 +75,13 @@ class RungFinding(Generic[CounterexampleT]):
 
 
 @dataclass(frozen=True, kw_only=True)
-class RungResult(Generic[CounterexampleT]):
-    """The result of one rung."""
+class SearchResult(Generic[CounterexampleT]):
+    """The result of one search."""
 
-    rung: Rung
-    findings: tuple[RungFinding[CounterexampleT], ...] = ()
+    search: PlannedSearch
+    findings: tuple[SearchFinding[CounterexampleT], ...] = ()
     incomplete: str | None = None
-    """Why the rung does not count as completed."""
+    """Why the search does not count as completed."""
     is_skipped: bool = False
     """Whether it does not apply to the subject. No amount of time would complete it."""
     has_gone_on: bool = False
@@ -89,7 +89,7 @@ class RungResult(Generic[CounterexampleT]):
     inconclusive_reason: str | None = None
     """A potential violation that there was no time to confirm or refute."""
     remark: str | None = None
-    """How a completed rung falls short of an exhaustive search."""
+    """How a completed search falls short of an exhaustive search."""
     size: int = 0
     """The states explored, or the steps taken."""
     reached: Mapping[str, int] = field(default_factory=dict)
@@ -107,7 +107,7 @@ class RungResult(Generic[CounterexampleT]):
     old: OldViolations = field(default_factory=Counter)
     """The violations that the subject's base shows too."""
     deferred: frozenset[str] = frozenset()
-    """The labels of the violations that it has left to an earlier rung on another worker."""
+    """The labels of the violations that it has left to an earlier search on another worker."""
     availability_limits: tuple[AvailabilityLimit, ...] = ()
     survived: Mapping[str, int] = field(default_factory=dict)
     """The number of runs with progress under a lasting fault, by the kind of the fault."""
@@ -116,9 +116,9 @@ class RungResult(Generic[CounterexampleT]):
     """The origin of these figures: an exploration of Python code, or a batch of prepared runs."""
 
     @classmethod
-    def skipped(cls, rung: Rung, why: str) -> Self:
-        """The result of a rung that does not apply."""
-        return cls(rung=rung, incomplete=f"skipped: {why}", is_skipped=True)
+    def skipped(cls, search: PlannedSearch, why: str) -> Self:
+        """The result of a search that does not apply."""
+        return cls(search=search, incomplete=f"skipped: {why}", is_skipped=True)
 
     @property
     def violated(self) -> list[str]:
@@ -127,5 +127,5 @@ class RungResult(Generic[CounterexampleT]):
 
     @property
     def is_done(self) -> bool:
-        """Whether the rung was completed, or does not apply."""
+        """Whether the search was completed, or does not apply."""
         return self.incomplete is None or self.is_skipped

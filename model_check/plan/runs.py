@@ -1,11 +1,12 @@
 """The table of the searches in the default check that take single runs, and are not exhaustive.
 
-Each search is one `Rung` of the fixed plan, with a name, the bugs that it looks for, its kind and
-its cluster. There are three servers unless the bounds say otherwise. The *catalogue* is the list of
-known bugs, which are mutants of the reference Raft with a recorded run each.
+Each search is one `PlannedSearch` of the fixed plan, with a name, the bugs that it looks for, its
+kind and its cluster. There are three servers unless the bounds say otherwise. The *catalogue* is
+the list of known bugs, which are mutants of the reference Raft with a recorded run each.
 
-A rung *plays* prepared schedules, takes coverage-*guided* random runs, or *simulates*: the adapter
-of an external implementation takes random runs by itself, and the checker replays the unusual ones.
+A search *plays* prepared schedules, takes coverage-*guided* random runs, or *simulates*: the
+adapter of an external implementation takes random runs by itself, and the checker replays the
+unusual ones.
 """
 
 from __future__ import annotations
@@ -13,62 +14,62 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import cycle
 
-from model_check.plan.rungs import Depth, Rung, SchedulesToPlay, SubjectKind
+from model_check.plan.search import Depth, PlannedSearch, SchedulesToPlay, SubjectKind
 from model_check.raft.bounds import Bounds
 
 PLAYS = (
-    Rung(
+    PlannedSearch(
         "partitions",
         "logs that diverge over several terms",
         "play",
         Bounds(),
         SchedulesToPlay(kinds=("partitions",), walks=200),
     ),
-    Rung(
+    PlannedSearch(
         "partitions-of-five",
         "majorities that hardly overlap",
         "play",
         Bounds(servers=5),
         SchedulesToPlay(kinds=("partitions",), walks=100),
     ),
-    Rung(
+    PlannedSearch(
         "known-runs",
         "the bugs of the catalogue",
         "play",
         Bounds(),
         SchedulesToPlay(kinds=("mutants",)),
     ),
-    Rung(
+    PlannedSearch(
         "known-runs-of-five",
         "known bugs that need five servers",
         "play",
         Bounds(servers=5),
         SchedulesToPlay(kinds=("mutants",)),
     ),
-    Rung(
+    PlannedSearch(
         "known-changes-of-four",
         "the bug of 2015, and others that need four voters",
         "play",
         Bounds(servers=4, membership="single"),
         SchedulesToPlay(kinds=("mutants",)),
     ),
-    Rung(
+    PlannedSearch(
         "walks",
         "rare orders of events",
         "play",
         Bounds(),
         SchedulesToPlay(kinds=("random",), walks=100),
     ),
-    Rung(
+    PlannedSearch(
         "more-walks",
         "anything in many random runs",
         "play",
         Bounds(),
         SchedulesToPlay(kinds=("cover", "random", "partitions"), walks=500, seed=1),
     ),
-    # As one rung, these runs would keep one worker busy long after the others have ended.
+    # As one search, these runs would keep one worker busy long after the others have ended.
     *(
-        Rung(
+        PlannedSearch(
             f"more-walks-{number}",
             "anything in many random runs",
             "play",
@@ -78,12 +79,12 @@ PLAYS = (
         for number in range(2, 11)
     ),
 )
-"""The rungs that play recorded or generated schedules on an external implementation. The kind
+"""The searches that play recorded or generated schedules on an external implementation. The kind
 ``mutants`` is the catalogue's runs, and ``cover`` takes each local step of the reference. The bug
 of 2015 is that of the dissertation's single-server membership changes."""
 
 AGED = tuple(
-    Rung(
+    PlannedSearch(
         name,
         "the bugs of the catalogue, in old clusters",
         "guided",
@@ -94,9 +95,10 @@ AGED = tuple(
     )
     for name, servers, steps in (("old-known-runs", 3, 5_000), ("old-known-runs-of-five", 5, 1_000))
 )
-"""The rungs that follow the runs of known bugs at terms and indexes that are about to overflow."""
+"""The searches that follow the runs of known bugs at terms and indexes that are about to
+overflow."""
 
-RIVALS = Rung(
+RIVALS = PlannedSearch(
     "rivals-of-five",
     "replies that reach a leader in a later term",
     "guided",
@@ -114,7 +116,7 @@ _LASTING: Sequence[tuple[str, Depth, int, int]] = (
     ("lasting-faults-of-four", "deep", 4, 40_000),
 )
 LASTING = tuple(
-    Rung(
+    PlannedSearch(
         name,
         "stalls while a fault lasts",
         "guided",
@@ -125,7 +127,7 @@ LASTING = tuple(
     )
     for name, depth, servers, steps in _LASTING
 )
-"""The rungs in which a healthy majority must commit despite cut links, or a faulty disk or
+"""The searches in which a healthy majority must commit despite cut links, or a faulty disk or
 clock."""
 
 _SHAPES = (
@@ -147,15 +149,15 @@ _STEPS: Mapping[SubjectKind, Mapping[Depth, int]] = {
 implementation, since its plan spends more time on exhaustive searches."""
 
 
-def guided(kind: SubjectKind) -> Iterator[Rung]:
-    """Yield the rungs of coverage-guided random runs, which cycle through `_SHAPES`."""
+def guided(kind: SubjectKind) -> Iterator[PlannedSearch]:
+    """Yield the searches of coverage-guided random runs, which cycle through `_SHAPES`."""
     batches = (
         (depth, _STEPS[kind][depth]) for depth, count in _BATCHES.items() for _ in range(count)
     )
     for number, ((depth, steps), (servers, voters)) in enumerate(
         zip(batches, cycle(_SHAPES)), start=1
     ):
-        yield Rung(
+        yield PlannedSearch(
             f"random-{number}",
             "anything, in guided random runs",
             "guided",
@@ -184,25 +186,25 @@ _GUIDED_BESIDE_SIMULATIONS = 1, 3, 5, 7, 8, 9, 10, 12, 16, 17, 18, 20
 bursts of repeated actions, and keep each size of a cluster in the plan."""
 
 
-def is_plain_guided(rung: Rung) -> bool:
-    """Return whether ``rung`` is among those of `guided`."""
-    return rung.name.startswith("random-")
+def is_plain_guided(search: PlannedSearch) -> bool:
+    """Return whether ``search`` is among those of `guided`."""
+    return search.name.startswith("random-")
 
 
-def is_replaced_by_simulations(rung: Rung) -> bool:
-    """Return whether ``rung`` only adds random steps, which a simulating adapter takes faster."""
-    number = rung.name.rpartition("-")[2]
-    is_guided = is_plain_guided(rung) and int(number) not in _GUIDED_BESIDE_SIMULATIONS
-    return is_guided or rung.name.startswith("more-walks")
+def is_replaced_by_simulations(search: PlannedSearch) -> bool:
+    """Return whether ``search`` only adds random steps, which a simulating adapter takes faster."""
+    number = search.name.rpartition("-")[2]
+    is_guided = is_plain_guided(search) and int(number) not in _GUIDED_BESIDE_SIMULATIONS
+    return is_guided or search.name.startswith("more-walks")
 
 
-def simulations() -> Iterator[Rung]:
-    """Yield the rungs in which an adapter takes random runs by itself."""
+def simulations() -> Iterator[PlannedSearch]:
+    """Yield the searches in which an adapter takes random runs by itself."""
     sizes = [(depth, *size[1:]) for depth, size in _SIMULATIONS.items() for _ in range(size[0])]
     for number, ((depth, seconds, steps), (servers, voters)) in enumerate(
         (*_FIRST_SIMULATIONS, *zip(sizes, cycle(_SIMULATED_SHAPES))), start=1
     ):
-        yield Rung(
+        yield PlannedSearch(
             f"simulated-{number}",
             "rare steps, in the adapter's own random runs",
             "guided",

@@ -11,8 +11,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import replace
 
-from model_check.plan.results import RungResult
-from model_check.plan.rungs import Rung
+from model_check.plan.results import SearchResult
+from model_check.plan.search import PlannedSearch
 from model_check.stepped.confirming.determinism import (
     FEW_PROCESSES,
     NotRepeated,
@@ -22,20 +22,20 @@ from model_check.stepped.confirming.finding import Finding
 from model_check.stepped.protocol.process import AdapterFailed
 
 
-def repeats_whole_runs(rung: Rung) -> bool:
-    """Whether ``rung``, one search of the fixed plan, must take no shortcuts.
+def repeats_whole_runs(search: PlannedSearch) -> bool:
+    """Whether ``search``, one search of the fixed plan, must take no shortcuts.
 
     Shortcuts lose whatever fingerprints omit, such as a count of stale messages. To find bugs in
     such state, large runs (``strata``) take none, nor do searches on three servers beyond
-    ``--depth quick``. A rung that replays the adapter's own random runs (``simulation_seconds``)
+    ``--depth quick``. A search that replays the adapter's own random runs (``simulation_seconds``)
     restores no state.
     """
-    return bool(rung.strata or rung.simulation_seconds) or (
-        rung.depth != "quick" and rung.bounds.servers == 3
+    return bool(search.strata or search.simulation_seconds) or (
+        search.depth != "quick" and search.bounds.servers == 3
     )
 
 
-def with_shortcuts(search: Callable[..., RungResult[Finding]]) -> RungResult[Finding]:
+def with_shortcuts(search: Callable[..., SearchResult[Finding]]) -> SearchResult[Finding]:
     """Return the result of ``search`` with shortcuts, or without them if they make the adapter
     fail.
 

@@ -1,7 +1,7 @@
 """The interface between the fixed plan of searches and the system under test, the *subject*.
 
-Each search of the plan is a *rung*. `Subject.complete` runs a rung and returns a `RungResult`, with
-a `RungFinding` for each violation. Subclasses supply the search itself, for Raft as a Python step
+`Subject.complete` runs a search and returns a `SearchResult`, with
+a `SearchFinding` for each violation. Subclasses supply the search itself, for Raft as a Python step
 function (a *core*) or for an external implementation. This module repeats searches so that one
 finding hides no other, and filters out three kinds of findings:
 
@@ -32,9 +32,9 @@ from model_check.kernel.monitor import TOTALITY
 from model_check.kernel.node import ExternalFailure
 from model_check.plan.claims import FindingClaims
 from model_check.plan.garbage import COLLECTOR
-from model_check.plan.plan import ladder, with_servers
-from model_check.plan.results import CounterexampleT, RungFinding, RungResult
-from model_check.plan.rungs import Depth, Rung, SubjectKind
+from model_check.plan.plan import plan_of, with_servers
+from model_check.plan.results import CounterexampleT, SearchFinding, SearchResult
+from model_check.plan.search import Depth, PlannedSearch, SubjectKind
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.setup import NetworkName
 from model_check.runs.against.comparison import BaseComparison
@@ -90,8 +90,8 @@ class Subject(ABC, Generic[CounterexampleT]):
     base: BaseComparison | None = None
     """The comparison with the build from before a change, whose violations do not count."""
     claims: FindingClaims | None = None
-    """The violations that parallel rungs are about to report; set only in a worker's copy."""
-    tolerated: tuple[RungFinding[CounterexampleT], ...] = ()
+    """The violations that parallel searches are about to report; set only in a worker's copy."""
+    tolerated: tuple[SearchFinding[CounterexampleT], ...] = ()
     """The findings that caused fallbacks to be added to `profile`."""
     uncombined: tuple[tuple[str, Profile], ...] = ()
     """The violations that a profile would allow alone, but that are not known to be safe together
@@ -103,9 +103,14 @@ class Subject(ABC, Generic[CounterexampleT]):
 
     @abstractmethod
     def search(
-        self, rung: Rung, ignored: frozenset[str], deadline: Deadline, *, goes_on: bool = False
-    ) -> RungResult[CounterexampleT]:
-        """Run ``rung`` once, without reporting the ``ignored`` labels.
+        self,
+        search: PlannedSearch,
+        ignored: frozenset[str],
+        deadline: Deadline,
+        *,
+        goes_on: bool = False,
+    ) -> SearchResult[CounterexampleT]:
+        """Run ``search`` once, without reporting the ``ignored`` labels.
 
         The search ends at the first finding. If it ``goes_on`` and its kind allows that, it runs to
         its end, or until a fallback is added.
@@ -116,18 +121,18 @@ class Subject(ABC, Generic[CounterexampleT]):
         """Whether ``profile`` fits the subject, and tolerates what ``counterexample`` violates."""
 
     def shortest(
-        self, finding: RungFinding[CounterexampleT], deadline: Deadline
-    ) -> RungFinding[CounterexampleT]:
+        self, finding: SearchFinding[CounterexampleT], deadline: Deadline
+    ) -> SearchFinding[CounterexampleT]:
         """Return an exploration's ``finding`` with the shortest run that a small search finds."""
         return finding
 
     def with_signatures(
-        self, finding: RungFinding[CounterexampleT]
-    ) -> RungFinding[CounterexampleT]:
+        self, finding: SearchFinding[CounterexampleT]
+    ) -> SearchFinding[CounterexampleT]:
         """Return ``finding`` with its signatures. The findings of a core have none."""
         return finding
 
-    def accepting_entries(self, finding: RungFinding[CounterexampleT]) -> frozenset[int]:
+    def accepting_entries(self, finding: SearchFinding[CounterexampleT]) -> frozenset[int]:
         """Return the positions of the baseline entries that together cover all signatures of
         ``finding``. The set is empty if the finding is new."""
         entries = [
@@ -135,13 +140,13 @@ class Subject(ABC, Generic[CounterexampleT]):
         ]
         return frozenset[int]().union(*entries) if all(entries) else frozenset()
 
-    def accepts(self, finding: RungFinding[CounterexampleT]) -> bool:
+    def accepts(self, finding: SearchFinding[CounterexampleT]) -> bool:
         """Return whether ``finding`` is in the baseline, or the base shows it too."""
         return finding.is_old or bool(self.accepting_entries(finding))
 
     def finding_of(
         self, variant: VariantRun, known: Sequence[Signature], deadline: Deadline
-    ) -> RungFinding[CounterexampleT] | None:
+    ) -> SearchFinding[CounterexampleT] | None:
         """Return the shortened and confirmed finding of ``variant``, another run to a reported
         violation; None if ``known`` covers it, or the subject has no signatures."""
         return None
@@ -151,14 +156,14 @@ class Subject(ABC, Generic[CounterexampleT]):
         return
 
     def learn_from(self, other: Self) -> None:
-        """Take over what a copy has found out about the subject while it ran a rung."""
+        """Take over what a copy has found out about the subject while it ran a search."""
         for finding in other.tolerated:
             self.clears(finding)
         self.uncombined = tuple(dict((*self.uncombined, *other.uncombined)).items())
 
     def adopted(
-        self, result: RungResult[CounterexampleT], other: Self
-    ) -> RungResult[CounterexampleT]:
+        self, result: SearchResult[CounterexampleT], other: Self
+    ) -> SearchResult[CounterexampleT]:
         """Merge the worker's copy ``other``, and return its ``result``. A finding that the copy has
         cleared is put back if its fallback is not known to be safe with those in force here."""
         self.learn_from(other)
@@ -167,12 +172,12 @@ class Subject(ABC, Generic[CounterexampleT]):
         )
         return replace(result, findings=(*findings, *result.findings))
 
-    def plan(self, depth: Depth) -> tuple[Rung, ...]:
-        """Return the rungs of its check at ``depth``."""
+    def plan(self, depth: Depth) -> tuple[PlannedSearch, ...]:
+        """Return the searches of its check at ``depth``."""
         if self.why_unsearchable:
             return ()
-        rungs = ladder(self.kind, depth, self.features, simulates=self.simulates)
-        return with_servers(rungs, self.fixed_servers) if self.fixed_servers else rungs
+        searches = plan_of(self.kind, depth, self.features, simulates=self.simulates)
+        return with_servers(searches, self.fixed_servers) if self.fixed_servers else searches
 
     # --- what a verdict needs ------------------------------------------------------------------
 
@@ -205,8 +210,8 @@ class Subject(ABC, Generic[CounterexampleT]):
         return iter(())
 
     def invisible(self) -> frozenset[str]:
-        """Return the catalogued bugs that the rungs could miss in this subject, since its profile
-        weakens the rule by which they are found."""
+        """Return the catalogued bugs that the searches could miss in this subject, since its
+        profile weakens the rule by which they are found."""
         weakened = self.profile.weakened
         return frozenset(bug.id for bug in MUTANTS.values() if bug.breaks in weakened)
 
@@ -216,7 +221,7 @@ class Subject(ABC, Generic[CounterexampleT]):
     def observed(self, counterexample: CounterexampleT) -> ObservedRun:
         """The run of ``counterexample`` as the rules see it."""
 
-    def tolerated_in(self, finding: RungFinding[CounterexampleT]) -> tuple[str, ...]:
+    def tolerated_in(self, finding: SearchFinding[CounterexampleT]) -> tuple[str, ...]:
         """The rules that the run of ``finding`` breaks in a way that the profile allows."""
         run, steps, checker = self.observed(finding.counterexample)
         reported = [*rule_violations(run.initial, steps, checker)]
@@ -237,42 +242,47 @@ class Subject(ABC, Generic[CounterexampleT]):
         return None
 
     @abstractmethod
-    def confirmed(self, run: Run[Any]) -> RungFinding[CounterexampleT]:
+    def confirmed(self, run: Run[Any]) -> SearchFinding[CounterexampleT]:
         """Return the finding of a run on `servers_like`, after an independent replay."""
 
     def shortened_finding(
         self,
         run: Run[Any],
         deadline: Deadline,
-        confirmed: Callable[[Run[Any]], RungFinding[CounterexampleT]],
+        confirmed: Callable[[Run[Any]], SearchFinding[CounterexampleT]],
         *,
         is_hasty: bool = False,
-    ) -> RungFinding[CounterexampleT]:
+    ) -> SearchFinding[CounterexampleT]:
         """Return the finding of ``run``, shortened until the deadline and then ``confirmed``."""
         shortest, is_minimal = shortened_within(run, deadline, is_hasty=is_hasty)
         with deadline.finishing():
             return replace(confirmed(shortest), is_shortened=is_minimal)
 
-    def is_known(self, finding: RungFinding[CounterexampleT], deadline: Deadline) -> bool:
+    def is_known(self, finding: SearchFinding[CounterexampleT], deadline: Deadline) -> bool:
         """Whether ``finding`` is a documented bug, and this check gives such bugs less time."""
         return False
 
-    def is_accepted_harm(self, finding: RungFinding[CounterexampleT], deadline: Deadline) -> bool:
+    def is_accepted_harm(self, finding: SearchFinding[CounterexampleT], deadline: Deadline) -> bool:
         """Whether a part of the run of ``finding`` does the same harm without its new breaches of
         rules, and is a finding that the subject `accepts`."""
         return False
 
-    # --- running a rung ------------------------------------------------------------------------
+    # --- running a search ------------------------------------------------------------------------
 
     def run(
-        self, rung: Rung, ignored: frozenset[str], deadline: Deadline, *, goes_on: bool = False
-    ) -> RungResult[CounterexampleT]:
+        self,
+        search: PlannedSearch,
+        ignored: frozenset[str],
+        deadline: Deadline,
+        *,
+        goes_on: bool = False,
+    ) -> SearchResult[CounterexampleT]:
         """Return the result of `search` without the findings that fallbacks clear. Those fallbacks
         stay in force, and if no other finding is left, the search is repeated under them."""
         # After a violation such as two leaders, wrong answers to clients are no separate finding.
         ignored = ignored if ignored.isdisjoint(SPOILS_ANSWERS) else ignored | {CLIENT_ANSWERS}
         while True:
-            profile, result = self.profile, self.search(rung, ignored, deadline, goes_on=goes_on)
+            profile, result = self.profile, self.search(search, ignored, deadline, goes_on=goes_on)
             with deadline.finishing() if result.findings else nullcontext():
                 findings = tuple(filter(None, map(self.uncleared, result.findings)))
             if self.profile == profile:
@@ -284,20 +294,20 @@ class Subject(ABC, Generic[CounterexampleT]):
         """Whether a fallback weakens the property or rule of this name."""
         return name in Profile("", (*self.fallbacks,)).weakened
 
-    def takes_fallback(self, finding: RungFinding[CounterexampleT]) -> bool:
+    def takes_fallback(self, finding: SearchFinding[CounterexampleT]) -> bool:
         """Add the fallbacks that ``finding`` needs, and return whether the profile has changed."""
         profile = self.profile
         self.uncleared(finding)
         return self.profile != profile
 
     def uncleared(
-        self, finding: RungFinding[CounterexampleT]
-    ) -> RungFinding[CounterexampleT] | None:
+        self, finding: SearchFinding[CounterexampleT]
+    ) -> SearchFinding[CounterexampleT] | None:
         """Add the fallbacks that ``finding`` needs. Return None if they clear it, else the
         finding."""
         return None if self.clears(finding) else finding
 
-    def clears(self, finding: RungFinding[CounterexampleT]) -> bool:
+    def clears(self, finding: SearchFinding[CounterexampleT]) -> bool:
         """Try to switch to a profile that allows ``finding`` and all findings cleared before, and
         return whether there is such a profile. If only the combination fails, note it in
         `uncombined`."""
@@ -317,7 +327,7 @@ class Subject(ABC, Generic[CounterexampleT]):
             self.uncombined += ((name, alone),)
         return found is not None
 
-    def would_clear(self, finding: RungFinding[CounterexampleT]) -> bool:
+    def would_clear(self, finding: SearchFinding[CounterexampleT]) -> bool:
         """Whether `clears` would allow ``finding``. The profile stays as it is."""
         if not self.may_clear(finding.names[0]):
             return False
@@ -325,25 +335,31 @@ class Subject(ABC, Generic[CounterexampleT]):
         start = self._initial_profile or self.profile
         return clearing(start, self.fallbacks, violations) is not None
 
-    def _accusation(self, finding: RungFinding[CounterexampleT]) -> Accusation:
+    def _accusation(self, finding: SearchFinding[CounterexampleT]) -> Accusation:
         return Accusation(finding.names[0], partial(self.obeys, finding.counterexample))
 
     def complete(
-        self, rung: Rung, known: frozenset[str], deadline: Deadline, *, stop_at_first: bool
-    ) -> RungResult[CounterexampleT]:
-        """Run ``rung``, and return all its findings that are neither ``known`` nor in the baseline.
+        self,
+        search: PlannedSearch,
+        known: frozenset[str],
+        deadline: Deadline,
+        *,
+        stop_at_first: bool,
+    ) -> SearchResult[CounterexampleT]:
+        """Run ``search``, and return all its findings that are neither ``known`` nor in the
+        baseline.
 
         A search that ends at a finding is `run` again with that finding ignored, so that it hides
         no other. An interrupt or the deadline gives an incomplete result.
         """
-        started, planned = time.monotonic(), rung
-        last: RungResult[CounterexampleT] = RungResult(rung=rung)
-        findings: list[RungFinding[CounterexampleT]] = []
+        started, planned = time.monotonic(), search
+        last: SearchResult[CounterexampleT] = SearchResult(search=search)
+        findings: list[SearchFinding[CounterexampleT]] = []
         try:
             with enforced(deadline):
                 while True:
                     COLLECTOR.collect_if_grown()
-                    last = self.run(rung, known, deadline, goes_on=not stop_at_first)
+                    last = self.run(search, known, deadline, goes_on=not stop_at_first)
                     with deadline.finishing():
                         new = [
                             self.with_signatures(finding)
@@ -358,10 +374,14 @@ class Subject(ABC, Generic[CounterexampleT]):
                     if is_found or last.has_gone_on or not new:
                         break
                     deadline.check()
-                    if stop_at_first and rung.simulates_quorums and not all(map(self.accepts, new)):
-                        rung = planned.simulating(SHARE_AFTER_HARMLESS)
+                    if (
+                        stop_at_first
+                        and search.simulates_quorums
+                        and not all(map(self.accepts, new))
+                    ):
+                        search = planned.simulating(SHARE_AFTER_HARMLESS)
                         known |= self.minor_promises  # only a worse finding is wanted
-                if not rung.steps:
+                if not search.steps:
                     findings = [self.shortest(finding, deadline) for finding in findings]
         except KeyboardInterrupt as interrupt:
             last = replace(last, incomplete=f"stopped by {deadline.interrupted(interrupt)}")

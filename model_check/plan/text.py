@@ -1,6 +1,6 @@
 """The text that ``raft-ref check`` and ``raft-ref conform`` print for their default plan.
 
-The plan (*ladder*) is a fixed list of searches (*rungs*): batches of guided random runs, scripted
+The plan is a fixed list of searches: batches of guided random runs, scripted
 runs, and exhaustive explorations of small clusters. Its *subject* is either a *core*, a Raft step
 function in Python, or a *foreign* implementation behind an adapter. For both, this module writes
 the progress lines, the one-screen default output and the ``--verbose`` text.
@@ -28,8 +28,8 @@ from model_check.kernel.monitor import TOTALITY
 from model_check.plan.features import ALL_FEATURES
 from model_check.plan.foreign import ForeignSubject
 from model_check.plan.notes import implementation_notes, plan_notes, profile_notes
-from model_check.plan.results import CounterexampleT, RungResult
-from model_check.plan.rungs import DEPTHS, Rung
+from model_check.plan.results import CounterexampleT, SearchResult
+from model_check.plan.search import DEPTHS, PlannedSearch
 from model_check.plan.verdict import PlanResult, duration_text
 from model_check.present.text.advice import advice_after_stop
 from model_check.present.text.allowed import allowed_by_rule, allowed_caveat
@@ -74,10 +74,10 @@ OVERDUE_SECONDS = 3
 SLOW_SIMULATION = "slow simulation: see raft-ref adapter test"
 
 
-def describe_rung(result: RungResult[CounterexampleT]) -> str:
+def describe_search(result: SearchResult[CounterexampleT]) -> str:
     """Return a line on one search: its findings, its size, and why it was not completed."""
     names = ", ".join(dict.fromkeys(map(plain_name, result.violated)))
-    unit = "states" if result.rung.is_exploration else "steps"
+    unit = "states" if result.search.is_exploration else "steps"
     if result.coverage and result.coverage.simulated_steps:
         unit = f"checked steps, {result.coverage.simulated_steps:,} simulated"
     size = f"{result.size:,} {unit}, in {result.seconds:.1f} s" if result.size else ""
@@ -86,15 +86,17 @@ def describe_rung(result: RungResult[CounterexampleT]) -> str:
     )
 
 
-def describe_last_rung(so_far: PlanResult[CounterexampleT]) -> str:
+def describe_last_search(so_far: PlanResult[CounterexampleT]) -> str:
     """Return the verbose progress line for the latest search, with the estimated time left."""
     last = so_far.results[-1]
-    line = f"[{len(so_far.results)}/{len(so_far.planned)}] {last.rung.name}: {describe_rung(last)}"
+    line = (
+        f"[{len(so_far.results)}/{len(so_far.planned)}] {last.search.name}: {describe_search(last)}"
+    )
     if so_far.subject.tolerated:
         line += f"; with the profile {so_far.subject.profile.name}"
     if last.is_done and len(so_far.results) < len(so_far.planned):
         line += f"; about {duration_text(so_far.seconds_to_go)} left"
-    if last.rung.simulation_seconds and _simulates_slowly(so_far):
+    if last.search.simulation_seconds and _simulates_slowly(so_far):
         line += f"; {SLOW_SIMULATION}"
     return line
 
@@ -116,11 +118,11 @@ def _random_runs(result: PlanResult[CounterexampleT]) -> int:
 def _other_searches(result: PlanResult[CounterexampleT]) -> Iterator[str]:
     """Yield the completed searches other than guided runs, in words: those of a core that explored
     every state within their bounds, and the rest."""
-    searches = [search for search in result.completed if not search.rung.steps]
+    searches = [search for search in result.completed if not search.search.steps]
     sizes = [
         search.size
         for search in searches
-        if result.subject.kind == "core" and search.rung.is_exploration and not search.findings
+        if result.subject.kind == "core" and search.search.is_exploration and not search.findings
     ]
     if sizes:
         exhaustive = count(len(sizes), "exhaustive search", "exhaustive searches")
@@ -139,7 +141,7 @@ def _verbose_rows(result: PlanResult[CounterexampleT]) -> Iterator[tuple[str, st
     guided = f"{result.steps:,} steps in {runs:,} runs, with the seed {result.subject.seed}"
     yield "guided", guided if runs else ""
     if result.simulated_steps:
-        replayed = sum(search.size for search in result.results if search.rung.simulation_seconds)
+        replayed = sum(search.size for search in result.results if search.search.simulation_seconds)
         inside = f"{result.simulated_steps:,} steps inside the adapter, without the rules"
         yield "simulated", f"{inside}; {replayed:,} of the guided steps replay and check such runs"
     yield "sizes", _describe_sizes(result) if runs else ""
@@ -152,24 +154,24 @@ def _verbose_rows(result: PlanResult[CounterexampleT]) -> Iterator[tuple[str, st
         yield "undecided", f"{count(number, 'healing phase')}: {exemption}"
     survived = ", ".join(f"{kind} {runs:,}" for kind, runs in sorted(result.survived.items()))
     yield "survived", survived and f"runs under a lasting fault: {survived}"
-    yield "completed", _rung_names(search.rung for search in result.completed)
+    yield "completed", _search_names(search.search for search in result.completed)
     for label, reason_of in (
         ("incomplete", attrgetter("incomplete")),
         ("limited", attrgetter("remark")),
     ):
         for reason in dict.fromkeys(filter(None, map(reason_of, result.results))):
-            names = _rung_names(
-                search.rung for search in result.results if reason_of(search) == reason
+            names = _search_names(
+                search.search for search in result.results if reason_of(search) == reason
             )
             yield label, f"{names}: {reason}"
-    rest = _rung_names(result.planned[len(result.results) :])
+    rest = _search_names(result.planned[len(result.results) :])
     yield "not begun", rest and f"{rest}: stopped by {result.stopped_by or 'the first finding'}"
-    yield "bounds", f"each rung has its own: see raft-ref check rungs --of {result.subject.kind}"
+    yield "bounds", f"each search has its own: see raft-ref check rungs --of {result.subject.kind}"
     yield "reached", ", ".join(milestone_names(result, reached=True))
     yield "not reached", ", ".join(milestone_names(result, reached=False))
     yield "own events", ", ".join(f"{name} {n:,}" for name, n in result.custom_events.items())
     yield "situations", _describe_situations(result)
-    yield "detection", "" if result.rung_findings else str(result.detection)
+    yield "detection", "" if result.search_findings else str(result.detection)
 
 
 def _describe_sizes(result: PlanResult[CounterexampleT]) -> str:
@@ -191,19 +193,19 @@ def _name_of_cause(result: PlanResult[CounterexampleT], cost: Cost) -> str:
     return (", ".join(cost.rules) or cost.promise or name) + (f" ({needs})" if needs else "")
 
 
-def _rung_names(rungs: Iterable[Rung]) -> str:
-    """Return the names of ``rungs``. Three or more consecutive batches of random runs are
+def _search_names(searches: Iterable[PlannedSearch]) -> str:
+    """Return the names of ``searches``. Three or more consecutive batches of random runs are
     abbreviated, as in "random-1 to random-9"."""
 
-    def series(indexed: tuple[int, Rung]) -> tuple[str, int] | None:
+    def series(indexed: tuple[int, PlannedSearch]) -> tuple[str, int] | None:
         """Return a key that consecutively numbered batches share; None for other searches."""
-        index, rung = indexed
-        kind, _, number = rung.name.rpartition("-")
-        return (kind, int(number) - index) if rung.steps and number.isdecimal() else None
+        index, search = indexed
+        kind, _, number = search.name.rpartition("-")
+        return (kind, int(number) - index) if search.steps and number.isdecimal() else None
 
     parts: list[str] = []
-    for series_key, group in groupby(enumerate(rungs), series):
-        names = [rung.name for _, rung in group]
+    for series_key, group in groupby(enumerate(searches), series):
+        names = [search.name for _, search in group]
         parts += (
             [f"{names[0]} to {names[-1]}"] if series_key is not None and len(names) > 2 else names
         )
@@ -236,19 +238,19 @@ def describe_core_finding(finding: CheckResult, cost: Cost | None = None) -> str
     return "\n".join([words, *describe_cost(cost)])
 
 
-def summary_of_core_ladder(result: PlanResult[CheckResult]) -> str:
+def summary_of_core_plan(result: PlanResult[CheckResult]) -> str:
     """Return the verbose text of ``check``: the verdict, the rows and the notes."""
     headline = f"{CORE_VERDICTS[result.outcome]}: {_reason_without_findings(result)}"
-    if result.rung_findings:
+    if result.search_findings:
         headline = describe_core_finding(result.findings[0].counterexample, result.findings[0].cost)
     elif result.outcome == "passed":
         headline += describe_departures(result.subject.profile)
     rows = ("features", ", ".join(sorted(result.subject.features))), *_verbose_rows(result)
     first = filter(None, (_describe_tolerance(result), headline))
-    return "\n".join([*first, *as_rows(rows), *notes_on_ladder(result)])
+    return "\n".join([*first, *as_rows(rows), *notes_on_plan(result)])
 
 
-def answer_of_core_ladder(result: PlanResult[CheckResult], name: str) -> ShortAnswer:
+def answer_of_core_plan(result: PlanResult[CheckResult], name: str) -> ShortAnswer:
     """Return the default output of ``check`` for the core that is called ``name``."""
     is_pass, worst = result.outcome == "passed", dict[Cost | None, CheckResult]()
     for finding in result.findings:
@@ -307,7 +309,7 @@ def _advice_after_pass(result: PlanResult[CounterexampleT]) -> str:
 def _detection_caveat(result: PlanResult[CounterexampleT]) -> Caveat:
     """Return the row on how many known bugs such searches find. Resized searches count for none."""
     found, missed = len(result.detection.found), len(result.detection.missed)
-    is_resized = any(rung.is_resized for rung in result.planned)
+    is_resized = any(search.is_resized for search in result.planned)
     if is_resized and not found:
         return "limits", "not a proof, and detection was not measured at this size"
     share = f"{'at least ' if is_resized else ''}{found} of {found + missed}"
@@ -320,16 +322,16 @@ def _limit_caveats(result: PlanResult[CounterexampleT]) -> Iterator[Caveat]:
     runs were, and each way in which the searches fell short of the plan."""
     if result.subject.why_unsearchable:
         return
-    if not result.rung_findings:
+    if not result.search_findings:
         yield _detection_caveat(result)
         if result.steps:
             entries = count(result.extent.longest_log, "log entry", "log entries")
             sizes = f"at most {count(result.extent.voters, 'voter')} and {entries}"
             yield "limits", f"runs had {sizes}", sizes
-    elif result.unfinished_rungs:
+    elif result.unfinished_searches:
         has_failed = isinstance(result.subject, ForeignSubject) and result.subject.failure
         why = result.stopped_by or ("a failure of the adapter" if has_failed else "a finding")
-        left = f"{len(result.unfinished_rungs)} of {len(result.planned)}"
+        left = f"{len(result.unfinished_searches)} of {len(result.planned)}"
         yield "limits", f"{left} searches not finished: stopped by {why}"
     reasons = (
         search.incomplete if search.is_skipped else search.remark for search in result.results
@@ -337,7 +339,7 @@ def _limit_caveats(result: PlanResult[CounterexampleT]) -> Iterator[Caveat]:
     for reason, number in Counter(filter(None, reasons)).items():
         searches, is_skipped = count(number, "search", "searches"), reason.startswith("skipped")
         yield "limits", f"{searches}: {plain(reason)}", *[f"{searches} skipped"] * is_skipped
-    if not result.rung_findings and (missed := len(result.missed_situations)):
+    if not result.search_findings and (missed := len(result.missed_situations)):
         kinds = f"{count(missed, 'kind')} of step"
         never = f"{kinds} that the reference takes never occurred"
         yield "limits", never, f"{kinds} not reached"
@@ -350,7 +352,7 @@ def _limit_caveats(result: PlanResult[CounterexampleT]) -> Iterator[Caveat]:
 def describe_progress(so_far: PlanResult[CounterexampleT], waited: float = 0) -> str:
     """Return the status line: the searches that are done, their findings, and the time left.
     ``waited`` is the number of seconds since the last search ended."""
-    found = f", {count(len(so_far.rung_findings), 'finding')}" if so_far.rung_findings else ""
+    found = f", {count(len(so_far.search_findings), 'finding')}" if so_far.search_findings else ""
     left, seconds = "", so_far.seconds_to_go
     if seconds and waited > min(seconds, 2 * so_far.seconds_to_next) + OVERDUE_SECONDS:
         left = f", the next is slower than estimated ({duration_text(waited)} so far)"
@@ -366,13 +368,13 @@ def _simulates_slowly(result: PlanResult[CounterexampleT]) -> bool:
     subject = result.subject
     if not isinstance(subject, ForeignSubject) or choice_of(subject.setup.adapter):
         return False
-    seconds = sum(search.seconds for search in result.results if search.rung.simulation_seconds)
+    seconds = sum(search.seconds for search in result.results if search.search.simulation_seconds)
     # The steps of one more request are added, since a stopped request has counted none.
     expected = (result.simulated_steps + REQUEST_STEPS) / max(subject.init.simulation_speed, 1)
-    return not result.rung_findings and seconds > MOST_SLOWDOWN * max(expected, 1)
+    return not result.search_findings and seconds > MOST_SLOWDOWN * max(expected, 1)
 
 
-def notes_on_ladder(result: PlanResult[CounterexampleT]) -> Iterator[str]:
+def notes_on_plan(result: PlanResult[CounterexampleT]) -> Iterator[str]:
     """Yield all notes on the plan's result, as lines."""
     return map(str, plan_notes(result))
 
@@ -382,7 +384,7 @@ def notes_on_profile(result: PlanResult[CounterexampleT]) -> Iterator[str]:
     return map(str, profile_notes(result))
 
 
-def text_of_foreign_ladder(result: PlanResult[Finding], subject: ForeignSubject) -> VerdictText:
+def text_of_foreign_plan(result: PlanResult[Finding], subject: ForeignSubject) -> VerdictText:
     """Return the text of ``conform``, from which its default and verbose output are made."""
     setup, findings = subject.setup, tuple(finding.counterexample for finding in result.findings)
     rows = (

@@ -1,6 +1,6 @@
 """Looks for further bugs behind a rule that a check has already found broken.
 
-The searches of the fixed plan (the *rungs*) report each rule once, but two bugs may break the same
+The searches of the fixed plan report each rule once, but two bugs may break the same
 rule. So random searches also keep *variants*: runs that break it under other conditions. A
 *signature* is the rule together with such conditions.
 
@@ -24,7 +24,7 @@ from model_check.findings.signature import Signature, covering
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.monitor import TOTALITY
 from model_check.plan.execution import Workers
-from model_check.plan.results import CounterexampleT, RungFinding
+from model_check.plan.results import CounterexampleT, SearchFinding
 from model_check.plan.subject import Subject
 from model_check.plan.tasks import results_in_order
 from model_check.plan.verdict import PlanResult
@@ -38,7 +38,7 @@ MOST_ENTRIES = 8
 
 
 _PlacedVariants: TypeAlias = list[tuple[int, VariantRun]]
-"""Variants, each paired with the position of its rung in the plan."""
+"""Variants, each paired with the position of its search in the plan."""
 
 
 def with_further_causes(
@@ -52,7 +52,7 @@ def with_further_causes(
     subject = result.subject
     if subject.kind != "adapter":  # only findings in an external implementation have signatures
         return result
-    reported = _causes_in(result.rung_findings)
+    reported = _causes_in(result.search_findings)
     by_clause: dict[tuple[str, str], _PlacedVariants] = {}
     for position, variant in _sorted_variants(result):
         if _may_have_own_cause(variant) and not covering(reported, variant.signature):
@@ -62,12 +62,15 @@ def with_further_causes(
         return result
     tasks = [partial(_findings_of_clause, variants, reported) for variants in by_clause.values()]
     if result.stopped_by:
-        workers = None  # They may still be busy with rungs.
+        workers = None  # They may still be busy with searches.
     try:
         with deadline.phase("looking for further causes"):
             for position, finding in results_in_order(tasks, subject, deadline, workers):
                 # Shortening may have led to another clause, which has a finding by now.
-                causes, signatures = _causes_in(result.rung_findings), finding.signatures.of_finding
+                causes, signatures = (
+                    _causes_in(result.search_findings),
+                    finding.signatures.of_finding,
+                )
                 if not all(covering(causes, signature) for signature in signatures):
                     result = _with_finding(result, position, finding)
     except KeyboardInterrupt as interrupt:
@@ -80,9 +83,9 @@ def _findings_of_clause(
     reported: Sequence[Signature],
     subject: Subject[CounterexampleT],
     deadline: Deadline,
-) -> Iterator[tuple[int, RungFinding[CounterexampleT]]]:
+) -> Iterator[tuple[int, SearchFinding[CounterexampleT]]]:
     """Yield the findings of the first ``variants`` that neither the ``reported`` causes nor an
-    earlier variant's finding covers, each with the position of its rung."""
+    earlier variant's finding covers, each with the position of its search."""
     causes = [*reported]
     uncovered = (pair for pair in variants if not covering(causes, pair[1].signature))
     for position, variant in islice(uncovered, MOST_CAUSES):
@@ -93,13 +96,13 @@ def _findings_of_clause(
             yield position, finding
 
 
-def _causes_in(findings: Iterable[RungFinding[CounterexampleT]]) -> list[Signature]:
+def _causes_in(findings: Iterable[SearchFinding[CounterexampleT]]) -> list[Signature]:
     return [_cause_of(signature) for found in findings for signature in found.signatures.of_finding]
 
 
 def other_variants(
     result: PlanResult[CounterexampleT], deadline: Deadline
-) -> Iterator[RungFinding[CounterexampleT]]:
+) -> Iterator[SearchFinding[CounterexampleT]]:
     """Yield a finding for each variant that no reported finding or earlier variant covers. A list
     of known bugs needs them, or the next check would report these variants as new."""
     known = [
@@ -140,7 +143,7 @@ def _may_have_own_cause(variant: VariantRun) -> bool:
 
 def _sorted_variants(result: PlanResult[CounterexampleT]) -> _PlacedVariants:
     """Return all variants, the simplest first."""
-    coverages = enumerate(rung_result.coverage for rung_result in result.results)
+    coverages = enumerate(search_result.coverage for search_result in result.results)
     found = [
         (position, variant)
         for position, coverage in coverages
@@ -151,20 +154,20 @@ def _sorted_variants(result: PlanResult[CounterexampleT]) -> _PlacedVariants:
 
 
 def _with_finding(
-    result: PlanResult[CounterexampleT], position: int, new: RungFinding[CounterexampleT]
+    result: PlanResult[CounterexampleT], position: int, new: SearchFinding[CounterexampleT]
 ) -> PlanResult[CounterexampleT]:
-    """Return ``result`` with ``new`` in the rung at ``position``, minus the findings that it
+    """Return ``result`` with ``new`` in the search at ``position``, minus the findings that it
     covers."""
     causes = _causes_in([new])
 
-    def stays(old: RungFinding[CounterexampleT]) -> bool:
+    def stays(old: SearchFinding[CounterexampleT]) -> bool:
         return old.names != new.names or not all(
             covering(causes, signature) for signature in old.signatures.of_finding
         )
 
     results = [
-        replace(rung_result, findings=(*filter(stays, rung_result.findings),))
-        for rung_result in result.results
+        replace(search_result, findings=(*filter(stays, search_result.findings),))
+        for search_result in result.results
     ]
     results[position] = replace(results[position], findings=(*results[position].findings, new))
     return replace(result, results=tuple(results))

@@ -1,7 +1,7 @@
 """The combined result of the fixed plan of searches, and the verdict that follows from it.
 
-Each search is a *rung*, and the system under test is the *subject*. The check has *failed* if a
-rung found a violation (a *finding*). It has *passed* only if all rungs are done, and the runs
+The system under test is the *subject*. The check has *failed* if a
+search found a violation (a *finding*). It has *passed* only if all searches are done, and the runs
 exercised the subject: a leader was elected, an entry was committed, and every event and feature had
 an effect. Otherwise it is *inconclusive*, and the result says why.
 
@@ -29,8 +29,8 @@ from model_check.findings.cost import Cost
 from model_check.kernel.stop_reason import limit_of
 from model_check.plan.detection import Detection, detection
 from model_check.plan.plan import estimated_seconds
-from model_check.plan.results import CounterexampleT, RungFinding, RungResult
-from model_check.plan.rungs import DEPTHS, Depth, Rung
+from model_check.plan.results import CounterexampleT, SearchFinding, SearchResult
+from model_check.plan.search import DEPTHS, Depth, PlannedSearch
 from model_check.plan.subject import Subject
 from model_check.raft.bounds import ASYNC_DISK
 from model_check.raft.situations import Situation
@@ -52,31 +52,31 @@ EFFECTS: Mapping[str, str] = {
 
 @dataclass(frozen=True, kw_only=True)
 class PlanResult(Generic[CounterexampleT]):
-    """The results of the rungs so far, with their coverage, the work left and the verdict."""
+    """The results of the searches so far, with their coverage, the work left and the verdict."""
 
     subject: Subject[CounterexampleT]
-    planned: Sequence[Rung]
+    planned: Sequence[PlannedSearch]
     depth: Depth = "standard"
     workers: int = 1
     budget: float | None = None
     """The time limit of the check, in seconds."""
-    results: tuple[RungResult[CounterexampleT], ...] = ()
-    """The results of the rungs that were begun, in the order of ``planned``."""
+    results: tuple[SearchResult[CounterexampleT], ...] = ()
+    """The results of the searches that were begun, in the order of ``planned``."""
     stopped_by: str | None = None
     missed_situations: Sequence[Situation] = ()
     """The classes of steps that the reference Raft often reaches, and the subject did not."""
-    costed: tuple[RungFinding[CounterexampleT], ...] = ()
-    """The rungs' findings, and further runs that show their consequences, each with its `Cost`.
+    costed: tuple[SearchFinding[CounterexampleT], ...] = ()
+    """The searches' findings, and further runs that show their consequences, each with its `Cost`.
     Empty until `model_check.plan.costs` has searched for the consequences."""
 
     @property
-    def findings(self) -> tuple[RungFinding[CounterexampleT], ...]:
+    def findings(self) -> tuple[SearchFinding[CounterexampleT], ...]:
         """All findings to report, the worst first once their consequences are known."""
-        return self.costed or self.rung_findings
+        return self.costed or self.search_findings
 
-    def is_found_by_rung(self, finding: RungFinding[CounterexampleT]) -> bool:
-        """Whether a rung has found ``finding``, rather than a search for consequences."""
-        return any(found.counterexample is finding.counterexample for found in self.rung_findings)
+    def is_found_by_search(self, finding: SearchFinding[CounterexampleT]) -> bool:
+        """Whether a search has found ``finding``, rather than a search for consequences."""
+        return any(found.counterexample is finding.counterexample for found in self.search_findings)
 
     @property
     def costs(self) -> list[Cost]:
@@ -84,8 +84,8 @@ class PlanResult(Generic[CounterexampleT]):
         return [*dict.fromkeys(finding.cost for finding in self.costed if finding.cost)]
 
     @property
-    def rung_findings(self) -> tuple[RungFinding[CounterexampleT], ...]:
-        """The findings of the rungs, in their order."""
+    def search_findings(self) -> tuple[SearchFinding[CounterexampleT], ...]:
+        """The findings of the searches, in their order."""
         return tuple(finding for result in self.results for finding in result.findings)
 
     @property
@@ -109,28 +109,28 @@ class PlanResult(Generic[CounterexampleT]):
         return sum((Counter(result.survived) for result in self.results), Counter[str]())
 
     @property
-    def completed(self) -> tuple[RungResult[CounterexampleT], ...]:
-        """The rungs that were run to their end."""
+    def completed(self) -> tuple[SearchResult[CounterexampleT], ...]:
+        """The searches that were run to their end."""
         return tuple(result for result in self.results if result.incomplete is None)
 
     @property
     def unjudged(self) -> dict[str, tuple[str, ...]]:
-        """The properties and rules that some rung could not check, with what it did not observe,
+        """The properties and rules that some search could not check, with what it did not observe,
         unless they were found violated."""
         violated = {name for finding in self.findings for name in finding.names}
         violated.update(name for cost in self.costs for name in cost.rules)
         found = (item for result in self.results for item in result.unjudged.items())
         return {name: why for name, why in found if name not in violated}
 
-    # --- what was reached, also by rungs that were cut short -----------------------------------
+    # --- what was reached, also by searches that were cut short -----------------------------------
 
     @cached_property
     def reached(self) -> dict[str, int]:
-        """The milestones, each with the fewest actions that a rung took to it."""
+        """The milestones, each with the fewest actions that a search took to it."""
         found = (item for result in self.results for item in result.reached.items())
         # The least number comes last, and so overwrites the others.
         reached = dict(sorted(found, key=lambda item: -item[1]))
-        # Rungs count no milestones in fault-free phases, or in the search for consequences.
+        # Searches count no milestones in fault-free phases, or in the search for consequences.
         unreached = [each for each in self.subject.milestones if each.name not in reached]
         for finding in self.costed if unreached else ():
             steps: Sequence[Any] = self.subject.observed(finding.counterexample).steps
@@ -179,71 +179,75 @@ class PlanResult(Generic[CounterexampleT]):
 
     @property
     def detection(self) -> Detection:
-        """The catalogued bugs that a check with these completed rungs and this coverage finds."""
-        measured = (result for result in self.completed if not result.rung.is_resized)
-        rungs, subject = {result.rung.name: result.unjudged for result in measured}, self.subject
+        """The catalogued bugs that a check with these completed searches and this coverage
+        finds."""
+        measured = (result for result in self.completed if not result.search.is_resized)
+        searches, subject = (
+            {result.search.name: result.unjudged for result in measured},
+            self.subject,
+        )
         return detection(
-            subject.kind, rungs, subject.invisible(), subject.features, self.situations
+            subject.kind, searches, subject.invisible(), subject.features, self.situations
         )
 
     # --- what is left --------------------------------------------------------------------------
 
     @property
-    def unfinished_rungs(self) -> tuple[Rung, ...]:
-        """The rungs that are not done."""
-        begun = (result.rung for result in self.results if not result.is_done)
+    def unfinished_searches(self) -> tuple[PlannedSearch, ...]:
+        """The searches that are not done."""
+        begun = (result.search for result in self.results if not result.is_done)
         return (*begun, *self.planned[len(self.results) :])
 
-    def _seconds_for(self, rungs: Sequence[Rung]) -> float:
-        """Return the wall-clock time of ``rungs`` at the speed seen so far."""
-        simulated = [rung for rung in rungs if rung.simulation_seconds]
-        others = [rung for rung in rungs if not rung.simulation_seconds]
+    def _seconds_for(self, searches: Sequence[PlannedSearch]) -> float:
+        """Return the wall-clock time of ``searches`` at the speed seen so far."""
+        simulated = [search for search in searches if search.simulation_seconds]
+        others = [search for search in searches if not search.simulation_seconds]
         return sum(
             estimated_seconds(self.subject.kind, group) * self._pace_of(group[0])
             for group in (simulated, others)
             if group
         )
 
-    def _pace_of(self, rung: Rung) -> float:
-        """Return the wall-clock time for each of the `estimated_seconds` of ``rung``. Simulations
-        are timed apart from other rungs, since their time depends on the declared speed."""
+    def _pace_of(self, search: PlannedSearch) -> float:
+        """Return the wall-clock time for each of the `estimated_seconds` of ``search``. Simulations
+        are timed apart from other searches, since their time depends on the declared speed."""
         timed = [result for result in self.results if self._work_in(result)]
-        simulates = bool(rung.simulation_seconds)
+        simulates = bool(search.simulation_seconds)
         timed = [
-            result for result in timed if bool(result.rung.simulation_seconds) == simulates
+            result for result in timed if bool(result.search.simulation_seconds) == simulates
         ] or timed
         return (
             _usual_pace([(result.seconds, self._work_in(result)) for result in timed])
             / self.workers
         )
 
-    def _work_in(self, result: RungResult[CounterexampleT]) -> float:
-        """Return the work that a rung has done, in `estimated_seconds`."""
-        # A simulating rung may replay more or fewer steps than planned, and still be complete.
-        if result.rung.simulation_seconds:
-            share = min(result.size / result.rung.steps, 1) if result.incomplete else 1
-        elif result.rung.steps:
-            share = result.size / result.rung.steps
+    def _work_in(self, result: SearchResult[CounterexampleT]) -> float:
+        """Return the work that a search has done, in `estimated_seconds`."""
+        # A simulating search may replay more or fewer steps than planned, and still be complete.
+        if result.search.simulation_seconds:
+            share = min(result.size / result.search.steps, 1) if result.incomplete else 1
+        elif result.search.steps:
+            share = result.size / result.search.steps
         else:
             share = 1 if result.incomplete is None else 0
-        return share * estimated_seconds(self.subject.kind, [result.rung])
+        return share * estimated_seconds(self.subject.kind, [result.search])
 
     @property
     def seconds_left(self) -> float:
         """An estimate of the time that the rest of the plan takes."""
         begun = (result for result in self.results if not result.is_done)
-        done = sum(self._work_in(result) * self._pace_of(result.rung) for result in begun)
-        return self._seconds_for(self.unfinished_rungs) - done
+        done = sum(self._work_in(result) * self._pace_of(result.search) for result in begun)
+        return self._seconds_for(self.unfinished_searches) - done
 
     @property
     def seconds_to_go(self) -> float:
         """An estimate of the time that this check still takes. Unlike `seconds_left`, it leaves out
-        the rungs that ended early, which are not run again."""
+        the searches that ended early, which are not run again."""
         return self._seconds_for(self.planned[len(self.results) :])
 
     @property
     def seconds_to_next(self) -> float:
-        """An estimate of the time that the next rung takes on its one worker."""
+        """An estimate of the time that the next search takes on its one worker."""
         return self.workers * self._seconds_for(self.planned[len(self.results) :][:1])
 
     @property
@@ -262,11 +266,11 @@ class PlanResult(Generic[CounterexampleT]):
         """The reason why a check without findings is inconclusive; None if it would pass."""
         if self.subject.why_unsearchable:
             return self.subject.why_unsearchable
-        if self.unfinished_rungs or self.stopped_by:
+        if self.unfinished_searches or self.stopped_by:
             return self._describe_unfinished()
         for result in self.results:
             if result.inconclusive_reason is not None:
-                return f"rung {result.rung.name}: {result.inconclusive_reason}"
+                return f"search {result.search.name}: {result.inconclusive_reason}"
         # A run without progress that could not be judged counts only if the user can remedy that.
         stalls = (
             f"a run stalled, and cannot be judged: {why} ({REMEDIES[why]})"
@@ -280,7 +284,7 @@ class PlanResult(Generic[CounterexampleT]):
         reasons = (result.incomplete for result in self.results if not result.is_done)
         why = f"stopped by {self.stopped_by}" if self.stopped_by else next(reasons, "not finished")
         text = (
-            f"{why}: {len(self.unfinished_rungs)} of the {len(self.planned)} searches "
+            f"{why}: {len(self.unfinished_searches)} of the {len(self.planned)} searches "
             f"of --depth {self.depth} are left, "
             f"which would take about {duration_text(self.seconds_left)} more"
         )
@@ -325,7 +329,7 @@ class PlanResult(Generic[CounterexampleT]):
     @property
     def outcome(self) -> Literal["passed", "failed", "inconclusive"]:
         """The verdict of the check."""
-        if self.rung_findings:
+        if self.search_findings:
             return "failed"
         return "passed" if self.inconclusive_reason is None else "inconclusive"
 
@@ -347,11 +351,11 @@ ESTIMATE_MARGIN = 1.2
 STARTUP_SECONDS = 4.0
 """The time that an estimate adds for starting the command."""
 MOST_OVER_MEDIAN = 3
-"""The factor by which one rung may count as slower than the median in an estimate."""
+"""The factor by which one search may count as slower than the median in an estimate."""
 
 
 def _usual_pace(timed: Sequence[tuple[float, float]]) -> float:
-    """Return the seconds for a unit of work, given the seconds and the work of some rungs.
+    """Return the seconds for a unit of work, given the seconds and the work of some searches.
 
     Outliers are capped, since the time for shortening a finding, or for a hang, does not recur.
     """

@@ -12,7 +12,7 @@ from dataclasses import replace
 from model_check.findings.cost import CASCADING_VIOLATIONS, DATA_DAMAGE, Cost
 from model_check.kernel.deadline import Deadline
 from model_check.plan.results import CounterexampleT
-from model_check.plan.rungs import Rung
+from model_check.plan.search import PlannedSearch
 from model_check.plan.verdict import PlanResult
 
 RANDOM_STEPS = 2_000
@@ -48,12 +48,12 @@ def _with_further_findings(
     result: PlanResult[CounterexampleT], deadline: Deadline
 ) -> PlanResult[CounterexampleT]:
     """Return ``result`` with the new findings of `_short_searches`, up to the first with harm.
-    They count for its last rung, so the plan remains as unfinished as it was."""
-    known = frozenset(label for finding in result.rung_findings for label in finding.labels)
-    for rung in _short_searches(result):
+    They count for its last search, so the plan remains as unfinished as it was."""
+    known = frozenset(label for finding in result.search_findings for label in finding.labels)
+    for search in _short_searches(result):
         if deadline.ended or not result.subject.is_deterministic:
             break
-        found = result.subject.complete(rung, known, deadline, stop_at_first=False).findings
+        found = result.subject.complete(search, known, deadline, stop_at_first=False).findings
         if found:
             *earlier, last = result.results
             last = replace(last, findings=(*last.findings, *found))
@@ -64,15 +64,17 @@ def _with_further_findings(
     return result
 
 
-def _short_searches(result: PlanResult[CounterexampleT]) -> list[Rung]:
+def _short_searches(result: PlanResult[CounterexampleT]) -> list[PlannedSearch]:
     """Return the unfinished searches of ``quick`` that follow scripts, and its first random one."""
-    finished = [done.rung for done in result.results if done.is_done]
+    finished = [done.search for done in result.results if done.is_done]
     prepared = [
-        rung for rung in result.planned if rung.depth == "quick" and (rung.plan or rung.has_rivals)
+        search
+        for search in result.planned
+        if search.depth == "quick" and (search.plan or search.has_rivals)
     ]
-    random = [rung for rung in result.planned if rung.name == "random-1"]
+    random = [search for search in result.planned if search.name == "random-1"]
     return [
-        replace(rung, steps=min(rung.steps, RANDOM_STEPS))
-        for rung in (*prepared, *random)
-        if rung not in finished
+        replace(search, steps=min(search.steps, RANDOM_STEPS))
+        for search in (*prepared, *random)
+        if search not in finished
     ]

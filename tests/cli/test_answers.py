@@ -17,7 +17,7 @@ from model_check.cli import answers, maelstrom, output
 from model_check.cli.main import run
 from model_check.kernel.deadline import COMPILING
 from model_check.kernel.stop_reason import StopReason
-from model_check.plan.plan import RUNGS
+from model_check.plan.plan import SEARCHES
 from model_check.plan.verdict import PlanResult
 from model_check.raft.bounds import Bounds
 from model_check.raft.runs.stored import recorded_runs
@@ -27,7 +27,7 @@ from model_check.recorded.wire.files import read_and_check_wire
 from model_check.stepped.protocol.cluster import Adapter
 from spec import formats
 from tests.plan.test_baseline import KNOWN
-from tests.plan.test_ladder import TOY as TOY_FILE
+from tests.plan.test_plan import TOY as TOY_FILE
 from tests.support import in_process
 from tests.support.answers import details_in, flat, replay_in
 from tests.support.maelstrom_runs import virtual_start
@@ -92,7 +92,7 @@ def test_the_advice_follows_the_limit_and_not_its_words(
 
 @pytest.mark.expensive
 def test_an_unfinished_plan_gives_its_reason(answer, monkeypatch):
-    first = replace(next(each for each in RUNGS["core"] if each.steps), steps=20)
+    first = replace(next(each for each in SEARCHES["core"] if each.steps), steps=20)
     monkeypatch.setattr("model_check.plan.subject.Subject.plan", lambda *_: (first,))
     text = flat(answer(4, "check --workers 1"))
     assert text.startswith("inconclusive: ")
@@ -100,7 +100,7 @@ def test_an_unfinished_plan_gives_its_reason(answer, monkeypatch):
 
 
 def test_a_pass_of_the_plan_begins_with_the_work_that_was_done(answer, monkeypatch):
-    first = replace(next(rung for rung in RUNGS["core"] if rung.steps), steps=20)
+    first = replace(next(search for search in SEARCHES["core"] if search.steps), steps=20)
     monkeypatch.setattr("model_check.plan.subject.Subject.plan", lambda *_: (first,))
     monkeypatch.setattr(PlanResult, "inconclusive_reason", None)
     text = answer(0, "check --workers 1")
@@ -109,9 +109,9 @@ def test_a_pass_of_the_plan_begins_with_the_work_that_was_done(answer, monkeypat
 
 
 def test_a_pass_of_the_plan_counts_the_states_of_its_exhaustive_searches(answer, monkeypatch):
-    plain = next(rung for rung in RUNGS["core"] if rung.stage == "plain")
-    rung = replace(plain, bounds=Bounds(servers=2))
-    plan = rung, replace(rung, name="again")
+    plain = next(search for search in SEARCHES["core"] if search.stage == "plain")
+    search = replace(plain, bounds=Bounds(servers=2))
+    plan = search, replace(search, name="again")
     monkeypatch.setattr("model_check.plan.subject.Subject.plan", lambda *_: plan)
     monkeypatch.setattr(PlanResult, "inconclusive_reason", None)
     alone = answer(0, "check --servers 2 --rules --engine reference")

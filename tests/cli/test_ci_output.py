@@ -73,7 +73,7 @@ def test_an_error_in_junit_has_its_details_as_text(tmp_path):
 
 @pytest.mark.expensive
 @pytest.mark.usefixtures("counted_budgets")
-def test_every_outcome_of_a_ladder_in_junit_has_text(tmp_path):
+def test_every_outcome_of_a_plan_in_junit_has_text(tmp_path):
     path = tmp_path / "junit.xml"
     assert run(["check", "--budget", "0.001", "--junit", str(path)]) == 4
     suite = ElementTree.parse(path)  # noqa: S314 - written just now

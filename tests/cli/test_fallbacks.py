@@ -11,14 +11,14 @@ import pytest
 
 from model_check.cli.main import run
 from model_check.plan.notes import notes_on_uncombined
-from model_check.plan.results import RungFinding, RungResult
+from model_check.plan.results import SearchFinding, SearchResult
 from model_check.raft.monitored import core_steps
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.runs.replays import run_of_mutant
 from model_check.stepped.protocol.cluster import Adapter
 from spec.monitor.profiles import profile_named
 from spec.monitor.run import rule_violations
-from tests.plan.test_ladder import PLAIN, Prepared
+from tests.plan.test_plan import PLAIN, Prepared
 from tests.support import in_process
 from tests.support.paths import TESTS
 
@@ -109,15 +109,15 @@ def test_a_schedule_on_a_control(
     assert run(["schedule", str(path), "--mutant", control, "--profile", "strict"]) == 1
 
 
-def test_a_ladder_combines_what_its_workers_have_cleared() -> None:
-    acks = RungFinding(("ACK-CONFIRMED",), 3, ACKS)
-    stays = RungFinding(("REMOVED-LEADER",), 3, "removed-leader-stays")
-    empty = RungFinding(("FOLLOWER-SPLICE-CONFLICT",), 3, "empty-request-truncates")
+def test_a_plan_combines_what_its_workers_have_cleared() -> None:
+    acks = SearchFinding(("ACK-CONFIRMED",), 3, ACKS)
+    stays = SearchFinding(("REMOVED-LEADER",), 3, "removed-leader-stays")
+    empty = SearchFinding(("FOLLOWER-SPLICE-CONFLICT",), 3, "empty-request-truncates")
     subject, faults = Prepared(), []
     for fault in (acks, stays, empty):
         copy = Prepared()
         assert copy.clears(fault)
-        faults += subject.adopted(RungResult(rung=PLAIN[0]), copy).findings
+        faults += subject.adopted(SearchResult(search=PLAIN[0]), copy).findings
     assert (subject.profile.name, faults) == (f"{ACKS}+removed-leader-stays", [empty])
     (note,) = map(str, notes_on_uncombined(subject))
     assert note.startswith(

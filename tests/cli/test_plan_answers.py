@@ -8,12 +8,12 @@ from types import SimpleNamespace
 
 import pytest
 
-from model_check.cli import ladder as cli_ladder
+from model_check.cli import plan_of as cli_plan
 from model_check.cli.main import run
 from model_check.plan import foreign
 from model_check.plan.features import ALL_FEATURES
 from model_check.plan.foreign_searches import AdapterSearches
-from model_check.plan.plan import ladder, with_servers
+from model_check.plan.plan import plan_of, with_servers
 from model_check.plan.verdict import PlanResult
 from model_check.raft.bounds import Bounds
 from model_check.stepped.protocol.cluster import Adapter
@@ -21,7 +21,7 @@ from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.self_test.checks import self_test
 from raft_ref.adapter import AdapterServer
 from tests.plan.test_baseline import KNOWN
-from tests.plan.test_ladder import TOY as TOY_FILE
+from tests.plan.test_plan import TOY as TOY_FILE
 from tests.plan.test_surveys import guided
 from tests.support import in_process
 from tests.support.answers import details_in, flat
@@ -41,12 +41,12 @@ def started(monkeypatch, shared_self_tests):
         sizes.add(adapter.servers)
         return in_process.start(adapter)
 
-    rungs = (
+    searches = (
         guided("adapter", 200),
         replace(guided("adapter", 50), bounds=Bounds(servers=2)),
     )
     monkeypatch.setattr(Adapter, "start", start)
-    monkeypatch.setattr("model_check.plan.subject.ladder", lambda *_, **__: rungs)
+    monkeypatch.setattr("model_check.plan.subject.plan_of", lambda *_, **__: searches)
     monkeypatch.setattr("model_check.plan.costs.STEPS", {"quick": 50})
     monkeypatch.setattr("model_check.plan.execution.missed_situations", lambda *_: ())
     return sizes
@@ -84,12 +84,12 @@ def test_the_self_test_has_the_fixed_size_too(started, monkeypatch):
 
 @pytest.mark.parametrize("servers", [1, 2, 3, 5, 7])
 def test_a_plan_of_one_size_keeps_its_random_runs(servers):
-    whole = ladder("adapter", "deep", ALL_FEATURES, simulates=True)
+    whole = plan_of("adapter", "deep", ALL_FEATURES, simulates=True)
     fixed = with_servers(whole, servers)
-    assert {rung.bounds.servers for rung in fixed} == {servers}
-    random = {rung.name for rung in whole if rung.name.startswith(("random", "simulated"))}
-    assert random <= {rung.name for rung in fixed}
-    assert all(rung.is_resized != (rung in whole) for rung in fixed)
+    assert {search.bounds.servers for search in fixed} == {servers}
+    random = {search.name for search in whole if search.name.startswith(("random", "simulated"))}
+    assert random <= {search.name for search in fixed}
+    assert all(search.is_resized != (search in whole) for search in fixed)
 
 
 @pytest.mark.expensive
@@ -157,9 +157,9 @@ def test_the_milestones_in_a_findings_run_count_as_reached(answer, monkeypatch):
 
 def test_the_estimate_counts_down_and_is_dropped_once_it_is_wrong(monkeypatch):
     clock = SimpleNamespace(monotonic=iter([0, 0, 5, 80]).__next__)
-    monkeypatch.setattr(cli_ladder, "time", clock)
-    rungs = [guided("adapter", 10_000)] * 10
-    status = cli_ladder._Status(PlanResult(subject=SimpleNamespace(kind="adapter"), planned=rungs))
+    monkeypatch.setattr(cli_plan, "time", clock)
+    searches = [guided("adapter", 10_000)] * 10
+    status = cli_plan._Status(PlanResult(subject=SimpleNamespace(kind="adapter"), planned=searches))
     assert str(status).endswith("about 40 s left")
     assert str(status).endswith("about 35 s left")
     assert str(status).endswith("slower than estimated (80 s so far)")

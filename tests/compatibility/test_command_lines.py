@@ -89,7 +89,7 @@ def test_a_documented_command_line(old, present, capsys):
 @pytest.mark.parametrize(
     ("old", "present"),
     [
-        # The ladder came later, so an old form is a single search.
+        # The plan came later, so an old form is a single search.
         ("check --max-seconds 5", "check --budget 5 --engine compiled"),
         ("check --engine auto", "check --engine compiled"),
         ("check --max-seconds=5 --engine=reference", "check --engine reference --budget 5"),

@@ -14,7 +14,7 @@ from tests.compatibility.report_fields import fields_in, from_text
 from tests.compatibility.stored_files import COMMITS
 from tests.regenerate.schemas import DIRECTORY
 
-NOW_LADDERS = {"check ladder": "check", "conform ladder": "conform --schedules"}
+NOW_PLANS = {"check ladder": "check", "conform ladder": "conform --schedules"}
 """Each is written by a command line that wrote another report in d06e224."""
 
 RENAMED_IN_2B9D725 = {
@@ -39,9 +39,9 @@ def test_no_field_or_value_has_gone(commit):
     assert released(commit) - present() == (RENAMED_IN_2B9D725 if commit == "d06e224" else set())
 
 
-@pytest.mark.parametrize(("ladder", "command"), NOW_LADDERS.items())
-def test_a_ladder_has_the_fields_of_the_report_that_it_has_replaced(ladder, command):
-    before = {(ladder, *rest) for name, *rest in released("d06e224") if name == command}
+@pytest.mark.parametrize(("ladder", "command"), NOW_PLANS.items())
+def test_a_plan_has_the_fields_of_the_report_that_it_has_replaced(plan, command):
+    before = {(plan, *rest) for name, *rest in released("d06e224") if name == command}
     assert before
     assert before - present() == set()
 

@@ -24,7 +24,7 @@ _file = click.argument("path", metavar="FILE", type=click.Path(dir_okay=False, p
 
 @click.group(context_settings={"show_default": True})
 def main() -> None:
-    """Measure how many mechanical mutants of the core the ladders find: first harm, then try.
+    """Measure how many mechanical mutants of the core the plans find: first harm, then try.
 
     Improve the search only with the half "tuning", or the other half says nothing any more.
     """

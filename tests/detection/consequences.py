@@ -2,7 +2,7 @@
 
     python -m tests.detection.consequences FILE
 
-Each bug runs behind the adapter of the core, in this process. The ladder of the depth ``standard``
+Each bug runs behind the adapter of the core, in this process. The plan of the depth ``standard``
 stops at its first finding. Unless that `is_shown` already, its consequences are searched as the
 command does. For a bug that `is_held_out`, that is repeated with the steps of the depth ``quick``,
 and without the bug's own known run, which an unknown bug would not have.
@@ -25,8 +25,8 @@ from model_check.plan.costs import with_costs
 from model_check.plan.detection import KNOWN_BUGS
 from model_check.plan.execution import run_plan
 from model_check.plan.foreign import foreign_subject
-from model_check.plan.plan import ladder
-from model_check.plan.rungs import Depth
+from model_check.plan.plan import plan_of
+from model_check.plan.search import Depth
 from model_check.plan.verdict import PlanResult
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
@@ -46,7 +46,7 @@ class ConsequenceLine(msgspec.Struct, frozen=True, omit_defaults=True):
 
     bug: str
     found: tuple[str, ...]
-    """The names of the ladder's first finding."""
+    """The names of the plan's first finding."""
     violated: tuple[str, ...]
     """The consequences that are reported, the worst first."""
     steps: int
@@ -89,15 +89,15 @@ def setup_of(**options: str) -> ForeignSetup:
 
 def first_finding(bug: str) -> PlanResult:
     with foreign_subject(setup_of(mutant=bug), Deadline()) as subject:
-        rungs = ladder("adapter", "standard", subject.features)
+        searches = plan_of("adapter", "standard", subject.features)
         # Explorations need the compiled engine, and every bug is found before them.
-        runs = [each for each in rungs if not each.is_exploration]
+        runs = [each for each in searches if not each.is_exploration]
         return run_plan(subject, runs, Deadline(), stop_at_first=True)
 
 
 def measured(bug: str) -> ConsequenceLine:
     found = first_finding(bug)
-    names = found.rung_findings[0].names if found.rung_findings else ()
+    names = found.search_findings[0].names if found.search_findings else ()
 
     def search(depth: Depth, *withheld: str) -> tuple[tuple[str, ...], int]:
         if is_shown(bug, names):

@@ -1,10 +1,10 @@
-"""Which mutants are harmful: a long search that, unlike the ladder, knows where the change is.
+"""Which mutants are harmful: a long search that, unlike the plan, knows where the change is.
 
 Runs are taken on the unchanged core. Each call of a function is repeated on its mutants. Where one
 first gives another result, the run is continued with that mutant, and checked. So a mutant whose
 change rarely matters costs almost nothing, and is tried just where it does matter.
 
-The runs are not the ladder's: none is kept or extended, their sizes are drawn anew, and every third
+The runs are not the plan's: none is kept or extended, their sizes are drawn anew, and every third
 consists of uniformly random moves.
 """
 

@@ -20,14 +20,16 @@ from model_check.kernel.deadline import Deadline
 from model_check.kernel.machine import cores
 from model_check.plan.core import CoreSubject
 from model_check.plan.features import ALL_FEATURES
-from model_check.plan.plan import RUNGS
+from model_check.plan.plan import SEARCHES
 from model_check.raft.bounds import ASYNC_DISK
 from model_check.raft.mutants import MUTANTS
 from raft_ref.features import MEMBERSHIP, supported
 from spec.monitor.profiles import VARIANT_FEATURES
 
 CONTROLS = [each.id for each in MUTANTS.values() if each.kind != "bug"]
-SHAPES = [each for each in RUNGS["core"] if each.name.startswith("random") and each.depth != "deep"]
+SHAPES = [
+    each for each in SEARCHES["core"] if each.name.startswith("random") and each.depth != "deep"
+]
 TOTAL_STEPS, FIRST_SEED = 5_000_000, 1000
 STEPS = 3_000, 11_000, 11_000
 """The batches of a trial. The first has three servers, and takes up departures."""

@@ -10,7 +10,7 @@ from model_check.cli import known_bugs
 from model_check.findings.cost import Cost
 from model_check.findings.signature import RunSignatures
 from model_check.kernel.deadline import Deadline
-from model_check.plan.results import RungFinding
+from model_check.plan.results import SearchFinding
 from model_check.plan.verdict import PlanResult
 from model_check.stepped.protocol.process import AdapterFailed
 from spec.monitor.run import RuleViolation
@@ -59,7 +59,7 @@ def checked(monkeypatch):
 
 def finding(signature=KNOWN, *violated, **cost):
     breaches = ((RuleViolation(1, 1, None, None), KNOWN),) * (signature is CRASH)
-    return RungFinding(
+    return SearchFinding(
         names=(signature.violates,),
         actions=1,
         counterexample=Fake(run=Fake(initial=())),

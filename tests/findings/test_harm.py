@@ -11,8 +11,8 @@ from model_check.kernel.deadline import Deadline
 from model_check.kernel.monitor import Violation
 from model_check.plan.core import CoreSubject
 from model_check.plan.costs import with_costs
-from model_check.plan.plan import RUNGS
-from model_check.plan.results import RungResult
+from model_check.plan.plan import SEARCHES
+from model_check.plan.results import SearchResult
 from model_check.plan.verdict import PlanResult
 from model_check.runs.run import RunMove
 from model_check.runs.shorten import shortened
@@ -164,11 +164,11 @@ def test_shortening_keeps_the_command_that_a_read_misses():
 
 @pytest.mark.expensive
 def test_the_search_for_consequences_goes_on_from_a_low_index_to_stale_data():
-    subject, rung = CoreSubject(mutant="read-without-round"), RUNGS["core"][0]
+    subject, search = CoreSubject(mutant="read-without-round"), SEARCHES["core"][0]
     run = led(["noop", "read_index"], (2, ElectionTimeout(), ALL[1:]), mutant=subject.mutant)
     run.take(RunMove(1, ReadRequest(1)))
     weak = shortened(run)
     assert weak.is_unconvincing
-    found = RungResult(rung=rung, findings=(subject.confirmed(weak),))
-    result = with_costs(PlanResult(subject=subject, planned=[rung], results=(found,)), Deadline())
+    found = SearchResult(search=search, findings=(subject.confirmed(weak),))
+    result = with_costs(PlanResult(subject=subject, planned=[search], results=(found,)), Deadline())
     assert [cost.consequence for cost in result.costs] == [DATA_DAMAGE[READS]]

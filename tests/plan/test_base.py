@@ -12,8 +12,8 @@ import pytest
 from model_check.cli import against as command
 from model_check.kernel.deadline import Deadline
 from model_check.plan.foreign import ForeignSubject
-from model_check.plan.guided import GuidedRung
-from model_check.plan.results import RungResult
+from model_check.plan.guided import GuidedSearchRunner
+from model_check.plan.results import SearchResult
 from model_check.raft.age import ClusterAge
 from model_check.raft.bounds import Bounds
 from model_check.runs.against import similar
@@ -23,7 +23,7 @@ from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.servers.against import AdapterBuild, BaseDifferences, comparison_with
 from raft_ref import ElectionTimeout, Restart
 from raft_ref.examples import toy
-from tests.plan.test_ladder import rung_named
+from tests.plan.test_plan import search_named
 from tests.support.conversations import conversations, setup_of  # noqa: F401
 
 pytestmark = pytest.mark.usefixtures("conversations")
@@ -98,20 +98,20 @@ def test_only_an_old_crash_excuses_that_of_the_self_test(subject_of, is_old):
     always = CRASHES, ("!= 3", "== 0")
     subject = subject_of(always * is_old, always)
     subject.tested.failed_step = finding_of(subject, "Totality").failure
-    rung = replace(rung_named("adapter", "random-1"), steps=15)
-    result = subject.complete(rung, frozenset(), Deadline(), stop_at_first=True)
+    search = replace(search_named("adapter", "random-1"), steps=15)
+    result = subject.complete(search, frozenset(), Deadline(), stop_at_first=True)
     assert (bool(result.old), result.remark, subject.base.old) == (is_old, None, {})
     assert bool(result.findings) == bool([*subject.shortfalls()]) == (not is_old)
 
 
 def test_an_exploration_says_that_it_compares_only_one_run(subject_of, monkeypatch):
-    def explore(_, rung, ignored, *_deadline, goes_on):
-        return RungResult(rung=rung, findings=() if ignored else (finding,))
+    def explore(_, search, ignored, *_deadline, goes_on):
+        return SearchResult(search=search, findings=() if ignored else (finding,))
 
-    subject, rung = subject_of([FORGETS], [FORGETS]), rung_named("adapter", "restarts")
+    subject, search = subject_of([FORGETS], [FORGETS]), search_named("adapter", "restarts")
     finding = replace(finding_of(subject, "RESTART-VOTE"), is_old=False)
     monkeypatch.setattr(type(subject.searches), "search", explore)
-    result = subject.complete(rung, frozenset(), Deadline(), stop_at_first=False)
+    result = subject.complete(search, frozenset(), Deadline(), stop_at_first=False)
     assert (result.findings, "only one run" in result.remark) == ((), True)
 
 
@@ -165,18 +165,18 @@ def test_an_interrupt_while_the_servers_are_closed_loses_no_finding(subject_of, 
         result_of(*arguments, **options)
         raise KeyboardInterrupt
 
-    result_of, subject = GuidedRung.result_of, subject_of([], [CRASHES])
-    monkeypatch.setattr(GuidedRung, "result_of", interrupted)
-    rung = replace(rung_named("adapter", "random-1"), steps=200)
-    result = subject.complete(rung, frozenset(), Deadline(), stop_at_first=False)
+    result_of, subject = GuidedSearchRunner.result_of, subject_of([], [CRASHES])
+    monkeypatch.setattr(GuidedSearchRunner, "result_of", interrupted)
+    search = replace(search_named("adapter", "random-1"), steps=200)
+    result = subject.complete(search, frozenset(), Deadline(), stop_at_first=False)
     assert [finding.names for finding in result.findings] == [("Totality",)]
     assert result.incomplete.startswith("stopped by")
 
 
 @pytest.mark.expensive
 def test_played_runs_end_at_the_first_new_violation(subject_of):
-    subject, rung = subject_of([], [FORGETS]), rung_named("adapter", "known-runs")
-    result = subject.complete(rung, frozenset(), Deadline(), stop_at_first=True)
+    subject, search = subject_of([], [FORGETS]), search_named("adapter", "known-runs")
+    result = subject.complete(search, frozenset(), Deadline(), stop_at_first=True)
     assert result.incomplete == "stopped at the first finding"
     assert "RESTART-VOTE" in result.violated
     assert not result.has_gone_on

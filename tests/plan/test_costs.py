@@ -1,4 +1,4 @@
-"""What the findings of a ladder cost, and how reports say it."""
+"""What the findings of a plan cost, and how reports say it."""
 
 from __future__ import annotations
 
@@ -25,8 +25,8 @@ from model_check.plan.core import CoreSubject
 from model_check.plan.costs import with_costs
 from model_check.plan.detection import KNOWN_BUGS
 from model_check.plan.execution import Workers, run_plan
-from model_check.plan.results import RungFinding, RungResult
-from model_check.plan.rungs import DEPTHS
+from model_check.plan.results import SearchFinding, SearchResult
+from model_check.plan.search import DEPTHS
 from model_check.plan.verdict import PlanResult
 from model_check.present.text.summary import STATEMENTS
 from model_check.raft.bounds import Bounds
@@ -45,7 +45,7 @@ from spec.monitor.run import RuleViolation
 from spec.rules import RULES_BY_ID
 from tests.detection import consequences
 from tests.detection.consequences import setup_of
-from tests.plan.test_ladder import FILES, PLAIN, TOY, Prepared, only, rung_named, written
+from tests.plan.test_plan import FILES, PLAIN, TOY, Prepared, only, search_named, written
 from tests.support import in_process
 
 __all__ = ["only"]  # fixtures
@@ -200,10 +200,10 @@ class AtOnce(Executor):
 @pytest.fixture(scope="module")
 def two_broken_rules(tmp_path_factory):
     (path := tmp_path_factory.mktemp("core") / "two_faults.py").write_text(TWO_FAULTS)
-    rung = replace(rung_named("core", "random-1"), steps=400)
-    found = run_plan(CoreSubject(core=f"{path}:step"), [rung], Deadline())
+    search = replace(search_named("core", "random-1"), steps=400)
+    found = run_plan(CoreSubject(core=f"{path}:step"), [search], Deadline())
     # The findings of rules need a search.
-    of_rules = (each for each in found.rung_findings if each.names[0].isupper())
+    of_rules = (each for each in found.search_findings if each.names[0].isupper())
     last = sorted(of_rules, key=lambda each: "TERM-ADOPT" in each.names)
     return replace(found, results=(replace(found.results[0], findings=tuple(last)),))
 
@@ -375,8 +375,8 @@ def test_causes_with_one_confirmed_name_are_listed_once():
 
 
 def first_finding(mutant, steps):
-    rung = replace(rung_named("core", "random-1"), steps=steps)
-    return run_plan(CoreSubject(mutant=mutant), [rung], Deadline(), stop_at_first=True)
+    search = replace(search_named("core", "random-1"), steps=steps)
+    return run_plan(CoreSubject(mutant=mutant), [search], Deadline(), stop_at_first=True)
 
 
 @pytest.mark.expensive
@@ -391,10 +391,10 @@ def test_nothing_is_called_harmless_if_commits_cannot_be_observed(steps):
     ]
 
 
-def test_rungs_leave_a_part_of_the_budget_to_the_consequences():
+def test_searches_leave_a_part_of_the_budget_to_the_consequences():
     clock = iter([0, 0])
     deadline = Deadline(0.01, clock=lambda: next(clock, 0.008))
-    subject = Prepared({"findings": (RungFinding(("VOTE-ONCE",), 1, None),)}, {}, {})
+    subject = Prepared({"findings": (SearchFinding(("VOTE-ONCE",), 1, None),)}, {}, {})
     result = run_plan(subject, [replace(each, steps=10**6) for each in PLAIN], deadline)
     assert (len(result.results), deadline.ended) == (1, None)
     assert "the time for consequences" in result.stopped_by
@@ -406,9 +406,9 @@ def test_a_rule_that_is_violated_is_not_called_unjudged():
     with closing(Player(setup.adapter, setup.space, setup.profile)) as player:
         played = player.take([Occur(1, ElectionTimeout())])
     result = ReplayResult.of(setup, player.reader, played.run, played.breach, unjudged)
-    fault = RungFinding(("VOTE-SELF",), 1, played.finding)
-    rung = RungResult(rung=PLAIN[0], findings=(fault,), unjudged=unjudged)
-    for each in (result, PlanResult(subject=Prepared(), planned=PLAIN, results=(rung,))):
+    fault = SearchFinding(("VOTE-SELF",), 1, played.finding)
+    search = SearchResult(search=PLAIN[0], findings=(fault,), unjudged=unjudged)
+    for each in (result, PlanResult(subject=Prepared(), planned=PLAIN, results=(search,))):
         assert each.unjudged.keys() & unjudged == {"VOTE-ONCE"}
 
 
@@ -419,7 +419,7 @@ def test_every_property_has_a_consequence():
 
 
 def test_nine_of_ten_known_bugs_are_recorded_with_their_consequence():
-    """``.ci/slow ladder`` measures a sample of the record again."""
+    """``.ci/slow plan`` measures a sample of the record again."""
     lines = consequences.read()
     shown = [each for each in lines if consequences.is_shown(each.bug, each.violated)]
     assert {each.bug for each in lines} <= {*KNOWN_BUGS}

@@ -1,4 +1,4 @@
-"""Rungs on an implementation behind an adapter."""
+"""Searches on an implementation behind an adapter."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from model_check.plan.costs import with_costs
 from model_check.plan.execution import run_plan
 from model_check.plan.foreign import foreign_subject
 from model_check.plan.garbage import MOST_GROWTH
-from model_check.plan.plan import RUNGS, WITH_SIMULATIONS, estimated_seconds
+from model_check.plan.plan import SEARCHES, WITH_SIMULATIONS, estimated_seconds
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.runs.guided.search import GuidedSearch
@@ -24,7 +24,7 @@ from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.servers.shortcuts import Shortcuts
 from model_check.stepped.setup import ForeignSetup
 from spec.monitor.profiles import PAPER
-from tests.plan.test_ladder import rung_named
+from tests.plan.test_plan import search_named
 from tests.support import in_process, odd_raft
 from tests.support.paths import PEERS
 
@@ -34,14 +34,14 @@ from tests.support.paths import PEERS
 @pytest.mark.usefixtures("shared_self_tests")
 def test_shortcuts_that_lead_elsewhere_change_no_result(options, monkeypatch):
     def result():
-        found = subject.search(rung, frozenset(), Deadline())
+        found = subject.search(search, frozenset(), Deadline())
         return found.incomplete, found.size, [each.names for each in found.findings]
 
     monkeypatch.setattr(Adapter, "start", in_process.start)
     command = sys.executable, str(PEERS / "toy/adapter.py")
     adapter = Adapter(command=command, servers=3, options=options, step_timeout=60)
     setup = ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
-    rung = replace(rung_named("adapter", "random-1"), steps=300)
+    search = replace(search_named("adapter", "random-1"), steps=300)
     with foreign_subject(setup, Deadline()) as subject:
         expected, to, taken = result(), Shortcuts.to, []
         monkeypatch.setattr(Shortcuts, "to", lambda *key: taken.append(key) or to(*key)[:-1])
@@ -66,9 +66,11 @@ def test_a_failure_that_shortcuts_do_not_explain_is_reported(failing, monkeypatc
     command = sys.executable, str(PEERS / "toy/adapter.py")
     adapter = Adapter(command=command, servers=3, step_timeout=60)
     setup = ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
-    rung = replace(rung_named("adapter", "random-1"), steps=50)
+    search = replace(search_named("adapter", "random-1"), steps=50)
     with foreign_subject(setup, Deadline()) as subject:
-        assert subject.search(rung, frozenset(), Deadline()).incomplete == "the adapter has failed"
+        assert (
+            subject.search(search, frozenset(), Deadline()).incomplete == "the adapter has failed"
+        )
     assert (subject.failure.reason, subject.failure.request) == ("by chance", "a")
 
 
@@ -79,9 +81,9 @@ def test_beyond_quick_three_servers_take_no_shortcuts(monkeypatch):
     command = sys.executable, str(PEERS / "toy/adapter.py")
     adapter = Adapter(command=command, servers=3, step_timeout=60)
     setup = ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
-    rung = replace(rung_named("adapter", "random-8"), steps=200)
+    search = replace(search_named("adapter", "random-8"), steps=200)
     with foreign_subject(setup, Deadline()) as subject:
-        assert subject.search(rung, frozenset(), Deadline()).size == 200
+        assert subject.search(search, frozenset(), Deadline()).size == 200
 
 
 @pytest.fixture
@@ -104,18 +106,18 @@ def test_a_large_search_is_freed_before_the_next_begins(toy, monkeypatch):
 
     searches, begin = [], GuidedSearch.__init__
     monkeypatch.setattr(GuidedSearch, "__init__", begin_large)
-    rung = replace(rung_named("adapter", "random-1"), steps=10)
+    planned = replace(search_named("adapter", "random-1"), steps=10)
     with without_garbage_collection():
         for _ in range(2):
-            toy.complete(rung, frozenset(), Deadline(), stop_at_first=True)
+            toy.complete(planned, frozenset(), Deadline(), stop_at_first=True)
     assert len(searches) == 2
 
 
 @pytest.mark.expensive
-def test_a_cut_exploration_says_so_and_does_not_depend_on_earlier_rungs(toy):
+def test_a_cut_exploration_says_so_and_does_not_depend_on_earlier_searches(toy):
     def explored(steps):
-        rung = replace(rung_named("adapter", "one-server"), max_adapter_steps=steps)
-        result = toy.search(rung, frozenset(), Deadline())
+        search = replace(search_named("adapter", "one-server"), max_adapter_steps=steps)
+        result = toy.search(search, frozenset(), Deadline())
         assert (result.incomplete, result.findings) == (None, ())
         return result.size, result.remark
 
@@ -126,9 +128,11 @@ def test_a_cut_exploration_says_so_and_does_not_depend_on_earlier_rungs(toy):
 
 
 def test_deep_limits_every_exploration_and_mostly_simulates():
-    deep = [rung for rung in (*RUNGS["adapter"], *WITH_SIMULATIONS) if rung.depth == "deep"]
-    assert all(rung.max_adapter_steps for rung in deep if rung.is_exploration)
-    simulated = [rung for rung in WITH_SIMULATIONS if rung.simulation_seconds]
+    deep = [
+        search for search in (*SEARCHES["adapter"], *WITH_SIMULATIONS) if search.depth == "deep"
+    ]
+    assert all(search.max_adapter_steps for search in deep if search.is_exploration)
+    simulated = [search for search in WITH_SIMULATIONS if search.simulation_seconds]
     whole = estimated_seconds("adapter", WITH_SIMULATIONS)
     assert estimated_seconds("adapter", simulated) > whole * 2 / 3
 
@@ -136,14 +140,14 @@ def test_deep_limits_every_exploration_and_mostly_simulates():
 @pytest.mark.expensive
 @pytest.mark.parametrize("has_bug", [False, True])
 def test_quick_brings_a_leader_a_reply_of_its_earlier_term(has_bug):
-    (rung,) = (it for it in WITH_SIMULATIONS if it.has_rivals and it.depth == "quick")
-    assert rung in RUNGS["adapter"]
+    (search,) = (it for it in WITH_SIMULATIONS if it.has_rivals and it.depth == "quick")
+    assert search in SEARCHES["adapter"]
     bug = ["bug=old-ack"] * has_bug
     command = sys.executable, str(PEERS / "asyncio_raft/adapter.py"), "Calls", *bug
-    adapter = Adapter(command=command, servers=rung.bounds.servers, step_timeout=120)
-    setup = ForeignSetup(adapter=adapter, space=Setup(bounds=rung.bounds, rules=True))
+    adapter = Adapter(command=command, servers=search.bounds.servers, step_timeout=120)
+    setup = ForeignSetup(adapter=adapter, space=Setup(bounds=search.bounds, rules=True))
     with foreign_subject(setup, Deadline()) as subject:
-        result = subject.search(replace(rung, steps=200), frozenset(), Deadline())
+        result = subject.search(replace(search, steps=200), frozenset(), Deadline())
     found = {name for finding in result.findings for name in finding.names}
     assert "COMMIT-QUORUM" in found if has_bug else not found
 
@@ -154,9 +158,9 @@ def test_a_check_that_stops_at_first_allows_what_a_whole_check_allows():
     command = sys.executable, odd_raft.__file__
     adapter = Adapter(command=command, servers=3, options=options, step_timeout=120)
     setup = ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
-    rung = replace(rung_named("adapter", "random-1"), steps=100)
+    search = replace(search_named("adapter", "random-1"), steps=100)
     with foreign_subject(setup, Deadline()) as subject:
-        found = replace(run_plan(subject, [rung], Deadline(), stop_at_first=True), depth="quick")
+        found = replace(run_plan(subject, [search], Deadline(), stop_at_first=True), depth="quick")
         assert subject.profile == PAPER  # only the search for consequences meets the deviation
         costs = with_costs(found, Deadline(), stop_at_first=True).costs
     assert [(cost.rules, cost.violated) for cost in costs] == [(("TIMER-RESET",), ())]

@@ -23,7 +23,7 @@ def test_a_reported_clause_does_not_hide_another_clause_of_its_rule():
         ),
         results=[Fake(coverage=Fake(variants=Fake(runs=runs)))],
         stopped_by=None,
-        rung_findings=[Fake(signatures=Fake(of_finding=[reported]))],
+        search_findings=[Fake(signatures=Fake(of_finding=[reported]))],
     )
     with_further_causes(result, Deadline())
     assert shortened == [*[frequent] * MOST_CAUSES, other]

@@ -7,7 +7,7 @@ import pytest
 from model_check.findings.harm import LOW_READ_INDEX
 from model_check.findings.stall import Stall
 from model_check.plan import grouping
-from model_check.plan.results import RungFinding
+from model_check.plan.results import SearchFinding
 from model_check.runs.consequences.causes import all_causes
 from tests.runs.test_blame import MINOR, ONCE, SELF, breach
 
@@ -39,12 +39,12 @@ def finding(label, *rules, accepted=0, earlier=None, lesser=None, needless=()):
         needless=needless,
     )
     name = label.partition(":")[0]
-    return RungFinding((name,), 9, run, failure=label, accepted_breaches=breaches[:accepted])
+    return SearchFinding((name,), 9, run, failure=label, accepted_breaches=breaches[:accepted])
 
 
 def groups_of(*findings):
     subject = Fake(observed=lambda run: (run, [], None))
-    groups = grouping.FindingGroups(Fake(subject=subject, rung_findings=findings, results=()))
+    groups = grouping.FindingGroups(Fake(subject=subject, search_findings=findings, results=()))
     groups._earlier_violations = Fake(sets={STALL: [frozenset()]})  # it also occurs alone
     return groups
 
@@ -93,7 +93,7 @@ def test_only_causes_that_concern_safety_are_tried_together(other, combined):
     assert [cause.names for cause in groups.combined_cause()] == combined
 
 
-def test_a_cause_keeps_the_findings_of_rungs_and_the_best_run_to_each_harm():
+def test_a_cause_keeps_the_findings_of_searches_and_the_best_run_to_each_harm():
     own, best = finding(ONCE, ONCE), finding(HARM, ONCE)
     groups = groups_of(own, own, finding(SELF, SELF))
     added = finding(HARM, ONCE, SELF), finding(HARM, ONCE, lesser="unseen"), best

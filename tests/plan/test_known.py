@@ -24,7 +24,7 @@ from model_check.targets.known_bugs import KnownBug
 from raft_ref import ElectionTimeout, Restart
 from spec.monitor.run import RunMonitor
 from tests.plan.test_base import CRASHES, FORGETS, subject_of
-from tests.plan.test_ladder import rung_named
+from tests.plan.test_plan import search_named
 from tests.support.conversations import conversations
 
 __all__ = ["conversations", "subject_of"]  # fixtures
@@ -46,8 +46,8 @@ def check(subject_of, tmp_path):
             [KnownBug(name=name, summary="", finding=[entry]) for name in names],
             release=() if release is None else command,
         )
-        rung = replace(rung_named("adapter", "random-1"), steps=200)
-        result = run_plan(subject, [rung], Deadline())
+        search = replace(search_named("adapter", "random-1"), steps=200)
+        result = run_plan(subject, [search], Deadline())
         (found,) = result.findings
         is_noted = any("stored runs" in note.text for note in plan_notes(result))
         assert is_noted == (found.stored_run is not None)

@@ -7,35 +7,39 @@ import pytest
 from model_check.kernel.deadline import Deadline
 from model_check.plan.execution import run_plan
 from model_check.plan.features import ALL_FEATURES
-from model_check.plan.plan import for_library, ladder, likeliest_first, with_servers
-from model_check.plan.results import RungFinding
-from tests.plan.test_ladder import Prepared
+from model_check.plan.plan import for_library, likeliest_first, plan_of, with_servers
+from model_check.plan.results import SearchFinding
+from tests.plan.test_plan import Prepared
 
 
 def usual(depth, *, simulates=True):
-    return ladder("adapter", depth, ALL_FEATURES, simulates=simulates)
+    return plan_of("adapter", depth, ALL_FEATURES, simulates=simulates)
 
 
 def test_quick_keeps_every_search_and_claims_no_detection_for_the_shortened():
-    for whole, rung in zip(usual("quick"), for_library(usual("quick"), "quick", 0.25), strict=True):
-        assert (rung.seed_from(1), rung.bounds.servers) == (
+    for whole, search in zip(
+        usual("quick"), for_library(usual("quick"), "quick", 0.25), strict=True
+    ):
+        assert (search.seed_from(1), search.bounds.servers) == (
             whole.seed_from(1),
             whole.bounds.servers,
         )
         assert (
-            whole.simulation_seconds / 8 <= rung.simulation_seconds <= whole.simulation_seconds / 4
+            whole.simulation_seconds / 8
+            <= search.simulation_seconds
+            <= whole.simulation_seconds / 4
         )
-        assert rung.is_exploration == whole.is_exploration
-        if rung.plan or rung.strata or rung.has_lasting_faults or rung.has_rivals:
-            assert rung == whole
-        elif not rung.simulation_seconds:
-            assert rung.is_resized
+        assert search.is_exploration == whole.is_exploration
+        if search.plan or search.strata or search.has_lasting_faults or search.has_rivals:
+            assert search == whole
+        elif not search.simulation_seconds:
+            assert search.is_resized
 
 
 def test_greater_depths_lose_only_explorations_that_cannot_finish():
     assert for_library(usual("standard"), "standard", 0.25) == usual("standard")
     deep = for_library(usual("deep"), "deep", 0.25)
-    dropped = [rung for rung in usual("deep") if rung not in deep]
+    dropped = [search for search in usual("deep") if search not in deep]
     assert dropped
     assert all(it.is_exploration and it.depth == "deep" and it.bounds.servers > 1 for it in dropped)
 
@@ -43,21 +47,21 @@ def test_greater_depths_lose_only_explorations_that_cannot_finish():
 def test_stopping_early_moves_one_simulation_to_the_front():
     first, *others = likeliest_first(usual("standard"))
     assert (first.bounds.servers, first.simulation_seconds > 0) == (3, True)
-    assert others == [rung for rung in usual("standard") if rung != first]
+    assert others == [search for search in usual("standard") if search != first]
     for plan in usual("quick", simulates=False), with_servers(usual("quick"), 2), ():
         assert likeliest_first(plan) == plan
 
 
 @pytest.mark.parametrize("is_old", [False, True])
 def test_only_a_new_finding_shortens_the_simulation(is_old):
-    subject = Prepared({"findings": (RungFinding(("REJOIN",), 4, "", is_old=is_old),)})
+    subject = Prepared({"findings": (SearchFinding(("REJOIN",), 4, "", is_old=is_old),)})
     subject.minor_promises, subject.search = {"MinorPromise: x"}, Mock(wraps=subject.search)
-    rungs = likeliest_first(usual("quick"))[:2]
-    first, *later = run_plan(subject, rungs, Deadline(), stop_at_first=True).results
-    assert (first.rung == rungs[0], bool(later), not first.findings) == (is_old,) * 3
+    searches = likeliest_first(usual("quick"))[:2]
+    first, *later = run_plan(subject, searches, Deadline(), stop_at_first=True).results
+    assert (first.search == searches[0], bool(later), not first.findings) == (is_old,) * 3
     assert ("MinorPromise: x" in subject.search.call_args_list[1].args[1]) != is_old
 
 
 def test_quick_simulates_five_voters():
     simulated = (it for it in for_library(usual("quick"), "quick", 0.25) if it.simulation_seconds)
-    assert 5 in {len(rung.bounds.initial_voters) for rung in simulated}
+    assert 5 in {len(search.bounds.initial_voters) for search in simulated}

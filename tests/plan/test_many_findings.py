@@ -1,4 +1,4 @@
-"""The work and the report of a ladder on an implementation with many findings."""
+"""The work and the report of a plan on an implementation with many findings."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from model_check.kernel.deadline import Deadline
 from model_check.kernel.explore import Budget
 from model_check.kernel.means import Means
 from model_check.plan import text
-from model_check.plan.rungs import DEPTHS
+from model_check.plan.search import DEPTHS
 from model_check.present.text.runs import as_table
 from model_check.raft.check import Setup
 from model_check.raft.mutants import MUTANTS
@@ -27,7 +27,7 @@ from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.protocol.step_failure import StepFailed
 from model_check.stepped.servers.adapter import AdapterServers
 from tests.plan.test_costs import breaches
-from tests.plan.test_ladder import rung_named
+from tests.plan.test_plan import search_named
 from tests.plan.test_surveys import causes_of, guided, with_bugs
 from tests.runs.test_guided import toy
 
@@ -112,9 +112,9 @@ def test_a_stall_or_failure_after_harm_has_all_culprits_of_the_harm(name):
     assert rules_to_blame(name, run, run, (), [frozenset()], after_harm=True) == ()
 
 
-def test_a_range_of_rungs_includes_none_that_is_missing():
-    rungs = [rung_named("adapter", f"random-{number}") for number in (1, 2, 3, 5, 6, 7, 8, 10)]
-    assert text._rung_names(rungs) == "random-1 to random-3, random-5 to random-8, random-10"
+def test_a_range_of_searches_includes_none_that_is_missing():
+    searches = [search_named("adapter", f"random-{number}") for number in (1, 2, 3, 5, 6, 7, 8, 10)]
+    assert text._search_names(searches) == "random-1 to random-3, random-5 to random-8, random-10"
 
 
 def test_a_long_run_is_shown_at_both_ends():

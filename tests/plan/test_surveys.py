@@ -1,4 +1,4 @@
-"""Rungs that go on after a finding, and the causes of several bugs at once."""
+"""Searches that go on after a finding, and the causes of several bugs at once."""
 
 from __future__ import annotations
 
@@ -13,8 +13,8 @@ from model_check.plan.core import CoreSubject
 from model_check.plan.costs import with_costs
 from model_check.plan.execution import Workers, run_plan
 from model_check.plan.foreign import foreign_subject
-from model_check.plan.guided import GuidedRung
-from model_check.plan.rungs import DEPTHS
+from model_check.plan.guided import GuidedSearchRunner
+from model_check.plan.search import DEPTHS
 from model_check.raft import own_core
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
@@ -38,14 +38,14 @@ from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.setup import ForeignSetup
 from raft_ref import ClientRequest, Restart
 from tests.plan.test_costs import breaches
-from tests.plan.test_ladder import TOY, Copying, rung_named
+from tests.plan.test_plan import TOY, Copying, search_named
 from tests.support import in_process
 
 pytestmark = pytest.mark.usefixtures("shared_self_tests")
 
 
 def guided(kind, steps, name="random-1"):
-    return replace(rung_named(kind, name), steps=steps)
+    return replace(search_named(kind, name), steps=steps)
 
 
 def with_bugs(monkeypatch, *bugs):
@@ -57,9 +57,9 @@ def with_bugs(monkeypatch, *bugs):
     return CoreSubject(mutant=mutant.id)
 
 
-def causes_of(subject, *rungs):
-    result = with_costs(run_plan(subject, rungs, Deadline()), Deadline())
-    assert result.unfinished_rungs == ()
+def causes_of(subject, *searches):
+    result = with_costs(run_plan(subject, searches, Deadline()), Deadline())
+    assert result.unfinished_searches == ()
     return result.costs
 
 
@@ -77,13 +77,13 @@ def test_bugs_that_are_planted_together_stay_apart(monkeypatch):
 
 
 @pytest.mark.expensive
-def test_a_later_rung_leaves_a_finding_to_an_earlier_rung():
-    subject, rungs = (
+def test_a_later_search_leaves_a_finding_to_an_earlier_search():
+    subject, searches = (
         CoreSubject(mutant="vote-not-persisted"),
         [guided("core", 200)] * 2,
     )
-    alone = run_plan(subject, rungs[:1], Deadline()).results[0].violated
-    first, second = run_plan(subject, rungs, Deadline(), workers=Workers(Copying(), 2)).results
+    alone = run_plan(subject, searches[:1], Deadline()).results[0].violated
+    first, second = run_plan(subject, searches, Deadline(), workers=Workers(Copying(), 2)).results
     assert first.violated == alone
     assert (second.violated, "RESTART-VOTE" in second.deferred) == ([], True)
 
@@ -97,20 +97,20 @@ def test_a_claim_that_is_not_kept_loses_no_finding(monkeypatch):
 
 
 @pytest.mark.expensive
-def test_a_rung_is_run_once_and_a_finding_is_shortened_once(monkeypatch):
+def test_a_search_is_run_once_and_a_finding_is_shortened_once(monkeypatch):
     def counted(method):
         return lambda *arguments: calls.append(method.__name__) or method(*arguments)
 
     calls = []
     monkeypatch.setattr(ContinuingSearch, "discoveries", counted(ContinuingSearch.discoveries))
-    monkeypatch.setattr(GuidedRung, "_finding_of", counted(GuidedRung._finding_of))
+    monkeypatch.setattr(GuidedSearchRunner, "_finding_of", counted(GuidedSearchRunner._finding_of))
     subject = with_bugs(monkeypatch, "vote-not-persisted", "vote-without-log-check")
     subject.fallbacks = ()
     result = run_plan(subject, [guided("core", 300), guided("core", 100, "random-8")], Deadline())
     assert {"RESTART-VOTE", "VOTE-UP-TO-DATE"} <= {*result.results[0].violated}
     assert (calls.count("discoveries"), calls.count("_finding_of")) == (
         2,
-        len(result.rung_findings),
+        len(result.search_findings),
     )
 
 
@@ -123,7 +123,7 @@ def test_the_witnesses_so_far_are_reported_after_an_interrupt(monkeypatch):
     discoveries = ContinuingSearch.discoveries
     monkeypatch.setattr(ContinuingSearch, "discoveries", interrupted)
     result = run_plan(CoreSubject(mutant="commit-on-append"), [guided("core", 400)], Deadline())
-    assert (result.rung_findings[0].names, result.rung_findings[0].is_shortened) == (
+    assert (result.search_findings[0].names, result.search_findings[0].is_shortened) == (
         ("COMMIT-QUORUM",),
         False,
     )
@@ -159,18 +159,21 @@ def failing(monkeypatch, how, *, is_alive=True):
 
 @pytest.mark.expensive
 @pytest.mark.parametrize("is_alive", [True, False])
-def test_rungs_go_on_after_a_failure_and_report_each_kind_once(is_alive, monkeypatch):
-    rungs = [rung_named("adapter", "known-runs"), guided("adapter", 150)]
+def test_searches_go_on_after_a_failure_and_report_each_kind_once(is_alive, monkeypatch):
+    searches = [search_named("adapter", "known-runs"), guided("adapter", 150)]
     with toy(monkeypatch) as subject:
         failing(monkeypatch, {Restart: "no disk 7", ClientRequest: "full"}, is_alive=is_alive)
-        result = with_costs(run_plan(subject, rungs, Deadline()), Deadline())
-    assert {it.failure for it in result.rung_findings} == {"Totality: no disk", "Totality: full"}
-    assert ([each.kind for each in result.costs], result.unfinished_rungs) == (["failure"] * 2, ())
-    assert (len(result.rung_findings), result.steps >= 150) == (2, True)
+        result = with_costs(run_plan(subject, searches, Deadline()), Deadline())
+    assert {it.failure for it in result.search_findings} == {"Totality: no disk", "Totality: full"}
+    assert ([each.kind for each in result.costs], result.unfinished_searches) == (
+        ["failure"] * 2,
+        (),
+    )
+    assert (len(result.search_findings), result.steps >= 150) == (2, True)
 
 
 @pytest.mark.expensive
-def test_a_rung_whose_servers_hang_often_is_given_up(monkeypatch):
+def test_a_search_whose_servers_hang_often_is_given_up(monkeypatch):
     with toy(monkeypatch) as subject:
         failing(monkeypatch, {ClientRequest: "no answer in 10 s"}, is_alive=False)
         (result,) = run_plan(subject, [guided("adapter", 10**6)], Deadline()).results

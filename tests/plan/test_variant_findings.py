@@ -6,7 +6,7 @@ import pytest
 
 from model_check.findings.signature import RunSignatures, Signature
 from model_check.kernel.deadline import Deadline
-from model_check.plan.results import RungFinding, RungResult
+from model_check.plan.results import SearchFinding, SearchResult
 from model_check.plan.variants import MOST_ENTRIES, other_variants, with_further_causes
 from model_check.plan.verdict import PlanResult
 from model_check.runs.guided.variants import VariantRun
@@ -17,7 +17,7 @@ def needing(*needs, name="VOTE-ONCE"):
 
 
 def finding(*signatures, name="VOTE-ONCE"):
-    return RungFinding((name,), 1, None, signatures=RunSignatures(signatures))
+    return SearchFinding((name,), 1, None, signatures=RunSignatures(signatures))
 
 
 def result_with(reported, *seen, earlier=()):
@@ -25,8 +25,8 @@ def result_with(reported, *seen, earlier=()):
     subject = Fake(
         kind="adapter", profile=None, base=None, finding_of=lambda run, *_: finding(run.signature)
     )
-    searched = RungResult(rung=None, coverage=Fake(variants=Fake(runs=runs)))
-    results = RungResult(rung=None, findings=(reported,)), searched
+    searched = SearchResult(search=None, coverage=Fake(variants=Fake(runs=runs)))
+    results = SearchResult(search=None, findings=(reported,)), searched
     return PlanResult(subject=subject, planned=(), results=results)
 
 
@@ -44,7 +44,10 @@ RESTART, SNAPSHOT = needing("restart"), needing("snapshot")
 )
 def test_a_run_that_needs_less_replaces_the_same_finding(reported, stays):
     result = with_further_causes(result_with(reported, SNAPSHOT), Deadline())
-    assert [rung.findings for rung in result.results] == [(reported,) * stays, (finding(SNAPSHOT),)]
+    assert [search.findings for search in result.results] == [
+        (reported,) * stays,
+        (finding(SNAPSHOT),),
+    ]
 
 
 @pytest.mark.parametrize(

@@ -8,7 +8,7 @@ import pytest
 
 from model_check.findings.cost import Cost
 from model_check.plan import verdict
-from model_check.plan.results import RungFinding, RungResult
+from model_check.plan.results import SearchFinding, SearchResult
 from model_check.plan.verdict import PlanResult, duration_text
 from model_check.raft.vacuity import NO_COMMIT, NO_LEADER
 from model_check.runs.guided.search import SearchCoverage
@@ -23,12 +23,12 @@ BASIC = {"election": 3, "commit": 6}
 
 
 @pytest.fixture(autouse=True)
-def _ten_seconds_a_rung(monkeypatch):
-    monkeypatch.setattr(verdict, "estimated_seconds", lambda _, rungs: 10 * len(rungs))
+def _ten_seconds_a_search(monkeypatch):
+    monkeypatch.setattr(verdict, "estimated_seconds", lambda _, searches: 10 * len(searches))
 
 
-def searched(rung=GUIDED, **fields):
-    return RungResult(**{"rung": rung, "reached": BASIC, "size": 100, "seconds": 20} | fields)
+def searched(search=GUIDED, **fields):
+    return SearchResult(**{"search": search, "reached": BASIC, "size": 100, "seconds": 20} | fields)
 
 
 def plan(*results, left=(), events=(), features=(), shortfalls=(), **fields):
@@ -41,7 +41,7 @@ def plan(*results, left=(), events=(), features=(), shortfalls=(), **fields):
         remedy_for=lambda _: None,
     )
     subject.shortfalls, subject.plan = lambda: shortfalls, lambda _: [GUIDED]
-    planned = *(result.rung for result in results), *left
+    planned = *(result.search for result in results), *left
     return PlanResult(subject=subject, planned=planned, results=results, **fields)
 
 
@@ -52,11 +52,11 @@ def undecided(why):
 @pytest.mark.parametrize(
     ("result", "reason"),
     [
-        (plan(searched(), RungResult.skipped(EXPLORED, "no disk")), None),
+        (plan(searched(), SearchResult.skipped(EXPLORED, "no disk")), None),
         (plan(searched(), left=[GUIDED]), "not finished: 1 of the 2"),
         (plan(searched(), stopped_by="an interrupt", budget=5), "stopped by an interrupt"),
         (plan(searched(incomplete="a failure")), "a failure: 1 of the 1"),
-        (plan(searched(inconclusive_reason="a suspicion")), "rung guided: a suspicion"),
+        (plan(searched(inconclusive_reason="a suspicion")), "search guided: a suspicion"),
         (plan(searched(reached={})), NO_LEADER),
         (plan(searched(reached={"election": 3})), NO_COMMIT),
         (plan(searched(), events=[Restart]), "no restart had any effect"),
@@ -77,14 +77,14 @@ def test_each_gap_alone_prevents_a_pass(result, reason):
 
 def test_findings_are_tolerated_only_if_none_is_bad_enough():
     mild = Cost(rules=("VOTE-SELF",), violated=(), fail_on="safety", stopped_by="a limit")
-    found = RungFinding(("VOTE-ONCE",), 1, "run", cost=mild)
+    found = SearchFinding(("VOTE-ONCE",), 1, "run", cost=mild)
     harm = replace(found, counterexample="other", cost=replace(mild, violated=("LogMatching",)))
     unjudged = dict.fromkeys(("VOTE-ONCE", "VOTE-SELF", "ACK-TERM"), ())
     result = plan(searched(findings=(found,), unjudged=unjudged), costed=(found,))
     assert (result.outcome, result.is_tolerated) == ("failed", True)
     assert (result.why_worse_may_be_missed, [*result.unjudged]) == ("a limit", ["ACK-TERM"])
     assert not replace(result, costed=(harm, found)).is_tolerated
-    assert [*map(result.is_found_by_rung, (found, harm))] == [True, False]
+    assert [*map(result.is_found_by_search, (found, harm))] == [True, False]
 
 
 def test_coverage_adds_up_and_a_milestone_has_its_shortest_run():
@@ -107,7 +107,7 @@ def test_coverage_adds_up_and_a_milestone_has_its_shortest_run():
         ([searched(seconds=it) for it in (10, 20, 30, 999)], [GUIDED], (10 + 20 + 30 + 60) / 4),
     ],
 )
-def test_the_time_left_follows_from_the_usual_pace_of_similar_rungs(results, left, seconds):
+def test_the_time_left_follows_from_the_usual_pace_of_similar_searches(results, left, seconds):
     assert plan(*results, left=left, workers=2).seconds_left == pytest.approx(seconds / 2)
 
 

@@ -8,8 +8,8 @@ import pytest
 from model_check.kernel.deadline import Deadline
 from model_check.plan import execution
 from model_check.plan.execution import Workers, run_plan
-from model_check.plan.results import RungFinding, RungResult
-from tests.plan.test_ladder import PLAIN, REACHED, Prepared
+from model_check.plan.results import SearchFinding, SearchResult
+from tests.plan.test_plan import PLAIN, REACHED, Prepared
 
 BUDGET = 600
 
@@ -32,17 +32,17 @@ class DelayedPool(Executor):
 
 
 class NondeterministicIn(Prepared):
-    def __init__(self, rung):
-        self._rung = rung
+    def __init__(self, search):
+        self._search = search
 
-    def search(self, rung, *_, goes_on=False):
-        self.is_deterministic = rung != self._rung
-        return RungResult(rung=rung, reached=REACHED)
+    def search(self, search, *_, goes_on=False):
+        self.is_deterministic = search != self._search
+        return SearchResult(search=search, reached=REACHED)
 
 
 @pytest.fixture
 def waited(monkeypatch):
-    """Runs a rung for each of some times of answers, and gives the result and when it came."""
+    """Runs a search for each of some times of answers, and gives the result and when it came."""
 
     def run(subject, *times):
         pool = DelayedPool(times)
@@ -62,9 +62,9 @@ def test_a_worker_has_four_seconds_after_the_deadline_to_report(waited, late, co
 
 
 class Finds(Prepared):
-    def search(self, rung, *_, goes_on=False):
+    def search(self, search, *_, goes_on=False):
         self.claims.add(["VOTE-ONCE"])
-        return RungResult(rung=rung, findings=(RungFinding(("VOTE-ONCE",), 4, ""),))
+        return SearchResult(search=search, findings=(SearchFinding(("VOTE-ONCE",), 4, ""),))
 
 
 def test_a_worker_with_a_finding_is_waited_for(waited):
@@ -75,16 +75,16 @@ def test_a_worker_with_a_finding_is_waited_for(waited):
 class DefersAndFinds(Prepared):
     """A worker leaves one violation to another, and the repetition of its search has no time."""
 
-    def search(self, rung, _ignored, deadline, *, goes_on=False):
+    def search(self, search, _ignored, deadline, *, goes_on=False):
         if self.claims is None:
             deadline.check()
-        finding = RungFinding(("VOTE-ONCE",), 4, "")
-        return RungResult(rung=rung, findings=(finding,), deferred=frozenset({"REJOIN"}))
+        finding = SearchFinding(("VOTE-ONCE",), 4, "")
+        return SearchResult(search=search, findings=(finding,), deferred=frozenset({"REJOIN"}))
 
 
 def test_a_search_that_is_repeated_too_late_keeps_its_findings(waited):
     result, _ = waited(DefersAndFinds(), BUDGET + 1)
-    assert [finding.names for finding in result.rung_findings] == [("VOTE-ONCE",)]
+    assert [finding.names for finding in result.search_findings] == [("VOTE-ONCE",)]
 
 
 @pytest.mark.parametrize(("position", "times"), [(0, (2, 9, 9)), (1, (9, 2, 9)), (2, (9, 1, 2))])

@@ -43,7 +43,7 @@ from model_check.liveness.report import (
     LivenessBugsReport,
     LivenessReport,
 )
-from model_check.plan.report import CoreLadderReport, ForeignLadderReport
+from model_check.plan.report import CorePlanReport, ForeignPlanReport
 from model_check.present.json.check import CheckReport, ReplayReport
 from model_check.present.json.conform import (
     CampaignReport,
@@ -166,7 +166,7 @@ SCHEMAS: Mapping[str, Schema] = {
     ),
     "bench_ray_report": Schema("Report of raft-ref bench ray", (RayBenchReport,)),
     "bench_report": Schema("Report of raft-ref bench", (BenchReport,)),
-    "check_report": Schema("Report of raft-ref check", (CheckReport, CoreLadderReport)),
+    "check_report": Schema("Report of raft-ref check", (CheckReport, CorePlanReport)),
     "claims_report": Schema(
         "Report of raft-ref rules sufficient, necessary, or membership",
         (SufficiencyReport, DeparturesReport, NecessityReport, MembershipReport),
@@ -174,7 +174,7 @@ SCHEMAS: Mapping[str, Schema] = {
     "conform_report": Schema(
         "Report of raft-ref conform",
         (
-            ForeignLadderReport,
+            ForeignPlanReport,
             ExploredReport,
             CampaignReport,
             ScheduleReport,

@@ -18,7 +18,7 @@ from model_check.cli.main import run as command
 from model_check.kernel.deadline import Deadline
 from model_check.plan.core import CoreSubject
 from model_check.plan.features import ALL_FEATURES
-from model_check.plan.plan import RUNGS
+from model_check.plan.plan import SEARCHES
 from model_check.present.json.check import report
 from model_check.present.pytest_file import as_pytest
 from model_check.present.text.runs import rows_of
@@ -427,15 +427,15 @@ def test_without_a_timer_of_its_features_progress_is_not_judged():
     }
 
 
-# --- findings of the ladder ----------------------------------------------------------------------
+# --- findings of the plan ----------------------------------------------------------------------
 
 
 @pytest.fixture(scope="module")
 def finding():
-    rung = replace(next(each for each in RUNGS["core"] if each.steps), steps=300)
+    search = replace(next(each for each in SEARCHES["core"] if each.steps), steps=300)
     subject = CoreSubject(mutant="commit-scan-stops-at-old-term")
-    (fault,) = subject.run(rung, frozenset(), Deadline()).findings
-    assert subject.run(rung, frozenset(fault.names), Deadline()).findings == ()
+    (fault,) = subject.run(search, frozenset(), Deadline()).findings
+    assert subject.run(search, frozenset(fault.names), Deadline()).findings == ()
     return fault.counterexample
 
 

@@ -7,8 +7,8 @@ import pytest
 
 from model_check.findings.signature import Signature
 from model_check.plan.core import CoreSubject
-from model_check.plan.plan import RUNGS
-from model_check.plan.results import RungResult
+from model_check.plan.plan import SEARCHES
+from model_check.plan.results import SearchResult
 from model_check.plan.verdict import PlanResult
 from model_check.runs.consequences.cause_names import CauseNames
 from model_check.runs.guided.continuing import ContinuingSearch
@@ -260,10 +260,10 @@ def test_an_earlier_transfer_does_not_excuse_a_joint_configuration():
 
 @pytest.mark.parametrize("why", [*exemptions.REMEDIES, *sorted(exemptions.NOT_OWED)])
 def test_a_stall_that_is_not_judged_is_no_pass(why):
-    rung, subject = RUNGS["core"][0], CoreSubject()
+    search, subject = SEARCHES["core"][0], CoreSubject()
     coverage = SearchCoverage(healed=Healed(undecided=Counter([why])), effective={*subject.events})
-    done = RungResult(rung=rung, coverage=coverage, reached=dict.fromkeys(DESCRIPTIONS, 1))
-    result = PlanResult(subject=subject, planned=[rung], results=(done,))
+    done = SearchResult(search=search, coverage=coverage, reached=dict.fromkeys(DESCRIPTIONS, 1))
+    result = PlanResult(subject=subject, planned=[search], results=(done,))
     assert result.outcome == ("inconclusive" if why in exemptions.REMEDIES else "passed")
 
 

@@ -20,7 +20,7 @@ from model_check.plan import foreign_searches
 from model_check.plan.costs import with_costs
 from model_check.plan.execution import Workers, run_plan
 from model_check.plan.foreign import foreign_subject
-from model_check.plan.text import text_of_foreign_ladder
+from model_check.plan.text import text_of_foreign_plan
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Means
 from model_check.runs.consequences.search import ConsequenceSearch
@@ -42,11 +42,11 @@ from model_check.stepped.servers.adapter import AdapterServers, MemoizedServers
 from model_check.stepped.servers.confirmation import confirmed
 from model_check.stepped.simulation.replay import replayed_moves
 from raft_ref import ElectionTimeout, Restart
-from tests.plan.test_ladder import rung_named
+from tests.plan.test_plan import search_named
 from tests.support.conversations import setup_of
 from tests.support.paths import SUPPORT
 
-THREE = replace(rung_named("adapter", "random-1"), steps=200)
+THREE = replace(search_named("adapter", "random-1"), steps=200)
 FIVE = replace(THREE, name="five", bounds=Bounds(servers=5), steps=2000)
 
 
@@ -60,9 +60,9 @@ def meet_nondeterminism(*_):
     raise suspected("random-token")
 
 
-def checked(words, rungs, workers=None):
+def checked(words, searches, workers=None):
     with foreign_subject(setup_of(words, Bounds()), Deadline()) as subject:
-        return run_plan(subject, rungs, Deadline(600), workers=workers)
+        return run_plan(subject, searches, Deadline(600), workers=workers)
 
 
 def test_the_run_ends_with_the_first_step_that_differs():
@@ -111,8 +111,8 @@ class BusyFirstWorker(Executor):
 @pytest.mark.parametrize("has_workers", [False, True])
 def test_a_guided_run_ends_the_plan_without_waiting_for_other_workers(has_workers):
     workers = Workers(BusyFirstWorker(), 2) if has_workers else None
-    rungs = [replace(THREE, steps=10), FIVE, THREE]
-    result = checked("careless mistake=random-term-at-five", rungs, workers)
+    searches = [replace(THREE, steps=10), FIVE, THREE]
+    result = checked("careless mistake=random-term-at-five", searches, workers)
     assert (result.stopped_by, len(result.results)) == ("nondeterminism", 2)
     assert "cluster of 5, step" in result.subject.failure.reason
     assert first_difference(result.subject.failure.inputs)
@@ -143,7 +143,7 @@ def test_a_finding_that_the_same_search_has_confirmed_is_kept(monkeypatch):
     )
 
     result.subject.failure, result.subject.is_deterministic = AdapterFailed("a bad reply"), True
-    text = text_of_foreign_ladder(replace(result, stopped_by=None), result.subject)
+    text = text_of_foreign_plan(replace(result, stopped_by=None), result.subject)
     assert text.limits[0][1].endswith("not finished: stopped by a failure of the adapter")
 
     monkeypatch.setattr(ConsequenceSearch, "violating_runs", meet_nondeterminism)

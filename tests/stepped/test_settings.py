@@ -15,7 +15,7 @@ from model_check.cli.main import run as raft_ref
 from model_check.findings.settings import SettingValue, settings_phrase
 from model_check.kernel.deadline import Deadline
 from model_check.plan.foreign import foreign_subject
-from model_check.plan.foreign_results import rung_finding
+from model_check.plan.foreign_results import search_finding
 from model_check.present.text.answer import AnswerCause, ShortAnswer
 from model_check.present.text.layout import FAILURE_LINES, fitted_answer
 from model_check.runs.guided.search import GuidedSearch
@@ -177,7 +177,7 @@ def test_the_plan_simplifies_fixed_settings_and_judges_each_run_by_its_own_rules
         drawn = confirmed(setup, after(Run(configured(servers, **UNUSUAL)), TIMEOUT))
     assert phrase(fixed.run) == "with FastPath=true at S2"
     with foreign_subject(setup, Deadline()) as subject:
-        simpler = subject.shortest(rung_finding(fixed), Deadline()).counterexample
+        simpler = subject.shortest(search_finding(fixed), Deadline()).counterexample
         assert phrase(simpler.run) == "with FastPath=true"
         of_worker = pickle.loads(pickle.dumps(drawn))  # noqa: S301 - our own
         assert subject.observed(of_worker).checker.features == {"pre_vote", "sticky"}

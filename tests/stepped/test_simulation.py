@@ -135,11 +135,11 @@ def test_surprising_runs_get_more_steps_and_no_suspect_is_lost(adapter, surprise
 def test_a_search_is_inconclusive_only_if_suspect_runs_are_left(adapter):
     def reason(suspects):
         adapter.replies = [[], [run_of(CAMPAIGN, surprise=2 * SUSPECT)] * suspects]
-        result = subject.search(rung, frozenset(), Deadline(), goes_on=True)
+        result = subject.search(search, frozenset(), Deadline(), goes_on=True)
         assert (result.incomplete, result.findings) == (None, ())
         return result.inconclusive_reason
 
-    rung = replace(next(simulations()), bounds=Bounds(), steps=2, simulation_seconds=1)
+    search = replace(next(simulations()), bounds=Bounds(), steps=2, simulation_seconds=1)
     with foreign_subject(setup_of("toy"), Deadline()) as subject:
         assert (reason(1), reason(22)) == (None, "too many suspect runs to replay")
 

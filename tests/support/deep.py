@@ -12,17 +12,19 @@ from tests.support.sizes import sized
 
 SEEDS = range(sized(1, full=3))
 _LONG_SIMULATIONS = [
-    rung for rung in plan.WITH_SIMULATIONS if rung.depth == "deep" and rung.simulation_seconds
+    search
+    for search in plan.WITH_SIMULATIONS
+    if search.depth == "deep" and search.simulation_seconds
 ]
 _LEFT_OUT = sized(_LONG_SIMULATIONS[1:], full=[])
 """These take over half of the time, and are larger samples of the simulations in ``standard``."""
-RUNGS = tuple(rung for rung in plan.WITH_SIMULATIONS if rung not in _LEFT_OUT)
+SEARCHES = tuple(search for search in plan.WITH_SIMULATIONS if search not in _LEFT_OUT)
 
 
 def assert_conforms_with_all_fixes(library: str, seed: int, directory: Path, *options: str) -> None:
-    """Write the fixed library to ``directory``, and require that `RUNGS` find nothing in it."""
+    """Write the fixed library to ``directory``, and require that `SEARCHES` find nothing in it."""
     source = edited_release(library, directory, read_edits(library).values())
-    with patch.object(plan, "WITH_SIMULATIONS", RUNGS):
+    with patch.object(plan, "WITH_SIMULATIONS", SEARCHES):
         done = run_on(
             library, "conform", "--source", source, "--depth=deep", f"--seed={seed}", *options
         )

@@ -20,8 +20,8 @@ def exit_codes_of_timed_searches(monkeypatch, *arguments):
     runs for the timer rules."""
 
     def timed(plan):
-        first = next(rung for rung in plan if rung.name.startswith("random"))
-        return replace(first, steps=1000), *(rung for rung in plan if rung.has_lasting_faults)
+        first = next(search for search in plan if search.name.startswith("random"))
+        return replace(first, steps=1000), *(search for search in plan if search.has_lasting_faults)
 
     use_only(monkeypatch, timed)
     conform = "conform", "--depth=quick", "--workers=1"

@@ -217,7 +217,7 @@ def test_the_manifest_gives_the_defaults(compiled, capsys, flags, settings):
     assert report["library"] == {"name": "toy", "version": "1.2.3", "source": None}
 
 
-def test_a_seed_keeps_the_ladder(compiled, capsys, monkeypatch):
+def test_a_seed_keeps_the_plan(compiled, capsys, monkeypatch):
     def stop(_setup, _deadline, seed):
         raise SystemExit(seed)
 

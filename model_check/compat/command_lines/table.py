@@ -38,7 +38,7 @@ _SHOW = WithoutEffect(
     ),
     "with --json -",
 )
-_OF_LADDER = ("--budget", "--depth", "--stop-at-first", "--junit", "--feature")
+_OF_PLAN = ("--budget", "--depth", "--stop-at-first", "--junit", "--feature")
 _OF_EXPLORATION = (
     *("--max-term", "--max-log", "--values", "--restarts", "--heartbeats", "--only-timeout"),
     *("--max-election-timeouts", "--max-heartbeats", "--max-client-requests", "--max-restarts"),
@@ -50,8 +50,8 @@ OLD_FORMS: Mapping[str, Sequence[OldForm]] = {
         NowSubcommand("--replay", "check replay", FILE),
         MaxSeconds(),
         _SHOW,
-        # Naming the engine chooses a single exploration instead of the ladder.
-        OldDefault("check", ("--engine", *_OF_LADDER), words=[Token("--engine", "compiled")]),
+        # Naming the engine chooses a single exploration instead of the plan.
+        OldDefault("check", ("--engine", *_OF_PLAN), words=[Token("--engine", "compiled")]),
         _ENGINE,
         _MUTANT,
         _PROFILE,
@@ -64,7 +64,7 @@ OLD_FORMS: Mapping[str, Sequence[OldForm]] = {
         _SHOW,
         _ENGINE,
         _PROFILE_CHOICES,
-        OldDefault("conform", _OF_LADDER, command="conform play"),
+        OldDefault("conform", _OF_PLAN, command="conform play"),
         OldDefault(
             "conform play",
             ("--schedules",),

@@ -42,7 +42,7 @@ DEPRECATED_FIELDS: Sequence[DeprecatedFields] = (
     DeprecatedFields(
         "check ladder",
         "",
-        "CoreLadderReport",
+        "CorePlanReport",
         _from(
             "representative",
             "engine orbits renamings core_calls states transitions depth frontier seconds workers "
@@ -53,7 +53,7 @@ DEPRECATED_FIELDS: Sequence[DeprecatedFields] = (
     DeprecatedFields(
         "conform ladder",
         "",
-        "ForeignLadderReport",
+        "ForeignPlanReport",
         _from(
             "played",
             "servers schedules walks seed runs actions left_out steps_judged seconds properties",

@@ -38,8 +38,6 @@ A check may allow a deviation from a rule that is safe only as long as a side co
 _TERMS = {
     "a departure": "a deviation",
     "departures": "deviations",
-    "rung": "search",
-    "rungs": "searches",
     "not counted: no vote)": "must not count: not among the voters)",
 }
 """Terms that JSON reports use, each with its synonym in the default output."""
@@ -60,8 +58,8 @@ _TOPICS = {
 def plain(text: str) -> str:
     """Return one of our messages with the synonyms of `_TERMS`. Not for the output of a server.
 
-    >>> plain("3 of the 9 rungs are left")
-    '3 of the 9 searches are left'
+    >>> plain("2 departures are allowed")
+    '2 deviations are allowed'
     """
     return _TERM.sub(lambda found: _TERMS[found[0]], text)
 

@@ -104,7 +104,7 @@ def _text(space: Setup, settings: Iterable[str], run: RaftReplay | ForeignReplay
         workload = [] if stall.workload == "all" else ["workload", stall.workload]
         fault = ["despite", stall.fault.words] if stall.fault else []
         steps[stall.begins :] = [" ".join(["heal", *down, *workload, *fault])]
-    # The rungs of a ladder differ in their servers.
+    # The searches of a plan differ in their servers.
     space = replace(
         space,
         bounds=Bounds(servers=len(run.initial), voters=voters_at_start(run.initial)),

@@ -67,7 +67,7 @@ import json, random
 from hypothesis import find
 from model_check.bench.tlc import configuration
 from model_check.plan.features import ALL_FEATURES
-from model_check.plan.plan import ladder
+from model_check.plan.plan import plan_of
 from model_check.plan.verdict import EFFECTS
 from model_check.liveness.table import core_column
 from model_check.runs.core import Swarm, bounds_with
@@ -78,7 +78,7 @@ from model_check.raft.own_core import CORE_FUNCTIONS
 
 swarm = Swarm(features=ALL_FEATURES)
 drawn = [bounds_with(Bounds(), swarm.draw(random.Random(seed))) for seed in range(20)]
-rungs = ladder("core", "standard", ALL_FEATURES)
+rungs = plan_of("core", "standard", ALL_FEATURES)
 print(json.dumps({
     "rungs": any(each.bounds.lazy_append for each in rungs),
     "effect": EFFECTS["lazy_append"] == "appended_lazily",

@@ -17,8 +17,8 @@ from model_check.kernel.deadline import Deadline
 from model_check.kernel.engine.resuming import Checkpointer
 from model_check.plan.core import CoreSubject
 from model_check.plan.execution import run_plan
-from model_check.plan.report import core_ladder_report
-from model_check.plan.rungs import Rung
+from model_check.plan.report import core_plan_report
+from model_check.plan.search import PlannedSearch
 from model_check.present.json.report import as_json
 from model_check.raft.bounds import Bounds
 from model_check.stepped.exploring.table import Table
@@ -44,7 +44,7 @@ def has_note(report, words):
     return any(words in note for note in report["notes"])
 
 
-# --- adapters and ladders ------------------------------------------------------------------------
+# --- adapters and plans ------------------------------------------------------------------------
 
 PROTOCOL_OF_D06E224 = {
     "init": {"protocol_version", "nodes", "options"},
@@ -84,9 +84,11 @@ def test_plain_check_reports_its_finding_as_one_exploration():
 
 
 def test_plain_check_reports_its_largest_complete_exploration():
-    rungs = [Rung("", "", "plain", Bounds(servers=each, max_log=0)) for each in (1, 2, 1)]
-    for some, states in ((rungs, lambda sizes: sizes[1]["size"]), ([], lambda _: 0)):
-        report = json.loads(as_json(core_ladder_report(run_plan(CoreSubject(), some, Deadline()))))
+    searches = [
+        PlannedSearch("", "", "plain", Bounds(servers=each, max_log=0)) for each in (1, 2, 1)
+    ]
+    for some, states in ((searches, lambda sizes: sizes[1]["size"]), ([], lambda _: 0)):
+        report = json.loads(as_json(core_plan_report(run_plan(CoreSubject(), some, Deadline()))))
         assert (report["states"], report["violation"]) == (states(report["rungs"]), None)
 
 

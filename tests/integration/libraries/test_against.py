@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from model_check.cli.main import run
-from model_check.plan.plan import RUNGS
+from model_check.plan.plan import SEARCHES
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.runs.against import nearby
@@ -182,9 +182,9 @@ def test_a_crash_in_a_smaller_batch_is_as_old_as_its_assertion(conform, is_new):
 
 
 def test_an_exploration_says_that_it_has_compared_only_one_run(conform, monkeypatch):
-    rung = next(rung for rung in RUNGS["adapter"] if rung.name == "restarts")
+    search = next(search for search in SEARCHES["adapter"] if search.name == "restarts")
     monkeypatch.setattr(
-        "model_check.plan.subject.Subject.plan", lambda *_: [replace(rung, max_states=50)]
+        "model_check.plan.subject.Subject.plan", lambda *_: [replace(search, max_states=50)]
     )
     _, out, report = conform([forgets_vote(1, 2, 3)], [SMALL_BATCHES], AGAINST, "--verbose")
     assert report["findings"] == []
@@ -202,7 +202,7 @@ def test_a_known_crash_does_not_hide_a_new_message_that_causes_it(conform):
         (["--against=2.0.0"], "cannot build the base: syntax error. Give --against"),
         ([AGAINST, "--baseline=b", "--update-baseline"], "would miss the old findings"),
         (["--against=2.0"], "write one such as 1.0.0"),
-        ([AGAINST, "--walks=1"], "--against is for the ladder"),
+        ([AGAINST, "--walks=1"], "--against is for the default plan"),
     ],
 )
 def test_a_base_that_cannot_be_used_is_refused(conform, options, complaint):

@@ -14,13 +14,13 @@ import pytest
 from model_check.cli.main import run
 from model_check.kernel.deadline import Deadline
 from model_check.plan.foreign import foreign_subject
-from model_check.plan.results import RungResult
+from model_check.plan.results import SearchResult
 from model_check.plan.runs import simulations
 from model_check.plan.text import (
     SLOW_SIMULATION,
-    describe_last_rung,
+    describe_last_search,
     describe_progress,
-    text_of_foreign_ladder,
+    text_of_foreign_plan,
 )
 from model_check.plan.verdict import PlanResult
 from model_check.raft.bounds import Bounds
@@ -40,7 +40,7 @@ from tests.support.deadlines import out_of_time_when, use_deadline
 from tests.support.libraries import report_on, require_tools
 from tests.support.paths import ROOT
 
-RUNG = replace(next(simulations()), bounds=Bounds(), steps=500, simulation_seconds=0.6)
+SEARCH = replace(next(simulations()), bounds=Bounds(), steps=500, simulation_seconds=0.6)
 
 
 @pytest.fixture(autouse=True)
@@ -73,7 +73,7 @@ def searched(setup, simulated=1500, steps=300):
 
 @pytest.fixture
 def conform(faulty, monkeypatch, capsys):
-    def check(*options, plan=(RUNG,)):
+    def check(*options, plan=(SEARCH,)):
         monkeypatch.setattr("model_check.plan.subject.Subject.plan", lambda *_: plan)
         capsys.readouterr()
         code = run(["conform", "--workers=1", "--json=report.json", *options, "--", str(faulty)])
@@ -100,11 +100,11 @@ def exchanges(monkeypatch):
 
 def test_each_report_counts_checked_and_simulated_steps_apart(conform, monkeypatch):
     monkeypatch.setattr("model_check.present.text.layout.PASS_LINES", 24)  # room for the counts
-    code, out, report = conform("--html=page.html", plan=(RUNG, guided("adapter", 400)))
+    code, out, report = conform("--html=page.html", plan=(SEARCH, guided("adapter", 400)))
     checked, simulated = report["coverage"]["steps"], report["coverage"]["simulated_steps"]
     assert (code, simulated > 3 * checked) == (0, True)
-    assert checked == sum(rung["size"] for rung in report["rungs"])
-    assert [rung.get("simulated_steps") for rung in report["rungs"]] == [simulated, None]
+    assert checked == sum(search["size"] for search in report["rungs"])
+    assert [search.get("simulated_steps") for search in report["rungs"]] == [simulated, None]
     assert f"{checked:,} fully checked steps, {simulated:,} simulated" in " ".join(out.split())
     assert len(out.splitlines()) <= 24
     assert f"{simulated:,} steps inside the adapter" in Path("page.html").read_text("utf-8")
@@ -132,21 +132,28 @@ def test_the_self_test_tells_of_a_slow_simulation(faulty, monkeypatch, capsys, t
 def test_conform_tells_of_a_slow_simulation(faulty, steps, is_slow):
     coverage = searched(setup_of(faulty), simulated=0).coverage
     coverage.simulated_steps = steps
-    results = (RungResult(rung=RUNG, seconds=60, coverage=coverage),)
+    results = (SearchResult(search=SEARCH, seconds=60, coverage=coverage),)
     with foreign_subject(setup_of(faulty), Deadline()) as subject:
-        result = PlanResult(subject=subject, planned=(RUNG,), results=results, stopped_by="a limit")
-        advice = text_of_foreign_ladder(result, subject).advice_if_undecided
+        result = PlanResult(
+            subject=subject, planned=(SEARCH,), results=results, stopped_by="a limit"
+        )
+        advice = text_of_foreign_plan(result, subject).advice_if_undecided
     assert ("lower simulation speed" in advice) == is_slow
-    for describe in (describe_progress, describe_last_rung):
+    for describe in (describe_progress, describe_last_search):
         assert (SLOW_SIMULATION in describe(result)) == is_slow
 
 
 def test_the_time_left_is_estimated_from_searches_of_the_same_kind(faulty):
     other = guided("adapter", 400)
-    results = RungResult(rung=RUNG, seconds=1), RungResult(rung=other, size=400, seconds=50)
+    results = (
+        SearchResult(search=SEARCH, seconds=1),
+        SearchResult(search=other, size=400, seconds=50),
+    )
     with foreign_subject(setup_of(faulty), Deadline()) as subject:
         for like in results:
-            so_far = PlanResult(subject=subject, planned=(RUNG, other, like.rung), results=results)
+            so_far = PlanResult(
+                subject=subject, planned=(SEARCH, other, like.search), results=results
+            )
             assert so_far.seconds_left == pytest.approx(like.seconds)
 
 
@@ -174,7 +181,7 @@ def test_runs_keep_to_what_is_declared(faulty, options):
 )
 def test_the_plan_has_simulations_if_they_can_be_verified(faulty, declared, simulates):
     with foreign_subject(setup_of(faulty, declare=declared), Deadline()) as subject:
-        assert any(rung.simulation_seconds for rung in subject.plan("quick")) == simulates
+        assert any(search.simulation_seconds for search in subject.plan("quick")) == simulates
 
 
 def test_a_slow_adapter_gets_more_and_smaller_requests(faulty, exchanges):
@@ -190,7 +197,7 @@ def test_settings_get_steps_by_their_speed(faulty, exchanges):
 def test_a_cluster_that_does_not_simulate_gets_guided_runs(faulty):
     with foreign_subject(setup_of(faulty, speeds="by size"), Deadline()) as subject:
         result = subject.search(
-            replace(RUNG, bounds=Bounds(servers=2), steps=50), frozenset(), Deadline()
+            replace(SEARCH, bounds=Bounds(servers=2), steps=50), frozenset(), Deadline()
         )
     assert (result.incomplete, result.size, result.coverage.simulated_steps) == (None, 50, 0)
 
@@ -238,7 +245,7 @@ def test_the_budget_ends_a_request(conform, monkeypatch):
     use_deadline(monkeypatch, deadline)
     monkeypatch.setattr(Cluster, "_serve_pipe", serve)
     code, _, report = conform("--option=fault=late reply", "--budget=3", "--step-timeout=600")
-    assert (code, report["plan"]["left"]) == (4, [RUNG.name])
+    assert (code, report["plan"]["left"]) == (4, [SEARCH.name])
     assert "budget" in report["stopped_by"]
 
 
@@ -250,8 +257,8 @@ def test_the_budget_ends_a_request(conform, monkeypatch):
     [("breach", "VOTE-ONCE"), ("crash", "Totality"), ("exit", "Totality"), ("stall", "Progress")],
 )
 def test_a_rare_fault_is_a_finding_with_a_saved_run(conform, faulty, fault, violated):
-    option, rung = f"--option=fault={fault}", replace(RUNG, simulation_seconds=3, steps=30_000)
-    code, _, report = conform(option, "--stop-at-first", "--save-schedule=run.txt", plan=[rung])
+    option, search = f"--option=fault={fault}", replace(SEARCH, simulation_seconds=3, steps=30_000)
+    code, _, report = conform(option, "--stop-at-first", "--save-schedule=run.txt", plan=[search])
     assert (code, violated in report["rungs"][0]["violated"]) == (1, True)
     assert run(["conform", "replay", "run.txt", option, "--", str(faulty)]) == 1
 
@@ -264,19 +271,19 @@ def test_replayed_steps_count_as_coverage(faulty):
 
 def test_suspect_runs_that_were_not_replayed_prevent_a_pass(conform, monkeypatch):
     monkeypatch.setattr("model_check.stepped.simulation.search.SUSPECT", 0)
-    code, _, report = conform(plan=[replace(RUNG, steps=1)])
+    code, _, report = conform(plan=[replace(SEARCH, steps=1)])
     assert (code, "too many suspect runs" in report["reason"]) == (4, True)
 
 
 def test_suspect_runs_are_not_dropped_in_silence(conform):
-    _, out, _ = conform("--option=fault=crash", plan=[replace(RUNG, steps=1)])
+    _, out, _ = conform("--option=fault=crash", plan=[replace(SEARCH, steps=1)])
     assert "too many suspect runs to replay" in " ".join(out.split())
 
 
 def test_a_baseline_accepts_a_known_crash(conform):
     entry = 'violates = "Totality"\nkey = "panic at faults go cannot truncate"\nstep = {}'
     Path("known.toml").write_text(f"version = 2\n[[finding]]\n{entry}\nneeds = []")
-    plan = RUNG, guided("adapter", 400)
+    plan = SEARCH, guided("adapter", 400)
     code, _, report = conform("--option=fault=crash", "--baseline=known.toml", plan=plan)
     assert (code, report["verdict"], report["findings"]) == (0, "violates", [])
 
@@ -290,7 +297,7 @@ def test_only_an_exit_that_the_base_lacks_is_new(faulty, monkeypatch, tmp_path, 
     mirror({"toy/library.toml": manifest}, tmp_path / "shipped")
     monkeypatch.setattr("model_check.targets.catalogue.SHIPPED", tmp_path / "shipped")
     monkeypatch.setattr("model_check.cli.options.library.built", built)
-    monkeypatch.setattr("model_check.plan.subject.Subject.plan", lambda *_: [RUNG])
+    monkeypatch.setattr("model_check.plan.subject.Subject.plan", lambda *_: [SEARCH])
     options = "--source=.", "--against=1.0.0", "--workers=1", "--stop-at-first"
     report = report_on("toy", "conform", *options)
     assert (bool(report["findings"]), bool(report["against"]["old"])) == (is_new, not is_new)
@@ -305,7 +312,7 @@ def test_the_number_of_workers_changes_no_result(conform, monkeypatch):
     monkeypatch.setattr(
         "model_check.stepped.simulation.search.REQUEST_STEPS", REQUEST_STEPS
     )  # as in workers
-    plan = [replace(RUNG, name=name, steps=200, simulation_seconds=0.4) for name in "ab"]
+    plan = [replace(SEARCH, name=name, steps=200, simulation_seconds=0.4) for name in "ab"]
     assert result(1) == result(2)
 
 

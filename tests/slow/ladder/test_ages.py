@@ -6,7 +6,7 @@ import pytest
 
 from model_check.kernel.deadline import Deadline
 from model_check.plan.core import CoreSubject
-from model_check.plan.plan import ladder
+from model_check.plan.plan import plan_of
 from tests.support import age_bugs
 
 BUGS = [
@@ -19,5 +19,5 @@ BUGS = [
 @pytest.mark.parametrize("function", BUGS)
 def test_a_bug_of_age_is_found(function):
     subject = CoreSubject(mutant=f"{age_bugs.__file__}:{function}")
-    rungs = (each for each in ladder("core", "standard", subject.features) if each.steps)
-    assert any(subject.run(each, frozenset(), Deadline()).findings for each in rungs)
+    searches = (each for each in plan_of("core", "standard", subject.features) if each.steps)
+    assert any(subject.run(each, frozenset(), Deadline()).findings for each in searches)

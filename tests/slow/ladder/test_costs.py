@@ -49,7 +49,7 @@ def test_a_rule_that_serves_liveness_is_followed_to_a_stall():
     ],
 )
 def test_three_bugs_have_three_causes_with_their_consequences(bugs, monkeypatch):
-    rungs = [guided("core", 10_000, name) for name in ("random-1", "random-2")]
-    costs = causes_of(with_bugs(monkeypatch, *bugs), *rungs)
+    searches = [guided("core", 10_000, name) for name in ("random-1", "random-2")]
+    costs = causes_of(with_bugs(monkeypatch, *bugs), *searches)
     assert_apart(costs, bugs)
     assert [each.kind for each in costs] == ["safety"] * 3

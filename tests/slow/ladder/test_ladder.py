@@ -1,4 +1,4 @@
-"""The large cases of `tests.plan.test_ladder`."""
+"""The large cases of `tests.plan.test_plan`."""
 
 from __future__ import annotations
 
@@ -17,8 +17,8 @@ from model_check.plan.detection import KNOWN_BUGS, matrix
 from model_check.plan.execution import run_plan
 from model_check.plan.features import ALL_FEATURES
 from model_check.plan.measure import is_worth_trying, measure_cell, measure_matrix
-from model_check.plan.plan import RUNGS, ladder
-from model_check.plan.rungs import SubjectKind
+from model_check.plan.plan import SEARCHES, plan_of
+from model_check.plan.search import SubjectKind
 from model_check.raft.mutants import MUTANTS
 from model_check.stepped.protocol.core import COMMAND
 from model_check.stepped.self_test.effects import remedy_for
@@ -26,7 +26,7 @@ from spec.monitor.profiles import PROFILES, VARIANT_FEATURES
 from tests.detection import record
 from tests.detection.mutants import core_mutants
 from tests.detection.trial import exit_code
-from tests.plan.test_ladder import FILES, TOY, only, rung_named, written
+from tests.plan.test_plan import FILES, TOY, only, search_named, written
 
 __all__ = ["only"]  # fixtures
 
@@ -59,11 +59,11 @@ def test_a_bug_of_another_implementation_that_needs_three_terms(
 
 
 @pytest.mark.parametrize("kind", KINDS)
-def test_every_rung_and_bug_is_measured(kind: SubjectKind) -> None:
+def test_every_search_and_bug_is_measured(kind: SubjectKind) -> None:
     """After adding one, run raft-ref mutants detection on the stored file."""
-    stored = {(each.rung, each.mutant): each for each in matrix(kind)}
-    rungs = ladder(kind, "standard", ALL_FEATURES)
-    again = measure_matrix(rungs, KNOWN_BUGS, lambda rung, bug: stored[rung.name, bug])
+    stored = {(each.search, each.mutant): each for each in matrix(kind)}
+    searches = plan_of(kind, "standard", ALL_FEATURES)
+    again = measure_matrix(searches, KNOWN_BUGS, lambda search, bug: stored[search.name, bug])
     assert tuple(again) == matrix(kind)
     assert not any(each.found_by for each in matrix(kind) if each.mutant is None)
 
@@ -71,22 +71,22 @@ def test_every_rung_and_bug_is_measured(kind: SubjectKind) -> None:
 @pytest.mark.parametrize("kind", KINDS)
 def test_a_sample_of_the_measurements_is_still_true(kind: SubjectKind) -> None:
     found = [each for each in matrix(kind) if each.found_by]
-    for cell in {*found[::15], *{each.rung: each for each in found}.values()}:
-        again = measure_cell(kind, rung_named(kind, cell.rung), cell.mutant)
+    for cell in {*found[::15], *{each.search: each for each in found}.values()}:
+        again = measure_cell(kind, search_named(kind, cell.search), cell.mutant)
         assert (again.found_by, again.actions) == (cell.found_by, cell.actions), cell
 
 
 @pytest.mark.parametrize("control", CONTROLS)
 def test_a_harmless_change_is_not_accused(control: str) -> None:
     subject = CoreSubject(mutant=control)
-    rungs = [
+    searches = [
         replace(each, steps=each.steps // 4)
-        for each in ladder("core", "standard", subject.features)
+        for each in plan_of("core", "standard", subject.features)
         if is_worth_trying(each, control)
         and (each.depth == "quick" or each.is_aged or not each.steps)
     ]
-    result = run_plan(subject, rungs, Deadline())
-    assert ([each.names for each in result.rung_findings], result.inconclusive_reason) == (
+    result = run_plan(subject, searches, Deadline())
+    assert ([each.names for each in result.search_findings], result.inconclusive_reason) == (
         [],
         DOUBTS.get(control),
     )
@@ -95,16 +95,16 @@ def test_a_harmless_change_is_not_accused(control: str) -> None:
 @pytest.mark.parametrize("control", [each.id for each in MUTANTS.values() if each.stops_progress])
 def test_a_safe_change_that_stops_progress_violates_nothing_else(control: str) -> None:
     subject = CoreSubject(mutant=control)
-    rungs = [each for each in ladder("core", "quick", subject.features) if each.steps]
-    findings = run_plan(subject, rungs, Deadline()).rung_findings
+    searches = [each for each in plan_of("core", "quick", subject.features) if each.steps]
+    findings = run_plan(subject, searches, Deadline()).search_findings
     assert {each.names for each in findings} == {("Progress",)}
 
 
 @pytest.mark.parametrize(
-    "name", [each.name for each in RUNGS["core"] if each.name.startswith("with-")]
+    "name", [each.name for each in SEARCHES["core"] if each.name.startswith("with-")]
 )
 def test_the_core_holds_and_commits_with_each_feature_and_pair(name: str) -> None:
-    result = CoreSubject().search(rung_named("core", name), frozenset(), Deadline())
+    result = CoreSubject().search(search_named("core", name), frozenset(), Deadline())
     assert (result.findings, result.incomplete, "commit" in result.reached) == ((), None, True)
 
 
@@ -132,7 +132,7 @@ def test_nor_is_it_accused_behind_an_adapter(control: str, only: Callable[..., N
 def test_no_known_bug_is_taken_for_harmless(kind: SubjectKind) -> None:
     for cell in matrix(kind):
         if cell.found_by and any(it.weakened.issuperset(cell.found_by) for it in PROFILES.values()):
-            assert measure_cell(kind, rung_named(kind, cell.rung), cell.mutant).found_by, cell
+            assert measure_cell(kind, search_named(kind, cell.search), cell.mutant).found_by, cell
 
 
 @pytest.mark.parametrize("trial", record.TRIALS)
@@ -151,6 +151,6 @@ def test_a_sample_of_the_mechanical_mutants_is_still_found(trial, tmp_path: Path
 
 def test_a_core_that_commits_by_vote_may_change_members_on_apply() -> None:
     subject = CoreSubject(mutant="commits-by-vote", declared=VARIANT_FEATURES)
-    rungs = [rung_named("core", name) for name in ("random-1", "random-4")]
-    assert run_plan(subject, rungs, Deadline()).rung_findings == ()
+    searches = [search_named("core", name) for name in ("random-1", "random-4")]
+    assert run_plan(subject, searches, Deadline()).search_findings == ()
     assert "COMMIT-CLAIMED" in subject.profile.weakened

@@ -10,7 +10,7 @@ from model_check.runs.core import CoreServers, Swarm
 from model_check.runs.guided.search import GuidedSearch
 from raft_ref import commit, election, node, replication
 from raft_ref.extensions import conflict_hints, contact, reads, snapshots
-from tests.plan.test_ladder import rung_named
+from tests.plan.test_plan import search_named
 
 BUGS = {
     "votes-of-8": (
@@ -76,7 +76,7 @@ BUGS = {
         "(state.with_log(state.log.truncate_from(base + 301)).persistent,",
     ),
 }
-"""The number of the rung that finds each, a function of the core, and a change of its source."""
+"""The number of the search that finds each, a function of the core, and a change of its source."""
 
 
 def plant(function, old, new, monkeypatch):
@@ -90,8 +90,10 @@ def plant(function, old, new, monkeypatch):
 def test_a_bug_beyond_a_threshold_is_found(bug, monkeypatch):
     number, *change = BUGS[bug]
     plant(*change, monkeypatch)
-    rung = rung_named("core", f"large-{number}")
-    servers = CoreServers(Setup(bounds=rung.bounds), Swarm(features=ALL_FEATURES))
-    run = GuidedSearch(servers, f"0 {rung.name}", heals=True).violating_run(rung.steps, rung.strata)
+    search = search_named("core", f"large-{number}")
+    servers = CoreServers(Setup(bounds=search.bounds), Swarm(features=ALL_FEATURES))
+    run = GuidedSearch(servers, f"0 {search.name}", heals=True).violating_run(
+        search.steps, search.strata
+    )
     assert run is not None
     assert run.failure is None

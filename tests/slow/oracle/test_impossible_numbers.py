@@ -5,6 +5,6 @@ from __future__ import annotations
 from tests.stepped import test_impossible_numbers as small
 
 
-def test_the_ladder_reports_a_short_run_that_can_be_replayed(tmp_path, capsys):
-    ladder = ["--stop-at-first", "--workers", "1"]
-    small.test_conform_reports_a_short_run_that_can_be_replayed(ladder, tmp_path, capsys)
+def test_the_plan_reports_a_short_run_that_can_be_replayed(tmp_path, capsys):
+    plan = ["--stop-at-first", "--workers", "1"]
+    small.test_conform_reports_a_short_run_that_can_be_replayed(plan, tmp_path, capsys)

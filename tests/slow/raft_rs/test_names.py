@@ -10,7 +10,7 @@ from model_check.cli.schedule import play_schedule, read_schedule
 from model_check.findings.cost import Cost
 from model_check.findings.harm import lesser_harm
 from model_check.kernel.deadline import Deadline
-from model_check.plan.foreign import rung_finding
+from model_check.plan.foreign import search_finding
 from model_check.plan.verdict import PlanResult
 from model_check.stepped.confirming.finding import monitored_steps
 from model_check.stepped.confirming.signatures import signatures_of
@@ -32,7 +32,7 @@ def names_of(schedule, *, is_shortened=True, has_full_harm=False):
     violated = found.violation.property
     harm = None if has_full_harm else lesser_harm(found.violation, monitored_steps(found.run))
     finding = replace(
-        rung_finding(found, is_shortened=is_shortened),
+        search_finding(found, is_shortened=is_shortened),
         signatures=signatures_of(found, played.setup.checker(played.hidden)),
         cost=Cost(rules=(), violated=(violated,), lesser=((violated, harm.words),) if harm else ()),
     )

@@ -16,7 +16,7 @@ import pytest
 
 from model_check.cli.main import run
 from model_check.kernel.checkpoints import MANIFEST, read_manifest
-from model_check.plan.plan import RUNGS
+from model_check.plan.plan import SEARCHES
 from tests.integration.ray.test_ray_commands import PATIENCE, report_of, started
 from tests.support.paths import ROOT
 from tests.support.peers import Build
@@ -106,9 +106,9 @@ def test_a_signal_ends_a_cluster_that_is_still_starting(name: str) -> None:
 @pytest.mark.filterwarnings("ignore::ResourceWarning")  # Ray leaves its log files open
 def test_the_detection_matrix_is_the_same(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     bugs = ("vote-forgets-voted-for", "quorum-of-three", "vote-not-persisted")
-    rungs = [each for each in RUNGS["core"] if each.name == "votes"]
-    monkeypatch.setattr("model_check.cli.ladder.KNOWN_BUGS", bugs)
-    monkeypatch.setattr("model_check.cli.ladder.ladder", lambda *_: rungs)
+    searches = [each for each in SEARCHES["core"] if each.name == "votes"]
+    monkeypatch.setattr("model_check.cli.plan.KNOWN_BUGS", bugs)
+    monkeypatch.setattr("model_check.cli.plan.plan_of", lambda *_: searches)
 
     def matrix(engine: str) -> list[object]:
         assert run(["mutants", "detection", "--engine", engine, str(tmp_path / engine)]) == 0
@@ -117,14 +117,14 @@ def test_the_detection_matrix_is_the_same(tmp_path: Path, monkeypatch: pytest.Mo
 
     expected = matrix("local")
     assert len(expected) == 1 + len(bugs)
-    monkeypatch.setattr("model_check.cli.ladder.measure_cell", None)  # only workers have it now
+    monkeypatch.setattr("model_check.cli.plan.measure_cell", None)  # only workers have it now
     assert matrix("ray") == expected
 
 
 @pytest.mark.filterwarnings("ignore::ResourceWarning")
-def test_a_ladder_has_the_same_verdict(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    rungs = [each for each in RUNGS["core"] if each.name in ("votes", "random-5", "order")]
-    monkeypatch.setattr("model_check.plan.subject.Subject.plan", lambda *_: rungs)
+def test_a_plan_has_the_same_verdict(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    searches = [each for each in SEARCHES["core"] if each.name in ("votes", "random-5", "order")]
+    monkeypatch.setattr("model_check.plan.subject.Subject.plan", lambda *_: searches)
 
     def result(*options: str) -> object:
         path = tmp_path / "report.json"

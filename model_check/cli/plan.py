@@ -1,4 +1,4 @@
-"""The parts of the command line that ``check`` and ``conform`` share when they run a ladder."""
+"""The parts of the command line that ``check`` and ``conform`` share when they run a plan."""
 
 from __future__ import annotations
 
@@ -37,14 +37,14 @@ from model_check.plan.detection import KNOWN_BUGS, MatrixCell
 from model_check.plan.execution import Workers, run_plan
 from model_check.plan.features import ALL_FEATURES
 from model_check.plan.measure import CellKey, measure_cell, measure_matrix
-from model_check.plan.plan import ladder, likeliest_first
-from model_check.plan.plan_table import rungs_table
+from model_check.plan.plan import likeliest_first, plan_of
+from model_check.plan.plan_table import searches_table
 from model_check.plan.results import CounterexampleT
-from model_check.plan.rungs import DEPTHS, Depth, Rung, SubjectKind
+from model_check.plan.search import DEPTHS, Depth, PlannedSearch, SubjectKind
 from model_check.plan.subject import Subject
 from model_check.plan.text import (
     CORE_VERDICTS,
-    describe_last_rung,
+    describe_last_search,
     describe_progress,
 )
 from model_check.plan.variants import with_further_causes
@@ -57,12 +57,12 @@ from spec.monitor.fallbacks import fallbacks_for
 from spec.monitor.profiles import Profile
 
 MOST_WORKERS = 16
-"""By default. Each takes memory and a second to start, and `standard` has few rungs."""
+"""By default. Each takes memory and a second to start, and `standard` has few searches."""
 
 
 @dataclass(frozen=True, kw_only=True)
-class LadderOptions:
-    """The options that only a ladder has."""
+class PlanOptions:
+    """The options that only a plan has."""
 
     depth: Depth = option_field(
         "--depth",
@@ -98,39 +98,39 @@ class LadderOptions:
                 self.junit_path.write_text(text, "utf-8")
 
 
-LADDER_OPTIONS = names_in(LadderOptions)
+PLAN_OPTIONS = names_in(PlanOptions)
 
 
-def is_ladder(by_hand: Iterable[str], of_ladder: Iterable[str]) -> bool:
+def uses_plan(by_hand: Iterable[str], of_plan: Iterable[str]) -> bool:
     """Whether none of the parameters is given that choose a single search ``by_hand``.
 
     Raises:
-        click.UsageError: if one is given together with one ``of_ladder``.
+        click.UsageError: if one is given together with one ``of_plan``.
     """
     flags = given(*by_hand)
     if flags:
-        refuse(given(*of_ladder), f"is for the ladder, but {flags[0]} chooses a single search")
+        refuse(given(*of_plan), f"is for the default plan, but {flags[0]} chooses a single search")
     return not flags
 
 
-def run_ladder(
-    options: LadderOptions,
+def check_by_plan(
+    options: PlanOptions,
     subject: Subject[CounterexampleT],
     deadline: Deadline,
     *,
     where: Means | Plan,
     profile: Profile | None,
 ) -> PlanResult[CounterexampleT]:
-    """Run the ladder and find the costs of its findings, with progress on standard error.
+    """Run the plan and find the costs of its findings, with progress on standard error.
 
     ``where`` has the engine and the workers, and ``profile`` is that of ``--profile``.
     """
     subject.fallbacks = fallbacks_for(profile)
-    rungs = subject.plan(options.depth)
+    searches = subject.plan(options.depth)
     run = partial(
         run_plan,
         subject,
-        likeliest_first(rungs) if options.stop_at_first else rungs,
+        likeliest_first(searches) if options.stop_at_first else searches,
         deadline,
         depth=options.depth,
         stop_at_first=options.stop_at_first,
@@ -140,11 +140,11 @@ def run_ladder(
         collect_garbage_rarely()
         try:
             pool = _workers(where, stack, deadline)
-        except KeyboardInterrupt as interrupt:  # the ladder then ends at once, with a report
+        except KeyboardInterrupt as interrupt:  # the plan then ends at once, with a report
             deadline.interrupted(interrupt)
             pool = None
-        on_rung, say = stack.enter_context(_progress())
-        result = run(workers=pool, on_rung=on_rung)
+        on_search, say = stack.enter_context(_progress())
+        result = run(workers=pool, on_search=on_search)
         costed = partial(
             with_costs,
             deadline=deadline,
@@ -154,12 +154,12 @@ def run_ladder(
         )
         if not options.stop_at_first:
             return costed(with_further_causes(result, deadline, pool), workers=pool)
-        # The workers may still be busy with rungs.
+        # The workers may still be busy with searches.
         return with_worse_bugs(result, costed, deadline, partial(say, "looking for a worse bug"))
 
 
 class _Status:
-    """The status line after a rung. Its estimate is renewed whenever it is displayed."""
+    """The status line after a search. Its estimate is renewed whenever it is displayed."""
 
     def __init__(self, so_far: PlanResult[Any]) -> None:
         self._so_far, self._since = so_far, time.monotonic()
@@ -170,10 +170,10 @@ class _Status:
 
 @contextmanager
 def _progress() -> Iterator[tuple[Callable[[PlanResult[Any]], None], Callable[[str], None]]]:
-    """Functions that show a finished rung, and a later phase."""
+    """Functions that show a finished search, and a later phase."""
     if is_verbose():
         say = partial(click.echo, err=True)
-        yield lambda so_far: say(describe_last_rung(so_far)), say
+        yield lambda so_far: say(describe_last_search(so_far)), say
         return
     with described_bar("searching") as show:
         yield (
@@ -182,7 +182,7 @@ def _progress() -> Iterator[tuple[Callable[[PlanResult[Any]], None], Callable[[s
         )
 
 
-def ladder_exit_code(result: PlanResult[CounterexampleT]) -> int:
+def plan_exit_code(result: PlanResult[CounterexampleT]) -> int:
     """The exit code. Findings that ``--fail-on`` tolerates count as none."""
     if result.is_tolerated:
         return exit_code(is_wrong=False, is_unfinished=result.why_worse_may_be_missed is not None)
@@ -219,9 +219,9 @@ _kind_option = click.option(
 @click.option(
     "--depth", type=click.Choice(DEPTHS), default="deep", help="List the searches of this depth."
 )
-def rungs_command(*, kind: SubjectKind, depth: Depth) -> int:
+def searches_command(*, kind: SubjectKind, depth: Depth) -> int:
     """List the searches of the plan, with their bounds and the known bugs found up to each."""
-    show_table(rungs_table(kind, depth))
+    show_table(searches_table(kind, depth))
     return 0
 
 
@@ -246,35 +246,35 @@ def detection_command(spreading: Spreading, /, *, kind: SubjectKind, path: Path)
         raise click.ClickException(
             f"{path} has other contents: {error}; choose another file"
         ) from None
-    known = {(cell.rung, cell.mutant): cell for cell in stored}
+    known = {(cell.search, cell.mutant): cell for cell in stored}
     context = click.get_current_context()
     pool = context.with_resource(spreading.pool()) if spreading.is_spread() else None
     begun: dict[CellKey, Future[MatrixCell]] = {}
 
     def prefetch(keys: Sequence[CellKey]) -> None:
         if pool is not None:
-            for rung, mutant in keys[: pool.count]:
-                if (rung.name, mutant) not in known and (rung, mutant) not in begun:
-                    begun[rung, mutant] = pool.submit(_measured, kind, rung, mutant)
+            for search, mutant in keys[: pool.count]:
+                if (search.name, mutant) not in known and (search, mutant) not in begun:
+                    begun[search, mutant] = pool.submit(_measured, kind, search, mutant)
 
-    def measure(rung: Rung, mutant: str | None) -> MatrixCell:
-        if (rung.name, mutant) in known:
-            return known[rung.name, mutant]
-        click.echo(f"{rung.name} on {mutant or 'the unchanged core'}", err=True)
-        cell = _measured(kind, rung, mutant) if pool is None else begun[rung, mutant].result()
+    def measure(search: PlannedSearch, mutant: str | None) -> MatrixCell:
+        if (search.name, mutant) in known:
+            return known[search.name, mutant]
+        click.echo(f"{search.name} on {mutant or 'the unchanged core'}", err=True)
+        cell = _measured(kind, search, mutant) if pool is None else begun[search, mutant].result()
         with path.open("ab") as file:
             file.write(msgspec.json.encode(cell) + b"\n")
         return cell
 
     cells = list(
-        measure_matrix(ladder(kind, "standard", ALL_FEATURES), KNOWN_BUGS, measure, prefetch)
+        measure_matrix(plan_of(kind, "standard", ALL_FEATURES), KNOWN_BUGS, measure, prefetch)
     )
     path.write_bytes(msgspec.json.Encoder().encode_lines(cells))
     found = {cell.mutant for cell in cells if cell.found_by}
-    click.echo(f"the rungs find {len(found)} of the {len(KNOWN_BUGS)} known bugs")
+    click.echo(f"the searches find {len(found)} of the {len(KNOWN_BUGS)} known bugs")
     return 0
 
 
-def _measured(kind: SubjectKind, rung: Rung, mutant: str | None) -> MatrixCell:
+def _measured(kind: SubjectKind, search: PlannedSearch, mutant: str | None) -> MatrixCell:
     prepare_explorer()  # on the machine that measures, and before its clock starts
-    return measure_cell(kind, rung, mutant)
+    return measure_cell(kind, search, mutant)

@@ -1,4 +1,4 @@
-"""Ladders: their verdicts, their budget, and the measurements behind their detection power."""
+"""Plans: their verdicts, their budget, and the measurements behind their detection power."""
 
 from __future__ import annotations
 
@@ -26,10 +26,10 @@ from model_check.plan.detection import MatrixCell, bug_situations, detection, ma
 from model_check.plan.execution import Workers, run_plan
 from model_check.plan.features import ALL_FEATURES, features_in, pairs
 from model_check.plan.measure import measure_matrix
-from model_check.plan.plan import RUNGS, ladder
-from model_check.plan.plan_table import rungs_table
-from model_check.plan.results import RungFinding, RungResult
-from model_check.plan.rungs import DEPTHS, Rung, SubjectKind
+from model_check.plan.plan import SEARCHES, plan_of
+from model_check.plan.plan_table import searches_table
+from model_check.plan.results import SearchFinding, SearchResult
+from model_check.plan.search import DEPTHS, PlannedSearch, SubjectKind
 from model_check.plan.subject import Subject
 from model_check.plan.verdict import PlanResult
 from model_check.raft.bounds import Bounds
@@ -45,13 +45,13 @@ from spec.rules import ALL_RULES
 from tests.support import in_process
 from tests.support.paths import PEERS, SUPPORT
 
-PLAIN = ladder("core", "quick", frozenset())[:3]
+PLAIN = plan_of("core", "quick", frozenset())[:3]
 TOY = PEERS / "toy/adapter.py"
 REACHED = {"election": 3, "commit": 6}
 
 
-def rung_named(kind: SubjectKind, name: str) -> Rung:
-    return next(each for each in RUNGS[kind] if each.name == name)
+def search_named(kind: SubjectKind, name: str) -> PlannedSearch:
+    return next(each for each in SEARCHES[kind] if each.name == name)
 
 
 # --- climbing ------------------------------------------------------------------------------------
@@ -67,11 +67,11 @@ class Prepared(Subject[str]):
     def __init__(self, *results: dict[str, Any] | BaseException) -> None:
         self._results = iter(results)
 
-    def search(self, rung: Rung, *_: object, goes_on: bool = False) -> RungResult[str]:
+    def search(self, search: PlannedSearch, *_: object, goes_on: bool = False) -> SearchResult[str]:
         fields = next(self._results, {})
         if isinstance(fields, BaseException):
             raise fields
-        return replace(RungResult[str](rung=rung, reached=REACHED), **fields)
+        return replace(SearchResult[str](search=search, reached=REACHED), **fields)
 
     def observed(self, finding):
         pytest.fail("its findings have no run")
@@ -82,28 +82,30 @@ class Prepared(Subject[str]):
         return any(each.id == finding for each in profile.departures)
 
 
-def climbed(*results: dict[str, Any] | BaseException) -> PlanResult[str]:
+def planned_check(*results: dict[str, Any] | BaseException) -> PlanResult[str]:
     return run_plan(Prepared(*results), PLAIN, Deadline())
 
 
 def test_the_first_finding_is_no_safe_one_if_a_worse_one_is_near() -> None:
-    safe, worse = ({"findings": (RungFinding((name,), 4, ""),)} for name in ("REJOIN", "VOTE-ONCE"))
-    rungs = [rung_named("core", f"random-{number}") for number in range(1, 6)]
+    safe, worse = (
+        {"findings": (SearchFinding((name,), 4, ""),)} for name in ("REJOIN", "VOTE-ONCE")
+    )
+    searches = [search_named("core", f"random-{number}") for number in range(1, 6)]
     for results, expected in (
         ([safe, worse], (1, 2)),
         ([safe, {}, worse], (2, 2)),
         ([safe], (3, 1)),
-        ([{"findings": (RungFinding(("TIMER-RESET",), 4, ""),)}, worse], (1, 1)),
+        ([{"findings": (SearchFinding(("TIMER-RESET",), 4, ""),)}, worse], (1, 1)),
     ):
-        found = run_plan(Prepared(*results), rungs, Deadline(), stop_at_first=True)
-        assert (len(found.results), len(found.rung_findings)) == expected
+        found = run_plan(Prepared(*results), searches, Deadline(), stop_at_first=True)
+        assert (len(found.results), len(found.search_findings)) == expected
 
 
 def test_a_plan_that_is_not_completed_is_inconclusive_and_says_what_is_left() -> None:
-    assert climbed().outcome == "passed"
-    result = climbed({}, OutOfTime("the budget"))
+    assert planned_check().outcome == "passed"
+    result = planned_check({}, OutOfTime("the budget"))
     assert [each.incomplete for each in result.results] == [None, "stopped by the budget"]
-    assert (result.outcome, result.unfinished_rungs) == ("inconclusive", PLAIN[1:])
+    assert (result.outcome, result.unfinished_searches) == ("inconclusive", PLAIN[1:])
     assert (
         "2 of the 3 searches of --depth standard are left, which would take about"
         in result.inconclusive_reason
@@ -119,11 +121,13 @@ def test_a_plan_that_is_not_completed_is_inconclusive_and_says_what_is_left() ->
     ],
 )
 def test_the_depth_that_would_fit_follows_from_the_speed_so_far(budget, advice) -> None:
-    rungs = ladder("core", "deep", frozenset())
-    half = RungResult(rung=rung_named("core", "random-1"), size=5000, seconds=1, incomplete="cut")
+    searches = plan_of("core", "deep", frozenset())
+    half = SearchResult(
+        search=search_named("core", "random-1"), size=5000, seconds=1, incomplete="cut"
+    )
     result = PlanResult(
         subject=Prepared(),
-        planned=rungs,
+        planned=searches,
         depth="deep",
         budget=budget,
         results=(half,),
@@ -133,22 +137,22 @@ def test_the_depth_that_would_fit_follows_from_the_speed_so_far(budget, advice) 
     assert (result.steps, replace(result, workers=2).seconds_left) == (0, result.seconds_left / 2)
 
 
-def test_neither_one_slow_rung_nor_a_failed_one_distorts_the_time_to_go() -> None:
-    rung = rung_named("core", "random-1")
-    usual = RungResult(rung=rung, size=rung.steps, seconds=1)
+def test_neither_one_slow_search_nor_a_failed_one_distorts_the_time_to_go() -> None:
+    search = search_named("core", "random-1")
+    usual = SearchResult(search=search, size=search.steps, seconds=1)
 
     def to_go(*results):
-        return PlanResult(subject=Prepared(), planned=[rung] * 10, results=results).seconds_to_go
+        return PlanResult(subject=Prepared(), planned=[search] * 10, results=results).seconds_to_go
 
     assert to_go(usual, usual) == pytest.approx(8)
-    assert to_go(usual, RungResult(rung=rung, incomplete="failed")) == pytest.approx(8)
+    assert to_go(usual, SearchResult(search=search, incomplete="failed")) == pytest.approx(8)
     assert 7 < to_go(usual, usual, replace(usual, seconds=100)) < 14
     assert to_go(*[replace(usual, seconds=100)] * 2) == pytest.approx(800)
 
 
-def test_a_rung_that_does_not_apply_is_not_left_to_do() -> None:
-    assert climbed({"incomplete": "skipped", "is_skipped": True}).outcome == "passed"
-    assert climbed({"incomplete": "stopped by too little memory"}).outcome == "inconclusive"
+def test_a_search_that_does_not_apply_is_not_left_to_do() -> None:
+    assert planned_check({"incomplete": "skipped", "is_skipped": True}).outcome == "passed"
+    assert planned_check({"incomplete": "stopped by too little memory"}).outcome == "inconclusive"
 
 
 def test_each_declared_event_and_feature_must_have_an_effect() -> None:
@@ -189,15 +193,15 @@ class Copying(Executor):
     ],
 )
 def test_workers_give_the_same_result_as_one_process(mutant, outcome) -> None:
-    votes = rung_named("core", "votes")
+    votes = search_named("core", "votes")
     votes = replace(votes, bounds=replace(votes.bounds, script=("timeout 1", "timeout 2")))
-    rungs = [votes, replace(rung_named("core", "random-1"), steps=200)]
+    searches = [votes, replace(search_named("core", "random-1"), steps=200)]
 
     def result(workers: Workers | None) -> tuple[object, ...]:
         subject = CoreSubject(mutant=mutant)
-        found = run_plan(subject, rungs, Deadline(), stop_at_first=True, workers=workers)
+        found = run_plan(subject, searches, Deadline(), stop_at_first=True, workers=workers)
         return (
-            bool(found.rung_findings),
+            bool(found.search_findings),
             subject.profile.name,
             found.situations,
             found.reached,
@@ -221,17 +225,17 @@ def test_an_interrupt_keeps_the_finding_of_a_worker_that_has_overtaken_another(m
     assert (found.outcome, found.results[0].incomplete) == ("failed", "stopped by an interrupt")
 
 
-def test_a_feature_that_is_left_out_is_in_no_rung() -> None:
+def test_a_feature_that_is_left_out_is_in_no_search() -> None:
     subject = CoreSubject(excluded=frozenset({"pipelining", "joint_consensus"}))
-    used = (features_in(each.bounds) for each in ladder("core", "deep", subject.features))
+    used = (features_in(each.bounds) for each in plan_of("core", "deep", subject.features))
     assert ALL_FEATURES.difference(*used) == {"pipelining", "joint_consensus", "auto_leave"}
 
 
-def test_an_interrupt_ends_the_ladder_and_keeps_its_findings() -> None:
-    result = climbed({}, KeyboardInterrupt())
+def test_an_interrupt_ends_the_plan_and_keeps_its_findings() -> None:
+    result = planned_check({}, KeyboardInterrupt())
     assert (len(result.results), result.outcome) == (2, "inconclusive")
-    fault = RungFinding(("VOTE-ONCE",), 4, "")
-    assert climbed({"findings": (fault,)}, KeyboardInterrupt()).rung_findings == (fault,)
+    fault = SearchFinding(("VOTE-ONCE",), 4, "")
+    assert planned_check({"findings": (fault,)}, KeyboardInterrupt()).search_findings == (fault,)
 
 
 @pytest.mark.parametrize(
@@ -243,33 +247,37 @@ def test_an_interrupt_ends_the_ladder_and_keeps_its_findings() -> None:
     ],
 )
 def test_finding_nothing_must_mean_something(fields: dict[str, Any]) -> None:
-    assert climbed(fields, fields, fields).outcome == "inconclusive"
+    assert planned_check(fields, fields, fields).outcome == "inconclusive"
 
 
-def test_with_a_fallback_the_earlier_rungs_are_run_again() -> None:
+def test_with_a_fallback_the_earlier_searches_are_run_again() -> None:
     harmless, promise = (
-        RungFinding(("VOTE-SELF",), 3, each) for each in ("candidate-that-does-not-ask", "")
+        SearchFinding(("VOTE-SELF",), 3, each) for each in ("candidate-that-does-not-ask", "")
     )
-    result = climbed({}, {"findings": (harmless,)}, {}, {"findings": (promise,)})
-    assert [each.rung for each in result.results] == [PLAIN[1], PLAIN[0], PLAIN[2]]
-    assert (result.subject.tolerated, result.rung_findings) == ((harmless,), (promise,))
+    result = planned_check({}, {"findings": (harmless,)}, {}, {"findings": (promise,)})
+    assert [each.search for each in result.results] == [PLAIN[1], PLAIN[0], PLAIN[2]]
+    assert (result.subject.tolerated, result.search_findings) == ((harmless,), (promise,))
 
 
 def test_a_fallback_hides_no_property_and_is_not_combined() -> None:
-    unsafe = RungFinding(("ElectionSafety", "VOTE-SELF"), 6, "candidate-that-does-not-ask")
-    assert climbed({"findings": (unsafe,)}).rung_findings == (unsafe,)
+    unsafe = SearchFinding(("ElectionSafety", "VOTE-SELF"), 6, "candidate-that-does-not-ask")
+    assert planned_check({"findings": (unsafe,)}).search_findings == (unsafe,)
     first, other = (
-        RungFinding(("ACK-TERM",), 3, "acknowledges-in-an-old-term"),
-        RungFinding(("COMMIT-CLAIMED",), 9, "vote-claims-a-commit"),
+        SearchFinding(("ACK-TERM",), 3, "acknowledges-in-an-old-term"),
+        SearchFinding(("COMMIT-CLAIMED",), 9, "vote-claims-a-commit"),
     )
-    assert climbed({"findings": (first,)}, {}, {"findings": (other,)}).rung_findings == (other,)
-    assert climbed({"findings": (first, unsafe)}, OutOfTime("time")).rung_findings == (unsafe,)
+    assert planned_check({"findings": (first,)}, {}, {"findings": (other,)}).search_findings == (
+        other,
+    )
+    assert planned_check({"findings": (first, unsafe)}, OutOfTime("time")).search_findings == (
+        unsafe,
+    )
 
 
 def test_a_failure_that_cannot_be_ignored_is_listed_once() -> None:
-    failure = {"findings": (RungFinding(("Totality",), 1, ""),)}
-    result = climbed(*[failure] * 4)
-    assert (len(result.rung_findings), result.completed) == (1, ())
+    failure = {"findings": (SearchFinding(("Totality",), 1, ""),)}
+    result = planned_check(*[failure] * 4)
+    assert (len(result.search_findings), result.completed) == (1, ())
 
 
 @pytest.mark.parametrize(
@@ -291,26 +299,26 @@ def test_other_texts_are_no_durations(text: str) -> None:
 
 @pytest.fixture
 def only(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Callable[..., None]:
-    """Lets commands run only the rungs with these names, in an empty directory.
+    """Lets commands run only the searches with these names, in an empty directory.
 
-    A keyword gives the rung of its name a script, which leaves it few states. ``steps`` adds a
-    rung with so many steps of guided runs.
+    A keyword gives the search of its name a script, which leaves it few states. ``steps`` adds a
+    search with so many steps of guided runs.
     """
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr("model_check.plan.costs.STEPS", dict.fromkeys(DEPTHS, 60))
     prepare(Deadline())
 
     def choose(*names: str, steps: int = 0, **scripts: str) -> None:
-        def rungs(subject, _depth) -> list[Rung]:
+        def searches(subject, _depth) -> list[PlannedSearch]:
             kind = subject.kind
-            chosen = [rung_named(kind, each) for each in names]
+            chosen = [search_named(kind, each) for each in names]
             for name, script in scripts.items():
-                rung = rung_named(kind, name)
-                bounds = replace(rung.bounds, script=tuple(script.split(", ")))
-                chosen.append(replace(rung, bounds=bounds))
-            return chosen + [replace(rung_named(kind, "random-1"), steps=steps)] * bool(steps)
+                search = search_named(kind, name)
+                bounds = replace(search.bounds, script=tuple(script.split(", ")))
+                chosen.append(replace(search, bounds=bounds))
+            return chosen + [replace(search_named(kind, "random-1"), steps=steps)] * bool(steps)
 
-        monkeypatch.setattr("model_check.plan.subject.Subject.plan", rungs)
+        monkeypatch.setattr("model_check.plan.subject.Subject.plan", searches)
 
     return choose
 
@@ -422,18 +430,18 @@ def test_one_violation_does_not_hide_the_next(only: Callable[..., None]) -> None
 @pytest.mark.parametrize(
     "declared", [(), ("snapshots",), ("lease_reads", "transfer"), ("joint_consensus",)]
 )
-def test_a_core_gets_the_rungs_and_bugs_of_its_features_alone(declared: tuple[str, ...]) -> None:
+def test_a_core_gets_the_searches_and_bugs_of_its_features_alone(declared: tuple[str, ...]) -> None:
     subject = CoreSubject(core="raft_ref:step", declared=frozenset(declared))
-    rungs = ladder("core", "deep", subject.features)
-    assert {name for each in rungs for name in each.bounds.needed_features} == {*declared}
-    bugs = PlanResult(subject=subject, planned=rungs).detection.missed
+    searches = plan_of("core", "deep", subject.features)
+    assert {name for each in searches for name in each.bounds.needed_features} == {*declared}
+    bugs = PlanResult(subject=subject, planned=searches).detection.missed
     assert {name for bug in bugs for name in MUTANTS[bug].bounds.needed_features} == {*declared}
 
 
 def test_explorations_cover_each_feature_and_at_the_greatest_depth_each_pair() -> None:
     def explored(depth) -> list[frozenset[str]]:
-        rungs = ladder("core", depth, CoreSubject().features)
-        return [features_in(each.bounds) for each in rungs if each.is_exploration]
+        searches = plan_of("core", depth, CoreSubject().features)
+        return [features_in(each.bounds) for each in searches if each.is_exploration]
 
     assert frozenset().union(*explored("standard")) == ALL_FEATURES
     deep = explored("deep")
@@ -441,14 +449,14 @@ def test_explorations_cover_each_feature_and_at_the_greatest_depth_each_pair() -
 
 
 def test_simulations_replace_no_search_that_is_first_to_find_a_known_bug() -> None:
-    plan = ladder("adapter", "quick", ALL_FEATURES, simulates=True)
+    plan = plan_of("adapter", "quick", ALL_FEATURES, simulates=True)
     assert not detection("adapter", {it.name: () for it in plan}, features=ALL_FEATURES).missed
 
 
-def test_the_table_of_rungs_has_both_plans_for_adapters() -> None:
-    names = [*rungs_table("adapter", "quick").columns[0].cells]
-    plans = (ladder("adapter", "quick", ALL_FEATURES, simulates=it) for it in (False, True))
-    assert sorted(names) == sorted({rung.name for plan in plans for rung in plan})
+def test_the_table_of_searches_has_both_plans_for_adapters() -> None:
+    names = [*searches_table("adapter", "quick").columns[0].cells]
+    plans = (plan_of("adapter", "quick", ALL_FEATURES, simulates=it) for it in (False, True))
+    assert sorted(names) == sorted({search.name for plan in plans for search in plan})
 
 
 @pytest.mark.parametrize(
@@ -456,7 +464,7 @@ def test_the_table_of_rungs_has_both_plans_for_adapters() -> None:
 )
 def test_each_depth_begins_with_the_one_before_and_has_one_to_nine_servers(kind, simulates) -> None:
     quick, standard, deep = (
-        ladder(kind, each, ALL_FEATURES, simulates=simulates) for each in DEPTHS
+        plan_of(kind, each, ALL_FEATURES, simulates=simulates) for each in DEPTHS
     )
     assert (standard[: len(quick)], deep[: len(standard)]) == (quick, standard)
     assert len({each.name for each in deep}) == len(deep)
@@ -466,7 +474,7 @@ def test_each_depth_begins_with_the_one_before_and_has_one_to_nine_servers(kind,
 
 def test_a_core_that_changes_members_on_apply_is_not_judged_on_append() -> None:
     subject = CoreSubject(mutant="campaign-waits-for-apply")
-    result = subject.search(rung_named("core", "changes"), frozenset(), Deadline())
+    result = subject.search(search_named("core", "changes"), frozenset(), Deadline())
     assert result.incomplete == "skipped: this core changes members on apply"
 
 
@@ -590,16 +598,16 @@ def test_options_that_exclude_each_other(other: list[str]) -> None:
 # --- the measurements ----------------------------------------------------------------------------
 
 
-def test_a_bug_is_tried_until_a_rung_finds_it() -> None:
+def test_a_bug_is_tried_until_a_search_finds_it() -> None:
     first, second = "vote-not-persisted", "quorum-is-half"
     finds = {"a": [first], "b": [first, second], "c": []}
 
-    def measure(rung: Rung, bug: str | None) -> MatrixCell:
-        return MatrixCell(rung.name, bug, ("X",) if bug in finds[rung.name] else (), 0, 1)
+    def measure(search: PlannedSearch, bug: str | None) -> MatrixCell:
+        return MatrixCell(search.name, bug, ("X",) if bug in finds[search.name] else (), 0, 1)
 
-    rungs = [Rung(each, "", "plain", Bounds()) for each in finds]
-    cells = measure_matrix(rungs, [first, second], measure)
-    assert [(each.rung, each.mutant) for each in cells] == [
+    searches = [PlannedSearch(each, "", "plain", Bounds()) for each in finds]
+    cells = measure_matrix(searches, [first, second], measure)
+    assert [(each.search, each.mutant) for each in cells] == [
         *(("a", None), ("a", first), ("a", second)),
         *(("b", None), ("b", second)),
         ("c", None),
@@ -608,14 +616,14 @@ def test_a_bug_is_tried_until_a_rung_finds_it() -> None:
 
 def test_a_bug_does_not_count_if_its_situation_was_not_reached() -> None:
     cell = next(each for each in matrix("core") if each.found_by)
-    rungs, needed = {cell.rung: ()}, bug_situations(cell.mutant)
-    assert cell.mutant in detection("core", rungs, situations=needed).found
+    searches, needed = {cell.search: ()}, bug_situations(cell.mutant)
+    assert cell.mutant in detection("core", searches, situations=needed).found
     others = [each._replace(term="other") for each in needed]
-    assert cell.mutant in detection("core", rungs, situations=others).missed
+    assert cell.mutant in detection("core", searches, situations=others).missed
 
 
 @pytest.mark.expensive
 def test_a_bug_does_not_count_if_its_rule_was_not_checked() -> None:
     cell = next(each for each in matrix("adapter") if each.found_by)
-    assert cell.mutant in detection("adapter", {cell.rung: ()}).found
-    assert cell.mutant in detection("adapter", {cell.rung: cell.found_by}).missed
+    assert cell.mutant in detection("adapter", {cell.search: ()}).found
+    assert cell.mutant in detection("adapter", {cell.search: cell.found_by}).missed

@@ -29,7 +29,7 @@ from model_check.runs.servers import Servers
 
 
 @dataclass(frozen=True)
-class PlannedSearch(Generic[CounterexampleT]):
+class ConsequenceSearchKey(Generic[CounterexampleT]):
     """All parameters of a `ConsequenceSearch`. Equal parameters give the same runs on one system
     under test (the *subject*), so they are the key of a worker's result."""
 
@@ -93,10 +93,10 @@ class SpeculativeSearches(Generic[CounterexampleT]):
         self, subject: Subject[CounterexampleT], workers: Workers | None, deadline: Deadline
     ) -> None:
         self._subject, self._workers, self._deadline = subject, workers, deadline
-        self._waiting: list[PlannedSearch[CounterexampleT]] = []
-        self._begun: dict[PlannedSearch[CounterexampleT], Future[int | None]] = {}
+        self._waiting: list[ConsequenceSearchKey[CounterexampleT]] = []
+        self._begun: dict[ConsequenceSearchKey[CounterexampleT], Future[int | None]] = {}
 
-    def expect(self, searches: Sequence[PlannedSearch[CounterexampleT]]) -> None:
+    def expect(self, searches: Sequence[ConsequenceSearchKey[CounterexampleT]]) -> None:
         """Set the upcoming searches. Workers begin at the last, and this process at the first."""
         self._waiting = [search for search in searches if search not in self._begun]
 
@@ -115,7 +115,7 @@ class SpeculativeSearches(Generic[CounterexampleT]):
             else:
                 self._workers = None
 
-    def steps_if_fruitless(self, search: PlannedSearch[CounterexampleT]) -> int | None:
+    def steps_if_fruitless(self, search: ConsequenceSearchKey[CounterexampleT]) -> int | None:
         """Wait for the worker that runs ``search``, and return its steps if it found nothing. None
         means that this process must run the search."""
         future = self._begun.get(search)
@@ -127,7 +127,9 @@ class SpeculativeSearches(Generic[CounterexampleT]):
 
 
 def _steps_if_fruitless(
-    subject: Subject[CounterexampleT], planned: PlannedSearch[CounterexampleT], deadline: Deadline
+    subject: Subject[CounterexampleT],
+    planned: ConsequenceSearchKey[CounterexampleT],
+    deadline: Deadline,
 ) -> int | None:
     """Run a search. Return its steps if it ends without a finding, and otherwise None."""
     with enforced(deadline), planned.started(subject, deadline.check) as search:

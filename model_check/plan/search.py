@@ -1,8 +1,8 @@
-"""Defines a `Rung`: the description of one search in the fixed plan of a default check.
+"""Defines a `PlannedSearch`: the description of one search in the fixed plan of a default check.
 
-A rung plays prepared schedules (if it has a ``plan``), takes coverage-guided random runs (if it has
-``steps``), or else explores every state within its bounds. The modules `explorations`, `runs` and
-`large` list the rungs, and the module `plan` orders them.
+A search plays prepared schedules (if it has a ``plan``), takes coverage-guided random runs (if it
+has ``steps``), or else explores every state within its bounds. The modules `explorations`, `runs`
+and `large` list the searches, and the module `plan` orders them.
 """
 
 from __future__ import annotations
@@ -26,14 +26,15 @@ Stage: TypeAlias = Literal["play", "plain", "guided", "compiled"]
 enough for plain Python; guided random runs; and explorations by the compiled engine, which is
 compiled meanwhile."""
 Depth: TypeAlias = Literal["quick", "standard", "deep"]
-"""The amount of work that the user chooses. Each depth includes the rungs of the lesser depths."""
+"""The amount of work that the user chooses. Each depth includes the searches of the lesser
+depths."""
 
 DEPTHS: tuple[Depth, ...] = get_args(Depth)
 
 
 @dataclass(frozen=True, kw_only=True)
 class SchedulesToPlay:
-    """The schedules that a rung plays on an external implementation."""
+    """The schedules that a search plays on an external implementation."""
 
     kinds: tuple[ScheduleKind, ...]
     walks: int = 1
@@ -42,7 +43,7 @@ class SchedulesToPlay:
 
 
 @dataclass(frozen=True)
-class Rung:
+class PlannedSearch:
     """One search of the plan."""
 
     name: str
@@ -55,7 +56,7 @@ class Rung:
     steps: int = 0
     """The steps of guided runs to take, with the servers and initial voters of ``bounds``."""
     depth: Depth = "deep"
-    """The least depth whose plan includes the rung."""
+    """The least depth whose plan includes the search."""
     max_states: int | None = None
     """The number of states after which an exploration counts as done, even if there are more."""
     strata: tuple[Stratum, ...] = ()
@@ -85,7 +86,7 @@ class Rung:
         """Whether it simulates a cluster in which a majority can act without some server."""
         return bool(self.simulation_seconds) and self.bounds.servers > 2
 
-    def simulating(self, share: float) -> Rung:
+    def simulating(self, share: float) -> PlannedSearch:
         """Return this simulation with a ``share`` of its steps. The replays shrink less, since most
         new kinds of steps come early."""
         seconds, steps = self.simulation_seconds * share, ceil(self.steps * sqrt(share))
@@ -96,5 +97,5 @@ class Rung:
         return f"{seed} {self.name}"
 
     def is_for(self, features: frozenset[str]) -> bool:
-        """Whether a Raft with these features has all that the rung uses."""
+        """Whether a Raft with these features has all that the search uses."""
         return features_in(self.bounds) <= features
