@@ -12,8 +12,9 @@ import click
 from model_check.cli.output import usable
 from model_check.present.text.summary import as_rows
 from model_check.targets.build import TOOLCHAINS
-from model_check.targets.catalogue import Library, LibraryError, as_folder, libraries
+from model_check.targets.catalogue import Library, as_folder, libraries
 from model_check.targets.checkout import mirror, read_files
+from model_check.targets.errors import TargetError
 from model_check.targets.projects.file import PROJECT_FILE, repository_root
 
 
@@ -50,7 +51,7 @@ def _checkout_around(directory: Path, library: Library) -> Path | None:
     root = repository_root(directory) or (here if here in directory.parents else directory.parent)
     try:
         TOOLCHAINS[library.language].find_package(library, root)
-    except (LibraryError, OSError):
+    except (TargetError, OSError):
         return None
     return root
 

@@ -13,7 +13,8 @@ from model_check.cli.adapter_copy import copy_adapter
 from model_check.cli.options.profile import has_profile
 from model_check.cli.output import usable
 from model_check.present.text.summary import as_rows
-from model_check.targets.catalogue import LibraryError, libraries
+from model_check.targets.catalogue import libraries
+from model_check.targets.errors import TargetError
 from model_check.targets.projects.file import PROJECT_FILE, Project, find_project
 from model_check.targets.projects.scaffold.files import Scaffold
 from model_check.targets.projects.scaffold.layout import DEFAULT_FOLDER, choose_layout, relative
@@ -79,7 +80,7 @@ def new_command(
                 _extend(project, lang, workflow=workflow)
             else:
                 _create(lang, directory, kit=kit, workflow=workflow)
-    except (LibraryError, InputError) as error:
+    except (TargetError, InputError) as error:
         raise click.ClickException(str(error)) from None
 
 
@@ -90,7 +91,7 @@ def _existing_project() -> Project | None:
 
 def _extend(project: Project, language: str, *, workflow: bool) -> None:
     if not workflow:
-        raise LibraryError(f"{project} exists, and has an adapter: for a second one, give a DIR")
+        raise TargetError(f"{project} exists, and has an adapter: for a second one, give a DIR")
     add_workflow(scaffold := Scaffold(), language, project.directory)
     scaffold.write()
     _report(scaffold, [])

@@ -26,7 +26,8 @@ from model_check.stepped.self_test.checks import self_test
 from model_check.stepped.servers.against import BaseDifferences, comparison_with
 from model_check.stepped.setup import ForeignSetup
 from model_check.targets.base import choose_base, with_adapters
-from model_check.targets.catalogue import LibraryChoice, LibraryError
+from model_check.targets.catalogue import LibraryChoice
+from model_check.targets.errors import TargetError
 from model_check.targets.known_bugs import known_bugs_of
 from model_check.targets.projects.base import built_base, choose_project_base
 from model_check.targets.projects.file import Project
@@ -137,7 +138,7 @@ class AgainstOptions:
                 assert settings is not None
                 return _project_base(self.against, checked, settings)
             return _library_base(self.against, checked, settings)
-        except LibraryError as error:
+        except TargetError as error:
             use = project_use()
             place = f"{use.file}: " if "against" in use.defaults else ""
             raise click.ClickException(f"{place}{error}") from None

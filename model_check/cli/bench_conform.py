@@ -41,7 +41,8 @@ from model_check.cli.output import (
 )
 from model_check.plan.search import DEPTHS, Depth
 from model_check.present.text.tables import show_table
-from model_check.targets.catalogue import LibraryError, choose
+from model_check.targets.catalogue import choose
+from model_check.targets.errors import TargetError
 from raft_ref.entry.systems import require
 
 
@@ -131,7 +132,7 @@ def _compare_checks(
     try:
         for name in names:
             choose(name)
-    except LibraryError as error:
+    except TargetError as error:
         raise click.UsageError(f"{error}; for a commit, use bench bugs --against") from None
     with measuring() as on_progress:
         checks = [*measure_libraries(commands, names, seeds, on_progress)]
@@ -198,7 +199,7 @@ def bugs_command(
     """
     try:
         bugs, own = select_bugs(names), OwnAdapter(project) if project else None
-    except LibraryError as error:
+    except TargetError as error:
         raise click.ClickException(str(error)) from None
     if only_lists:
         refuse(

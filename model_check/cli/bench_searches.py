@@ -35,8 +35,9 @@ from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.process import STEP_TIMEOUT, AdapterFailed
 from model_check.stepped.protocol.reuse import end_idle_processes
 from model_check.stepped.setup import ForeignSetup
-from model_check.targets.catalogue import LibraryError, choose
+from model_check.targets.catalogue import choose
 from model_check.targets.checkout import mirror
+from model_check.targets.errors import TargetError
 
 
 def bench_searches(
@@ -45,7 +46,7 @@ def bench_searches(
     """Time both plans on the bugs with these ``names``, report, and return the exit code."""
     try:  # all builds come first, so that none fails after hours
         subjects = {target: _tested_subject(target) for target in select_targets(names)}
-    except LibraryError as error:
+    except TargetError as error:
         raise click.ClickException(str(error)) from None
     trials: list[TrialResult] = []
     is_complete = True

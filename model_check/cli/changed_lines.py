@@ -16,7 +16,7 @@ from model_check.present.text.against import unmeasured_note, unreached_note
 from model_check.present.text.notes import Note
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.targets.cache import cache_directory
-from model_check.targets.catalogue import Library, LibraryError, choice_of
+from model_check.targets.catalogue import Library, choice_of
 from model_check.targets.coverage.changes import (
     SourceLines,
     unreached_in_library,
@@ -24,6 +24,7 @@ from model_check.targets.coverage.changes import (
     with_import_hook,
 )
 from model_check.targets.coverage.meter import launcher_of, recording_hits
+from model_check.targets.errors import TargetError
 from model_check.targets.locating.changes import changed_lines
 from model_check.targets.locating.locator import probe_table_of
 from model_check.targets.probes.table import ProbeTable
@@ -65,14 +66,14 @@ class ChangeRecorder:
         with self._noting_obstacles():
             table, old = (probe_table_of(library, it) for it in (self._plain, self._base.command))
             if table is None or old is None:
-                raise LibraryError("a build has no sources, or compiles only without probes")
+                raise TargetError("a build has no sources, or compiles only without probes")
             if self._coverage is None:
                 # Unlike /tmp, the cache surely allows running a script.
                 folder = scratch_directory(cache_directory())
                 command = self._recording(self._plain, table, folder)
                 self.command = (str(launcher_of(command, folder)),)
             elif self._hits is None:
-                raise LibraryError("see the file of --coverage, whose build has no probes")
+                raise TargetError("see the file of --coverage, whose build has no probes")
             code = library.protocol_code
             self._unreached = partial(unreached_in_library, table, code, old.sources)
 
@@ -86,7 +87,7 @@ class ChangeRecorder:
         if not changed_lines(sources, old):
             return
         if stops_at_first and language != "python" and self._coverage is None:
-            raise LibraryError("--stop-at-first omits the build with probes")
+            raise TargetError("--stop-at-first omits the build with probes")
         probed = with_probes(adapter)
         # Python may load files that neither tree has, which both builds share.
         old = {file: text for file, text in probed.table.sources.items() if file not in tree} | old
@@ -107,7 +108,7 @@ class ChangeRecorder:
     def _noting_obstacles(self) -> Iterator[None]:
         try:
             yield
-        except (LibraryError, click.ClickException, OSError) as error:
+        except (TargetError, click.ClickException, OSError) as error:
             self._obstacle = str(error)
 
     def notes(self, *, fails: bool) -> list[Note]:

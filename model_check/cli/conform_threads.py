@@ -58,7 +58,8 @@ from model_check.recorded.threaded.plan import (
 )
 from model_check.recorded.threaded.report import ThreadedReport, threaded_report
 from model_check.stepped.play.plan import Plan
-from model_check.targets.catalogue import LibraryChoice, LibraryError
+from model_check.targets.catalogue import LibraryChoice
+from model_check.targets.errors import TargetError
 from model_check.targets.known_bugs import known_bugs_of
 from model_check.targets.locating.location import CauseLocation
 from model_check.targets.locating.locator import probe_table_of
@@ -242,7 +243,7 @@ def _carried_out(plan: ThreadedPlan, library: LibraryChoice, deadline: Deadline)
     try:
         with live_status("making the first runs") as update:
             outcome = carry_out(plan, deadline, update)
-    except LibraryError as error:
+    except TargetError as error:
         raise click.ClickException(str(error)) from None
     if plan.base or not outcome.causes:
         return outcome

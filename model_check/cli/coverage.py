@@ -13,12 +13,13 @@ from model_check.cli.probes import scratch_directory, with_probes
 from model_check.present.text.notes import Note
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.targets.cache import cache_directory
-from model_check.targets.catalogue import LibraryChoice, LibraryError
+from model_check.targets.catalogue import LibraryChoice
 from model_check.targets.coverage.go import GoMeter
 from model_check.targets.coverage.jacoco import JacocoMeter
 from model_check.targets.coverage.llvm import LlvmMeter
 from model_check.targets.coverage.meter import CodeCoverage, CoverageMeter
 from model_check.targets.coverage.project import ProjectMeter
+from model_check.targets.errors import TargetError
 from model_check.targets.projects.file import PROJECT_FILE
 from model_check.targets.projects.probed import has_sources
 from raft_ref.files.text import listed
@@ -61,7 +62,7 @@ class CoverageRecorder:
             with usable(cache_directory()):  # unlike /tmp, it surely allows running a script
                 self._meter = meter(library, command, scratch_directory(cache_directory()))
                 self.command = (str(self._meter.launcher()),)
-        except LibraryError as error:
+        except TargetError as error:
             raise click.ClickException(str(error)) from None
 
     def _measure_project(self, adapter: Adapter) -> None:
@@ -90,7 +91,7 @@ class CoverageRecorder:
         try:
             text, covered, total = self._meter.read()
             self._path.write_text(text, "utf-8")
-        except (LibraryError, OSError) as error:
+        except (TargetError, OSError) as error:
             click.echo(f"warning: {self._path} was not written: {error}", err=True)
             return None
         unit = self._meter.unit

@@ -44,7 +44,8 @@ from model_check.stepped.confirming.finding import Finding
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.servers.against import comparison_with
 from model_check.stepped.setup import ForeignSetup
-from model_check.targets.catalogue import LibraryChoice, LibraryError, choice_of
+from model_check.targets.catalogue import LibraryChoice, choice_of
+from model_check.targets.errors import TargetError
 from model_check.targets.known_bugs import (
     KnownBug,
     known_bugs_of,
@@ -133,7 +134,7 @@ class BugNames:
                 return any(map(is_shown_by, filter(None, map(self._command, bug.versions))))
         except KeyboardInterrupt as interrupt:  # the findings must not be lost
             self._deadline.interrupted(interrupt)
-        except (AdapterFailed, LibraryError) as error:
+        except (AdapterFailed, TargetError) as error:
             click.echo(f"warning: cannot confirm {bug.name} on a release: {error}", err=True)
         return None
 

@@ -17,7 +17,8 @@ from model_check.present.text.notes import Note
 from model_check.present.text.verdict_text import VerdictText
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.targets.build import TOOLCHAINS
-from model_check.targets.catalogue import LibraryChoice, LibraryError, choice_of
+from model_check.targets.catalogue import LibraryChoice, choice_of
+from model_check.targets.errors import TargetError
 from model_check.targets.locating.location import CauseLocation
 from model_check.targets.locating.locator import FindingLocator, SourceLocator
 from model_check.targets.locating.project import ProjectLocator
@@ -52,7 +53,7 @@ def located(
         return text
     except OutOfTime:
         reason = "the budget has ended; a replay locates its cause"
-    except (LibraryError, click.ClickException, AdapterFailed, OSError, KeyboardInterrupt) as error:
+    except (TargetError, click.ClickException, AdapterFailed, OSError, KeyboardInterrupt) as error:
         reason = str(error) or "interrupted"
     note = Note(f"not all causes were located in the source: {reason}")
     return replace(text, remarks=(*text.remarks, note))

@@ -15,8 +15,9 @@ from typing import NamedTuple
 from msgspec import structs
 
 from model_check.targets.build import TOOLCHAINS
-from model_check.targets.catalogue import MANIFEST, LibraryChoice, LibraryError, choose
+from model_check.targets.catalogue import MANIFEST, LibraryChoice, choose
 from model_check.targets.checkout import LARGEST_FILE
+from model_check.targets.errors import TargetError
 from model_check.targets.git import commit_of
 from model_check.targets.projects.trees import revision_tree, write_tree
 from model_check.targets.revisions import find_base, unknown_base
@@ -37,7 +38,7 @@ def choose_base(text: str, checked: LibraryChoice, scratch: Path) -> ChosenBase:
     directory ``scratch``. A tag takes precedence over a release of the same name.
 
     Raises:
-        LibraryError: if it names nothing, or is ambiguous.
+        TargetError: if it names nothing, or is ambiguous.
     """
     source = None if checked.source is None else Path(checked.source).resolve()
     found = find_base(text, source)
@@ -49,13 +50,13 @@ def choose_base(text: str, checked: LibraryChoice, scratch: Path) -> ChosenBase:
         root = root if commit_of(commit, root) else source
         _copy_revision(commit, root, scratch)
         if not (copy := scratch / source.relative_to(root)).is_dir():
-            raise LibraryError(f"revision {commit[:10]} has no files in {source}: {_OTHER_BASES}")
+            raise TargetError(f"revision {commit[:10]} has no files in {source}: {_OTHER_BASES}")
         return ChosenBase(choose(checked.name, copy), found.name, commit)
     if re.fullmatch(r"v?\d+(\.\d+)+([-+].*)?", text):
         try:
             release = choose(f"{checked.name}@{text}")
-        except LibraryError:  # that error would advise on --library, not on --against
-            raise LibraryError(
+        except TargetError:  # that error would advise on --library, not on --against
+            raise TargetError(
                 f"--against {text} is neither a revision nor the full number of a release: write "
                 f"one such as {checked.library.versions[0]}"
             ) from None
@@ -69,7 +70,7 @@ def _copy_revision(commit: str, root: Path, target: Path) -> None:
         commit, root, lambda path, size: "/." not in f"/{path}" and size <= LARGEST_FILE
     )
     if not tree:
-        raise LibraryError(f"revision {commit[:10]} has no files in {root}: {_OTHER_BASES}")
+        raise TargetError(f"revision {commit[:10]} has no files in {root}: {_OTHER_BASES}")
     write_tree(tree, target)
 
 

@@ -30,8 +30,9 @@ from model_check.targets import go_runtime, source_code
 from model_check.targets.build_errors import build_error, declared_version, is_in_adapter
 from model_check.targets.cache import BuildCache, cache_directory
 from model_check.targets.cargo import Cargo
-from model_check.targets.catalogue import MANIFEST, Library, LibraryChoice, LibraryError
+from model_check.targets.catalogue import MANIFEST, Library, LibraryChoice
 from model_check.targets.checkout import Checkout, Files, mirror, read_files
+from model_check.targets.errors import TargetError
 from model_check.targets.go import Go
 from model_check.targets.maven import Maven
 from model_check.targets.probes.braces import library_sources, with_probes
@@ -52,7 +53,7 @@ def built(
     The command is valid until this process ends. ``say`` gets lines of progress.
 
     Raises:
-        LibraryError: if it cannot be built.
+        TargetError: if it cannot be built.
     """
     tools, cache = TOOLCHAINS[choice.library.language], BuildCache(choice.name)
     checkout, version = _read_checkout(choice, tools), choice.version
@@ -70,7 +71,7 @@ def built(
                     toolchain = tools(choice, checkout, cache.work, lock, say, instrumentation)
                     cache.add(key, _compile(toolchain, variants))
     except OSError as error:
-        raise LibraryError(
+        raise TargetError(
             f"cannot build in {cache_directory()}: {error}; set XDG_CACHE_HOME to a writable "
             "directory with free space"
         ) from None
@@ -151,7 +152,7 @@ def _read_checkout(choice: LibraryChoice, tools: type[Toolchain]) -> Checkout | 
     try:
         checkout = tools.read_checkout(choice.library, Path(choice.source).resolve())
     except OSError as error:
-        raise LibraryError(f"cannot read {error.filename}: {error.strerror}") from None
+        raise TargetError(f"cannot read {error.filename}: {error.strerror}") from None
     copies = tuple(  # of the adapter, which is no part of the library
         name.removesuffix(MANIFEST)
         for name, content in checkout.files.items()
@@ -214,7 +215,7 @@ def _compile_first_variant(toolchain: Toolchain, variants: Sequence[Files]) -> P
             failures.append(error)
             continue
         if not (output / toolchain.program).exists():
-            raise LibraryError(f"the build left no adapter: reinstall {toolchain.tools[0]}")
+            raise TargetError(f"the build left no adapter: reinstall {toolchain.tools[0]}")
         return output
     has_compiled = any(is_in_adapter(failure, toolchain) for failure in failures)
     if toolchain.instrumentation == "probes" and not has_compiled:

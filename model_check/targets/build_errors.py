@@ -14,7 +14,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
 
-from model_check.targets.catalogue import LibraryError
+from model_check.targets.errors import TargetError
 from model_check.targets.processes import run_tool
 from model_check.targets.toolchain import CompileError, Toolchain
 
@@ -37,7 +37,7 @@ def _is_in_library(failure: CompileError, toolchain: Toolchain) -> bool:
     return bool(re.search(toolchain.patterns.in_library, failure.output, re.MULTILINE))
 
 
-def build_error(failures: Sequence[CompileError], toolchain: Toolchain) -> LibraryError:
+def build_error(failures: Sequence[CompileError], toolchain: Toolchain) -> TargetError:
     """Return the error for a build whose variants have all failed, and write its log."""
     choice, log = toolchain.choice, toolchain.work / "build.log"
     mismatches = [failure for failure in failures if is_in_adapter(failure, toolchain)]
@@ -72,7 +72,7 @@ def build_error(failures: Sequence[CompileError], toolchain: Toolchain) -> Libra
         message = f"{choice} does not compile by itself ({nearest.line}): correct the checkout"
     elif choice.library.needs and not mismatches:
         message += f". A build needs {choice.library.needs}"
-    return LibraryError(f"{message}. The whole output is in {log}")
+    return TargetError(f"{message}. The whole output is in {log}")
 
 
 def declared_version(package: Path) -> str | None:

@@ -15,7 +15,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from model_check.kernel.user_cache import user_cache
-from model_check.targets.catalogue import LibraryError
+from model_check.targets.errors import TargetError
 
 KEPT_BUILDS = 8
 """The number of most recently used builds that each library keeps, besides the builds in use."""
@@ -30,12 +30,12 @@ def cache_directory() -> Path:
     """Return the directory of all libraries' builds.
 
     Raises:
-        LibraryError: if the user has no cache.
+        TargetError: if the user has no cache.
     """
     try:
         return (user_cache() / "libraries").resolve()
     except OSError as error:
-        raise LibraryError(f"{error.strerror}: set XDG_CACHE_HOME to an absolute path") from None
+        raise TargetError(f"{error.strerror}: set XDG_CACHE_HOME to an absolute path") from None
 
 
 def reserved_directory(name: str) -> Path:

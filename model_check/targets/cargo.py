@@ -18,8 +18,8 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-from model_check.targets.catalogue import LibraryError
 from model_check.targets.checkout import Files, directories, mirror
+from model_check.targets.errors import TargetError
 from model_check.targets.toolchain import DEEPEST_PACKAGE, OutputPatterns, Toolchain
 
 _MANIFEST = "Cargo.toml"
@@ -96,7 +96,7 @@ class Cargo(Toolchain):
         try:  # otherwise, Cargo asks the registry whenever the lock file has to change
             self.run("cargo", "tree", "--offline", "--edges=no-dev")
             offline = ["--offline"]
-        except LibraryError:
+        except TargetError:
             offline = []
         printed = self.run("cargo", *build, *offline)
         executables = re.findall(r'"executable":("(?:[^"\\]|\\.)*")', printed)
@@ -115,13 +115,13 @@ class Cargo(Toolchain):
         query = "metadata", "--format-version=1", *(f"--filter-platform={host}" for host in hosts)
         try:
             printed = self.run("cargo", *query, "--offline")
-        except LibraryError:
+        except TargetError:
             printed = self.run("cargo", *query)
         for line in re.findall(r'(?m)^\{"packages".*', printed):
             for crate in json.loads(line)["packages"]:
                 if crate["name"] == package:
                     return Path(crate["manifest_path"]).parent
-        raise LibraryError(
+        raise TargetError(
             f"the build left no adapter, since cargo lists no {package}: reinstall cargo"
         )
 
@@ -142,7 +142,7 @@ class Cargo(Toolchain):
             release.setdefault("package", {}).setdefault(name, {}).update(settings)
         mirror({**files, _MANIFEST: _manifest_text(manifest)}, self.work / "adapter")
 
-    def failure(self, tool: str, output: str) -> LibraryError:
+    def failure(self, tool: str, output: str) -> TargetError:
         """Return the error for a failed command, without the JSON lines in Cargo's output."""
         return super().failure(tool, re.sub(r'(?m)^\{"reason".*\n', "", output))
 
@@ -181,13 +181,13 @@ def _manifest_in(directory: Path) -> dict[str, Any]:
     """Return the parsed ``Cargo.toml`` of ``directory``; empty if there is none.
 
     Raises:
-        LibraryError: if it is malformed.
+        TargetError: if it is malformed.
     """
     path = directory / _MANIFEST
     try:
         return tomllib.loads(path.read_text("utf-8-sig", "replace")) if path.is_file() else {}
     except tomllib.TOMLDecodeError as error:
-        raise LibraryError(f"{path} is not TOML 1.0: {error}; correct it") from None
+        raise TargetError(f"{path} is not TOML 1.0: {error}; correct it") from None
 
 
 def _manifest_text(manifest: Mapping[str, object]) -> bytes:

@@ -19,14 +19,11 @@ import msgspec
 from model_check.adapters.libraries import SHIPPED
 from model_check.raft.setup import NetworkName
 from model_check.stepped.protocol.cluster import Adapter
+from model_check.targets.errors import TargetError
 from raft_ref.files.documents import read_toml
 from raft_ref.files.errors import InputError
 
 MANIFEST = "library.toml"
-
-
-class LibraryError(Exception):
-    """A library cannot be chosen, built or run. The message says why, and what to do."""
 
 
 class ProtocolCode(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
@@ -118,19 +115,19 @@ def copied_library(folder: str) -> Library:
     """Return the manifest of a user's copy of a shipped adapter.
 
     Raises:
-        LibraryError: if ``folder`` has no such copy.
+        TargetError: if ``folder`` has no such copy.
     """
     path, command = Path(folder, MANIFEST), "raft-ref adapter new --library NAME DIR"
     try:
         library = msgspec.convert(read_toml(path) | {"folder": folder}, Library)
     except OSError as error:
-        raise LibraryError(f"cannot read {path} ({error.strerror}): {command} writes it") from None
+        raise TargetError(f"cannot read {path} ({error.strerror}): {command} writes it") from None
     except InputError as error:
-        raise LibraryError(str(error)) from None
+        raise TargetError(str(error)) from None
     except msgspec.ValidationError as error:
-        raise LibraryError(f"{path}: {error}; correct it") from None
+        raise TargetError(f"{path}: {error}; correct it") from None
     if library.name not in libraries() or not library.versions:
-        raise LibraryError(
+        raise TargetError(
             f"{path} lacks the name and versions of a shipped library: restore them, or for your "
             "own Raft, set build and adapter under [conform] in raft-ref.toml"
         )
@@ -188,7 +185,7 @@ def choose(text: str, source: Path | None = None) -> LibraryChoice:
     name with a slash is the folder of a copied adapter.
 
     Raises:
-        LibraryError: if there is no such library, or the version cannot be that of a release.
+        TargetError: if there is no such library, or the version cannot be that of a release.
     """
     above, slash, last = text.rpartition("/")
     name, at_sign, version = last.partition("@")
@@ -200,7 +197,7 @@ def choose(text: str, source: Path | None = None) -> LibraryChoice:
     else:
         name, at_sign, version = text.partition("@")
     if name not in known:
-        raise LibraryError(
+        raise TargetError(
             f"there is no library {name!r}: choose one of {', '.join(known)}, or write an adapter "
             "with raft-ref adapter new"
         )
@@ -209,7 +206,7 @@ def choose(text: str, source: Path | None = None) -> LibraryChoice:
         version = _full_version(library, version) if at_sign else library.versions[0]
         return LibraryChoice(name=name, version=version, folder=folder)
     if at_sign:
-        raise LibraryError(f"a checkout has its own version: leave out @{version}, or the source")
+        raise TargetError(f"a checkout has its own version: leave out @{version}, or the source")
     return LibraryChoice(name=name, source=str(source), folder=folder)
 
 
@@ -224,7 +221,7 @@ def _full_version(library: Library, text: str) -> str:
             return tested
     numbers = r"\d+(\.\d+)+" if library.language == "java" else r"\d+\.\d+\.\d+"
     if not re.fullmatch(rf"{numbers}([-+][\w.+-]+)?", version, re.ASCII) or "SNAPSHOT" in version:
-        raise LibraryError(
+        raise TargetError(
             f"{text!r} is not the full number of a release: write one such as {library.name}@"
             f"{library.versions[0]}, or check a branch with --source DIR"
         )

@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import TypeAlias
 
 from model_check.targets.cache import cache_directory
-from model_check.targets.catalogue import LibraryError
+from model_check.targets.errors import TargetError
 
 Files: TypeAlias = Mapping[str, bytes]
 """The contents of files by their relative paths."""
@@ -65,7 +65,7 @@ def read_files(root: Path) -> dict[str, bytes]:
     """Return the files in the `directories` of ``root``, except hidden and large files.
 
     Raises:
-        LibraryError: if they are too many for a library.
+        TargetError: if they are too many for a library.
     """
     files, total = {}, 0
     for path in (child for directory in directories(root) for child in directory.iterdir()):
@@ -73,7 +73,7 @@ def read_files(root: Path) -> dict[str, bytes]:
             files[path.relative_to(root).as_posix()] = content = path.read_bytes()
             total += len(content)
         if total > LARGEST_CHECKOUT:
-            raise LibraryError(
+            raise TargetError(
                 f"{root} has over {LARGEST_CHECKOUT >> 20} MiB of files: use a clean checkout"
             )
     return files

@@ -20,7 +20,7 @@ from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
 
-from model_check.targets.catalogue import LibraryError
+from model_check.targets.errors import WriteDenied
 from raft_ref.files import landlock
 from raft_ref.files.text import abridged
 
@@ -48,10 +48,6 @@ _MADE_FOR = {
 }
 """By manifest: the caches to make beforehand, since a confined tool cannot."""
 _DENIED = re.compile(r"(?im)^.*(?:permission denied|AccessDenied|EACCES|no new privileges).*")
-
-
-class WriteDenied(LibraryError):
-    """A build has failed, since it was not allowed to write outside its copy."""
 
 
 @dataclass(frozen=True)

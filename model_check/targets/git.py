@@ -6,14 +6,14 @@ import os
 import subprocess
 from pathlib import Path
 
-from model_check.targets.catalogue import LibraryError
+from model_check.targets.errors import TargetError
 
 _READ_ONLY = {"GIT_OPTIONAL_LOCKS": "0", "GIT_NO_LAZY_FETCH": "1", "GIT_ALLOW_PROTOCOL": ""}
 HOOK_VARIABLES = "GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE"
 """The variables by which a Git hook names its own repository, which need not be the checkout's."""
 
 
-class GitFailed(LibraryError):
+class GitFailed(TargetError):
     """Git is missing, or has refused a command."""
 
 

@@ -19,8 +19,8 @@ from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
 
-from model_check.targets.catalogue import LibraryError
 from model_check.targets.checkout import Files, mirror
+from model_check.targets.errors import TargetError
 from model_check.targets.go_runtime import build_in_virtual_time
 from model_check.targets.probes.go import add_go_probes
 from model_check.targets.processes import run_tool
@@ -30,7 +30,7 @@ OLDEST_MINOR = 16
 """The oldest usable minor version of Go 1: the first whose ``go env`` prints its version."""
 
 
-class GoUnusable(LibraryError):
+class GoUnusable(TargetError):
     """No working Go is installed."""
 
     def __init__(self, message: str, details: Sequence[str] = ()) -> None:

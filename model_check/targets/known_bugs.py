@@ -26,7 +26,8 @@ from model_check.findings.known import KnownKind
 from model_check.findings.races import accepts
 from model_check.findings.settings import SettingValue
 from model_check.findings.signature import RunSignatures, Signature
-from model_check.targets.catalogue import Library, LibraryError, harness_conditions
+from model_check.targets.catalogue import Library, harness_conditions
+from model_check.targets.errors import TargetError
 from model_check.targets.projects.file import Project
 from raft_ref.files.documents import read_toml
 from raft_ref.files.errors import InputError
@@ -89,7 +90,7 @@ def known_bugs_of(owner: Library | Project) -> list[KnownBug]:
     """Return the known bugs of a library or a project, in the order of its file.
 
     Raises:
-        LibraryError: if the file is malformed.
+        TargetError: if the file is malformed.
     """
     path, bugs, place = owner.known_bugs_file, [], ""
     if path is None or not path.exists():
@@ -102,12 +103,12 @@ def known_bugs_of(owner: Library | Project) -> list[KnownBug]:
             bug.signatures = bug._signatures_with(conditions)  # which validates the entries
             bugs.append(bug)
     except InputError as error:
-        raise LibraryError(f"{path}{place}: {error}" if place else str(error)) from None
+        raise TargetError(f"{path}{place}: {error}" if place else str(error)) from None
     except (msgspec.DecodeError, ValueError) as error:
-        raise LibraryError(f"{path}{place}: {error}; correct it") from None
+        raise TargetError(f"{path}{place}: {error}; correct it") from None
     names = Counter(bug.name for bug in bugs)
     if repeated := [name for name, count in names.items() if count > 1]:
-        raise LibraryError(f"{path}: two bugs are called {repeated[0]}; rename one")
+        raise TargetError(f"{path}: two bugs are called {repeated[0]}; rename one")
     return bugs
 
 

@@ -17,8 +17,9 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from zipfile import ZipFile
 
-from model_check.targets.catalogue import Library, LibraryError
+from model_check.targets.catalogue import Library
 from model_check.targets.checkout import Checkout, Files, mirror, read_files, without_saved_runs
+from model_check.targets.errors import TargetError
 from model_check.targets.probes.table import RUNTIMES, ProbeTable
 from model_check.targets.toolchain import CompileError, MissingSources, OutputPatterns, Toolchain
 
@@ -151,7 +152,7 @@ class Maven(Toolchain):
         if library.generated and self.choice.source:
             self.say(f"only {library.name} is from the checkout; other modules are from {version}")
 
-    def failure(self, tool: str, output: str) -> LibraryError:
+    def failure(self, tool: str, output: str) -> TargetError:
         """Return the error for a failed tool. A release need not have a jar of sources."""
         if re.search(r"(Could not find artifact|Failure to find) \S+:jar:sources:", output):
             return MissingSources(f"{tool} finds no sources of {self.choice}")
@@ -195,7 +196,7 @@ def _copy_generated(released: Path, folder: str, classes: Path) -> None:
     """Add a release's generated classes to a directory that has the checkout's resources.
 
     Raises:
-        LibraryError: if the checkout has changed a schema from which they are generated.
+        TargetError: if the checkout has changed a schema from which they are generated.
     """
     with ZipFile(released) as jar:
         for schema in classes.rglob("*.json"):

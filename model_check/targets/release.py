@@ -29,7 +29,7 @@ def release_files(name: str, version: str) -> Files:
     """Return the sources of a release, laid out as a checkout for ``--source``.
 
     Raises:
-        LibraryError: if a tool is missing, or the release cannot be downloaded.
+        TargetError: if a tool is missing, or the release cannot be downloaded.
     """
     with temporary_project(LibraryChoice(name=name, version=version)) as tools:
         files = adapter_variants(tools.choice.library, version)[0]

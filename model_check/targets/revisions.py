@@ -6,7 +6,7 @@ import os
 from pathlib import Path
 from typing import NamedTuple
 
-from model_check.targets.catalogue import LibraryError
+from model_check.targets.errors import TargetError
 from model_check.targets.git import GitFailed, commit_of, git
 
 
@@ -21,18 +21,18 @@ def find_base(text: str, source: Path | None) -> FoundBase | None:
     """Return the directory, or the revision of the checkout ``source``, that ``text`` names.
 
     Raises:
-        LibraryError: if it is empty or ambiguous, or names the checkout.
+        TargetError: if it is empty or ambiguous, or names the checkout.
     """
     if not text.strip():
-        raise LibraryError("--against is empty: give a revision, a release or a directory")
+        raise TargetError("--against is empty: give a revision, a release or a directory")
     commit = commit_of(text, source) if source else None
     if os.path.isdir(text):
         if commit:
-            raise LibraryError(
+            raise TargetError(
                 f"--against {text} is both a directory and a revision: write ./{text} or {text}~0"
             )
         if Path(text).resolve() == source:
-            raise LibraryError(
+            raise TargetError(
                 f"--against {text} is the checkout itself: for its last commit, write HEAD"
             )
         return FoundBase(text, None)
@@ -41,13 +41,13 @@ def find_base(text: str, source: Path | None) -> FoundBase | None:
     return FoundBase(commit[:10] if commit.startswith(text) else f"{text} ({commit[:10]})", commit)
 
 
-def unknown_base(text: str, source: Path | None, others: str) -> LibraryError:
+def unknown_base(text: str, source: Path | None, others: str) -> TargetError:
     """Return the error for a ``text`` that is no revision of ``source``, and none of ``others``."""
     if source and commit_of(f"refs/remotes/origin/{text}", source):
-        return LibraryError(
+        return TargetError(
             f"--against {text}: only the remote has that branch; write origin/{text}"
         )
-    return LibraryError(f"--against {text!r} is no {others}, and {_why_unknown(source, others)}")
+    return TargetError(f"--against {text!r} is no {others}, and {_why_unknown(source, others)}")
 
 
 def _why_unknown(source: Path | None, others: str) -> str:

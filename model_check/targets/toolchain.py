@@ -17,7 +17,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import ClassVar, Literal, TypeAlias
 
-from model_check.targets.catalogue import Library, LibraryChoice, LibraryError
+from model_check.targets.catalogue import Library, LibraryChoice
 from model_check.targets.checkout import (
     Checkout,
     Files,
@@ -26,6 +26,7 @@ from model_check.targets.checkout import (
     without_saved_runs,
 )
 from model_check.targets.confinement import Confinement, require_no_denial
+from model_check.targets.errors import TargetError
 from model_check.targets.processes import run_tool
 from raft_ref.files.text import abridged, listed
 
@@ -39,7 +40,7 @@ _INTERRUPTED = re.compile(r"signal: (killed|terminated)|SIGKILL|SIGTERM|[Nn]o sp
 """Matches the output of a tool whose compiler was killed, or ran out of disk space."""
 
 
-class CompileError(LibraryError):
+class CompileError(TargetError):
     """The sources do not compile. The adapter's files for another API of the library may."""
 
     def __init__(self, message: str, output: str = "", line: str = "") -> None:
@@ -49,7 +50,7 @@ class CompileError(LibraryError):
         """The first error in the output."""
 
 
-class MissingSources(LibraryError):
+class MissingSources(TargetError):
     """The registry has no sources of a release. It may still have the compiled library."""
 
 
@@ -140,12 +141,12 @@ class Toolchain(ABC):
         """Return the absolute path of a tool.
 
         Raises:
-            LibraryError: if it is not installed.
+            TargetError: if it is not installed.
         """
         if (path := shutil.which(name)) is None:
             others = ", ".join(tool for tool in cls.tools if tool != name)
             also = others and f" (a build also needs {others})"
-            raise LibraryError(
+            raise TargetError(
                 f"this library needs {name}, which is not on the PATH{also}: {cls.remedy}"
             )
         return os.path.abspath(path)
@@ -165,7 +166,7 @@ class Toolchain(ABC):
         etcd raft's ``rawnode.go``, and only then by its name. The match nearest to ``source`` wins.
 
         Raises:
-            LibraryError: if there is none, or several that are equally near.
+            TargetError: if there is none, or several that are equally near.
         """
         found = [
             directory
@@ -177,14 +178,14 @@ class Toolchain(ABC):
             if cls.package_in(directory) == library.package.rpartition(":")[2]
         ]
         if not found:
-            raise LibraryError(
+            raise TargetError(
                 f"{source} is not a checkout of {library.name}: it has neither {library.package} "
                 f"nor another package with {library.marker}; give --source the root of a checkout"
             )
         least_depth = min(len(directory.parts) for directory in found)
         package, *others = (directory for directory in found if len(directory.parts) == least_depth)
         if others:
-            raise LibraryError(
+            raise TargetError(
                 f"{package} and {others[0]} both hold {library.name}: give --source one of them"
             )
         return package
@@ -193,7 +194,7 @@ class Toolchain(ABC):
         """Run a tool in the adapter's directory, and return its output.
 
         Raises:
-            LibraryError: if it fails.
+            TargetError: if it fails.
         """
         command = self.find_tool(tool), *arguments
         environment, writable = self.environment(), None
@@ -212,13 +213,13 @@ class Toolchain(ABC):
             self.say(f"{tool} downloaded {listed(downloaded, 8)}")
         return output
 
-    def _interrupted(self, tool: str, why: str) -> LibraryError:
-        return LibraryError(
+    def _interrupted(self, tool: str, why: str) -> TargetError:
+        return TargetError(
             f"{tool} could not finish the build for {self.choice} ({why}): check the free memory "
             "and disk space, and run the command again"
         )
 
-    def failure(self, tool: str, output: str) -> LibraryError:
+    def failure(self, tool: str, output: str) -> TargetError:
         """Return the error for a tool that has failed with this output.
 
         Problems of the machine, the tools and the network are ruled out before the library's code
@@ -235,18 +236,18 @@ class Toolchain(ABC):
         if found := _INTERRUPTED.search(output):
             return self._interrupted(tool, found[0])
         if line := first_line_with(patterns.too_old):
-            return LibraryError(f"this {tool} cannot build {choice} ({line}): {self.remedy}")
+            return TargetError(f"this {tool} cannot build {choice} ({line}): {self.remedy}")
         if line := first_line_with(patterns.bad_setting):
-            return LibraryError(f"{tool} cannot work with its settings ({line}): correct them")
+            return TargetError(f"{tool} cannot work with its settings ({line}): correct them")
         if line := first_line_with(patterns.no_network):
-            return LibraryError(
+            return TargetError(
                 f"{tool} cannot download what {choice} needs ({line}): check the network, and the "
                 f"proxy and offline settings of {tool}. Only the first build downloads"
             )
         tested = ", ".join(library.versions)
         no_version = patterns.no_version.replace("PACKAGE", re.escape(choice.package))
         if choice.version and first_line_with(no_version):
-            return LibraryError(
+            return TargetError(
                 f"{tool} finds no version {choice.version} of {choice.package}: choose a "
                 f"release, such as {tested}, or a checkout with --source DIR"
             )

@@ -17,8 +17,9 @@ from model_check.stepped.protocol.cluster import LOCAL_COMMANDS
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.targets.build import TOOLCHAINS
 from model_check.targets.cache import BuildCache
-from model_check.targets.catalogue import LibraryChoice, LibraryError
+from model_check.targets.catalogue import LibraryChoice
 from model_check.targets.checkout import Files, mirror
+from model_check.targets.errors import TargetError
 from model_check.targets.maven import CLASS_ARCHIVE
 
 
@@ -64,7 +65,7 @@ class _PackedBuild:
             )
         try:
             return TOOLCHAINS[language].command(self._installed(TOOLCHAINS[language].program))
-        except LibraryError as error:
+        except TargetError as error:
             raise AdapterFailed(f"{problem}: {error}") from None
         except OSError as error:
             remedy = "set XDG_CACHE_HOME there to a writable directory with free space"

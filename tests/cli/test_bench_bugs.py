@@ -17,7 +17,8 @@ from model_check.bench.real_bugs.project import OwnAdapter
 from model_check.cli.main import run
 from model_check.targets import catalogue
 from model_check.targets.build import adapter_variants
-from model_check.targets.catalogue import LibraryError, libraries
+from model_check.targets.catalogue import libraries
+from model_check.targets.errors import TargetError
 
 GRAVE, MINOR, THREADED = "06c21e9", "3189a66", "0f31a01"
 RELEASE = {"raft.go": b"func edited() {\n" + b"line\n" * 2000 + b"}\n"}
@@ -45,9 +46,7 @@ def test_a_bug_without_a_change_is_refused(tmp_path, monkeypatch):
     monkeypatch.setattr(catalogue, "SHIPPED", tmp_path)
     (library.directory / "history").mkdir(parents=True)
     (library.directory / "history/bugs.toml").write_text(text.partition("edits =")[0])
-    with pytest.raises(
-        LibraryError, match=r"bugs.toml: bug \w+ needs either `edits` or `affected`"
-    ):
+    with pytest.raises(TargetError, match=r"bugs.toml: bug \w+ needs either `edits` or `affected`"):
         bugs_of(library)
 
 
@@ -62,7 +61,7 @@ def test_edits_count_the_lines_of_the_release():
 @pytest.mark.parametrize("ranges", [[(0, 1)], [(2, 1)], [(3, 4)], [(1, 2), (2, 3)]])
 def test_an_edit_that_does_not_fit_is_refused(ranges):
     edits = [LineEdit(file="a", lines=lines, new="") for lines in ranges]
-    with pytest.raises(LibraryError, match="of a are missing or edited twice"):
+    with pytest.raises(TargetError, match="of a are missing or edited twice"):
         apply_edits({"a": b"1\n2\n3\n"}, edits)
 
 
@@ -119,7 +118,7 @@ def test_the_edited_function_counts_among_the_first_five(before, is_located, rep
 def test_a_failed_build_is_counted_apart(monkeypatch, capsys, tmp_path):
     def built(choice):
         if GRAVE in str(choice):
-            raise LibraryError("syntax error")
+            raise TargetError("syntax error")
 
     monkeypatch.setattr(measure, "built", built)
     monkeypatch.setenv("COLUMNS", "200")
@@ -157,7 +156,7 @@ def test_a_projects_adapter_gets_each_bug_alone_and_keeps_its_outputs(tmp_path):
     adapter.built({"a.go": b"bug ", "b.go": b"old "}, target)
     adapter.built({"a.go": b"fix "}, target)
     assert (target / "log").read_text() == "bug old fix "
-    with pytest.raises(LibraryError, match="keep only the adapter's files"):
+    with pytest.raises(TargetError, match="keep only the adapter's files"):
         adapter.checkout({"raft-ref.toml": b""}, target)
 
 

@@ -28,8 +28,9 @@ from model_check.stepped.schedules.interpreter import PlayedSchedule, play_once
 from model_check.stepped.setup import ForeignSetup
 from model_check.targets.build import TOOLCHAINS, adapter_variants, built
 from model_check.targets.cache import BuildCache
-from model_check.targets.catalogue import LibraryError, choose
+from model_check.targets.catalogue import choose
 from model_check.targets.checkout import mirror
+from model_check.targets.errors import TargetError
 from model_check.targets.toolchain import Toolchain
 from raft_ref import ApplyTurn, ClientRequest, ElectionTimeout
 from raft_ref.disk import WriteCompleted
@@ -44,7 +45,7 @@ def require_tools(library: str) -> None:
     try:
         for tool in tools.tools:
             tools.find_tool(tool)
-    except LibraryError as error:
+    except TargetError as error:
         (pytest.fail if os.environ.get("RAFT_REF_TOOLCHAINS") else pytest.skip)(str(error))
 
 

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from model_check.targets.catalogue import LibraryError
+from model_check.targets.errors import TargetError
 from model_check.targets.projects.base import choose_project_base
 from model_check.targets.projects.file import find_project
 from model_check.targets.projects.probed import sources_in
@@ -54,7 +54,7 @@ def test_a_directory_as_the_base_lacks_the_same_files(tmp_path):
 
 
 def test_the_error_for_too_much_own_code_has_a_remedy_that_works():
-    with pytest.raises(LibraryError, match=r"most in svc/generated/.* exclude = "):
+    with pytest.raises(TargetError, match=r"most in svc/generated/.* exclude = "):
         base_of(bulk("svc/generated/{}.py"))
     base = base_of({}, exclude=["generated"])
     assert (base.tree.keys(), base.omitted) == ({*SERVICE, "svc/raft-ref.toml"}, "")

@@ -14,14 +14,9 @@ import pytest
 from model_check.cli.main import run
 from model_check.targets import build, cache, catalogue
 from model_check.targets.build import adapter_variants, built, unreleased_files
-from model_check.targets.catalogue import (
-    LibraryChoice,
-    LibraryError,
-    ProtocolCode,
-    choose,
-    libraries,
-)
+from model_check.targets.catalogue import LibraryChoice, ProtocolCode, choose, libraries
 from model_check.targets.checkout import Checkout, mirror, read_files
+from model_check.targets.errors import TargetError
 from model_check.targets.go import Go
 from model_check.targets.toolchain import CompileError
 from spec.monitor.profiles import profile_named
@@ -135,7 +130,7 @@ def test_a_cached_build_needs_no_tool(compiled, monkeypatch):
     first = of_fork()
     monkeypatch.setenv("PATH", "")
     assert of_fork() == first
-    with pytest.raises(LibraryError, match="needs sh, which is not on the PATH: install"):
+    with pytest.raises(TargetError, match="needs sh, which is not on the PATH: install"):
         built(choose("toy"))
 
 
@@ -165,7 +160,7 @@ def test_a_failing_tool_is_not_blamed_on_the_library(tmp_path, monkeypatch, scri
     mirror({"cargo": f"#!/bin/sh\n{script}".encode()}, tmp_path)
     monkeypatch.setenv("PATH", str(tmp_path))
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
-    with pytest.raises(LibraryError, match=remedy):
+    with pytest.raises(TargetError, match=remedy):
         built(choose("raft-rs"))
 
 

@@ -6,8 +6,9 @@ from pathlib import Path
 import pytest
 
 from model_check.targets.base import choose_base
-from model_check.targets.catalogue import LibraryError, choose
+from model_check.targets.catalogue import choose
 from model_check.targets.checkout import mirror, read_files
+from model_check.targets.errors import TargetError
 
 FILES = {
     "Cargo.toml": b"[workspace]\n",
@@ -64,14 +65,14 @@ def test_a_folder_of_a_linked_worktree_has_the_revisions_of_that_worktree(source
 @pytest.mark.parametrize("library", ["etcd-raft", "raft-rs"])
 def test_a_folder_that_the_revision_lacks_is_named(library):
     git("mv", "lib", "moved")
-    with pytest.raises(LibraryError, match=r"has no files in .*repo/moved"):
+    with pytest.raises(TargetError, match=r"has no files in .*repo/moved"):
         base_of("HEAD", "moved", library)
 
 
 def test_a_branch_that_only_the_remote_has_is_suggested():
     git("branch", "stable")
     git("clone", ".", "../clone")
-    with pytest.raises(LibraryError, match="write origin/stable"):
+    with pytest.raises(TargetError, match="write origin/stable"):
         base_of("stable", "../clone")
 
 
@@ -96,7 +97,7 @@ def test_a_tag_precedes_a_release():
 )
 def test_an_unknown_base_gets_a_remedy(text, source, remedy):
     git("branch", "lib")
-    with pytest.raises(LibraryError, match=remedy):
+    with pytest.raises(TargetError, match=remedy):
         base_of(text, source)
 
 
@@ -109,6 +110,6 @@ def test_an_incomplete_clone_is_not_completed(option, remedy):
     git("config", "uploadpack.allowFilter", "true")
     git("clone", option, Path.cwd().as_uri(), "../clone")
     before = times("../clone")
-    with pytest.raises(LibraryError, match=remedy):
+    with pytest.raises(TargetError, match=remedy):
         base_of("HEAD~", "../clone")
     assert times("../clone") == before

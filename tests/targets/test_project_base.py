@@ -14,7 +14,8 @@ from zipfile import ZipFile
 import pytest
 
 from model_check.targets.base import choose_base, with_adapters
-from model_check.targets.catalogue import LibraryError, choose
+from model_check.targets.catalogue import choose
+from model_check.targets.errors import TargetError
 from model_check.targets.projects import build
 from model_check.targets.projects.base import built_base, choose_project_base
 from model_check.targets.projects.file import find_project
@@ -85,7 +86,7 @@ def test_an_adapter_outside_the_repository_is_refused_before_it_is_overwritten(t
     out = tmp_path / "out"
     commit({"raft": "old"} | project_file(build=f"cp raft {out}", adapter=f"cat {out}"))
     write({out: "new"})
-    with pytest.raises(LibraryError, match="starts even without the base's sources"):
+    with pytest.raises(TargetError, match="starts even without the base's sources"):
         of_base()
     assert out.read_text() == "new"
 
@@ -95,7 +96,7 @@ def test_a_script_or_a_link_does_not_hide_an_adapter_outside(tmp_path, command):
     write({(out := tmp_path / "out"): "new", "start": f"#!/usr/bin/env bash\ncat {out}"})
     Path("link").symlink_to(out)
     commit({"raft": "old"} | project_file(build=f"cp raft {out}", adapter=command))
-    with pytest.raises(LibraryError, match="starts even without the base's sources"):
+    with pytest.raises(TargetError, match="starts even without the base's sources"):
         of_base()
     assert out.read_text() == "new"
 
@@ -153,7 +154,7 @@ def test_a_raft_in_shared_code_is_refused(folder):
         {f"{folder}/go.mod": "", f"{folder}/code": "new", ".gitignore": "vendor", "adapter.c": ""}
     )
     commit(project_file(build=f"cat adapter.c {folder}/code > out", adapter="cat out"))
-    with pytest.raises(LibraryError, match="its Raft may be today's"):
+    with pytest.raises(TargetError, match="its Raft may be today's"):
         of_base()
 
 
@@ -173,7 +174,7 @@ def test_only_a_declared_adapter_replaces_a_file_of_the_base():
     write(project_file(adapter="cat raft adapter.c", adapter_files=["*.c"]))
     assert of_base() == "old2"
     write(project_file(adapter="cat raft adapter.c", adapter_files=["*.h"]))
-    with pytest.raises(LibraryError, match="names no text file"):
+    with pytest.raises(TargetError, match="names no text file"):
         of_base()
 
 
@@ -181,7 +182,7 @@ def test_only_a_declared_adapter_replaces_a_file_of_the_base():
 def test_an_adapter_that_holds_the_raft_is_not_lent():
     commit({"README": ""})
     write({"adapter.py": "print('new')"} | project_file(adapter=f"{sys.executable} adapter.py"))
-    with pytest.raises(LibraryError, match="would bring today's Raft"):
+    with pytest.raises(TargetError, match="would bring today's Raft"):
         of_base()
 
 
@@ -190,7 +191,7 @@ def test_a_raft_that_has_moved_to_the_adapter_is_not_lent():
     Path("raft").unlink()
     write({"check/adapter.c": "", "check/core": "a\nb\nnew"})
     write(project_file(adapter="cat log check/*"))
-    with pytest.raises(LibraryError, match="check/core was raft in the base"):
+    with pytest.raises(TargetError, match="check/core was raft in the base"):
         of_base()
 
 

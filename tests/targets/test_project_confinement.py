@@ -11,8 +11,7 @@ from pathlib import Path
 import pytest
 
 from model_check.cli.main import run
-from model_check.targets.catalogue import LibraryError
-from model_check.targets.confinement import WriteDenied
+from model_check.targets.errors import TargetError, WriteDenied
 from model_check.targets.projects.file import ConformTable, Project
 from model_check.targets.projects.installs import refuse_installs
 from model_check.targets.projects.trees import TreeFile
@@ -136,7 +135,7 @@ def test_without_landlock_a_plain_install_is_refused(repository, build, is_refus
     table = ConformTable(build=build.replace("ROOT", str(repository)), adapter="kv")
     project = Project(repository / "raft-ref.toml", table)
     tree = {"ci/all.sh": TreeFile(b"cp kv /opt/kv\n"), "own.sh": TreeFile(b"# make install\n")}
-    with pytest.raises(LibraryError, match="would replace") if is_refused else nullcontext():
+    with pytest.raises(TargetError, match="would replace") if is_refused else nullcontext():
         refuse_installs(project, tree)
 
 

@@ -17,8 +17,9 @@ from typing import Annotated, Literal
 
 import msgspec
 
-from model_check.targets.catalogue import Library, LibraryError, libraries
+from model_check.targets.catalogue import Library, libraries
 from model_check.targets.checkout import Files
+from model_check.targets.errors import TargetError
 from model_check.targets.release import release_files
 
 
@@ -74,25 +75,25 @@ def bugs_of(library: Library) -> list[RealBug]:
     """Return the library's bugs, if it has a corpus.
 
     Raises:
-        LibraryError: if the file is malformed.
+        TargetError: if the file is malformed.
     """
     path = library.directory / "history" / "bugs.toml"
     try:
         return [*_corpus(path.read_bytes()).bug] if path.exists() else []
     except msgspec.DecodeError as error:
-        raise LibraryError(f"{path}: {error}; correct it") from None
+        raise TargetError(f"{path}: {error}; correct it") from None
 
 
 def select_bugs(names: Sequence[str] = ()) -> list[tuple[str, RealBug]]:
     """Return the bugs of these libraries and commits, or all bugs, each after its library's name.
 
     Raises:
-        LibraryError: if a name fits no bug.
+        TargetError: if a name fits no bug.
     """
     bugs = [(name, bug) for name, library in libraries().items() for bug in bugs_of(library)]
     known = {name for library, bug in bugs for name in (library, bug.commit)}
     if unknown := [name for name in names if name not in known]:
-        raise LibraryError(
+        raise TargetError(
             f"{unknown[0]!r} names no bug: give a library or a commit that --list shows"
         )
     return [
@@ -104,7 +105,7 @@ def files_with_bug(library: str, bug: RealBug) -> Files:
     """Return the sources of the library with this bug.
 
     Raises:
-        LibraryError: if the release cannot be downloaded, or an edit does not fit.
+        TargetError: if the release cannot be downloaded, or an edit does not fit.
     """
     return apply_edits(release_files(library, bug.affected or bug.release), bug.edits)
 
@@ -113,7 +114,7 @@ def apply_edits(files: Files, edits: Sequence[LineEdit]) -> Files:
     """Return ``files`` with the edits. Blank lines keep the release's line numbers in stack traces.
 
     Raises:
-        LibraryError: if an edit names missing lines, or overlaps another edit.
+        TargetError: if an edit names missing lines, or overlaps another edit.
     """
     edited = dict(files)
     unedited_lines: dict[str, int] = {}  # by file, the number of lines above all edits so far
@@ -121,7 +122,7 @@ def apply_edits(files: Files, edits: Sequence[LineEdit]) -> Files:
         first, last = edit.lines
         lines = edited.get(edit.file, b"").splitlines(keepends=True)
         if not 1 <= first <= last <= unedited_lines.get(edit.file, len(lines)):
-            raise LibraryError(
+            raise TargetError(
                 f"lines {first} to {last} of {edit.file} are missing or edited twice: "
                 "correct the edit in history/bugs.toml"
             )

@@ -20,8 +20,9 @@ from model_check.bench.real_bugs.corpus import RealBug, files_with_bug
 from model_check.bench.real_bugs.project import OwnAdapter
 from model_check.present.json.report import Duration, ReportPart
 from model_check.targets.build import built
-from model_check.targets.catalogue import LibraryError, choose
+from model_check.targets.catalogue import choose
 from model_check.targets.checkout import mirror
+from model_check.targets.errors import TargetError
 from model_check.targets.release import release_files
 from model_check.targets.source_code import function_at
 
@@ -65,8 +66,8 @@ def measure_bugs(
         on_progress(f"{library} {bug.release} with {bug.commit}, bug {number} of {len(bugs)}")
         try:
             yield _check_bug(library, bug, options, work.resolve() / bug.commit, own)
-        except (LibraryError, BenchFailed) as error:
-            outcome: BugOutcome = "not built" if isinstance(error, LibraryError) else "inconclusive"
+        except (TargetError, BenchFailed) as error:
+            outcome: BugOutcome = "not built" if isinstance(error, TargetError) else "inconclusive"
             yield BugResult(library=library, bug=bug, outcome=outcome, details=[str(error)])
 
 
@@ -92,7 +93,7 @@ def _check_bug(
     """Check the library with ``bug`` against its unchanged release.
 
     Raises:
-        LibraryError: if either cannot be built.
+        TargetError: if either cannot be built.
         BenchFailed: if the check writes no report.
     """
     folder.mkdir(parents=True, exist_ok=True)

@@ -22,8 +22,9 @@ from model_check.stepped.setup import ForeignSetup
 from model_check.stepped.simulation.requests import SimulationRequests
 from model_check.stepped.simulation.search import REQUEST_STEPS, SUSPECT, drawn_request
 from model_check.targets.build import built
-from model_check.targets.catalogue import LibraryError, choose
+from model_check.targets.catalogue import choose
 from model_check.targets.checkout import Files, read_files
+from model_check.targets.errors import TargetError
 from model_check.targets.projects.build import build_project
 from model_check.targets.projects.file import PROJECT_FILE, Project, read_project
 from model_check.targets.release import release_files
@@ -46,13 +47,13 @@ class OwnAdapter:
     """A project file with its adapter, as they would lie at the root of a library's checkout.
 
     Raises:
-        LibraryError: if ``directory`` has no such file.
+        TargetError: if ``directory`` has no such file.
     """
 
     def __init__(self, directory: Path) -> None:
         project = read_project(directory / PROJECT_FILE)
         if project is None or project.table.adapter is None:
-            raise LibraryError(f"{directory / PROJECT_FILE} names no adapter: add it to [conform]")
+            raise TargetError(f"{directory / PROJECT_FILE} names no adapter: add it to [conform]")
         self._files, self._table = read_files(directory), project.table
         self._written: dict[Path, Files] = {}
 
@@ -60,10 +61,10 @@ class OwnAdapter:
         """Write the library with the adapter. The outputs of an earlier build there stay.
 
         Raises:
-            LibraryError: if the adapter would replace a file of the library, and so a bug.
+            TargetError: if the adapter would replace a file of the library, and so a bug.
         """
         if common := sorted(self._files.keys() & library.keys()):
-            raise LibraryError(f"the library has {common[0]} too: keep only the adapter's files")
+            raise TargetError(f"the library has {common[0]} too: keep only the adapter's files")
         files, earlier = {**library, **self._files}, self._written.get(target, {})
         for name in earlier.keys() - files.keys():
             (target / name).unlink()
@@ -77,7 +78,7 @@ class OwnAdapter:
         """Return the `checkout`, after its build.
 
         Raises:
-            LibraryError: if it cannot be built.
+            TargetError: if it cannot be built.
         """
         project = self.checkout(library, target)
         build_project(project, lambda _: None)
@@ -103,7 +104,7 @@ def compare_speeds(
             meters = [stack.enter_context(closing(_Meter(each))) for each in commands.values()]
             for meter in meters * ROUNDS:
                 meter.simulate()
-    except (AdapterFailed, LibraryError) as error:
+    except (AdapterFailed, TargetError) as error:
         raise BenchFailed(str(error)) from None
     return [meter.result(label) for label, meter in zip(commands, meters, strict=True)]
 

@@ -10,7 +10,8 @@ from model_check.findings.conditions import AFTER
 from model_check.findings.settings import SettingValue
 from model_check.findings.signature import Signature, covering
 from model_check.stepped.protocol.settings import SettingPart
-from model_check.targets.catalogue import LibraryChoice, LibraryError, choose, libraries
+from model_check.targets.catalogue import LibraryChoice, choose, libraries
+from model_check.targets.errors import TargetError
 from model_check.targets.known_bugs import KnownBug, known_bugs_of
 
 
@@ -36,16 +37,16 @@ def select_targets(names: Sequence[str]) -> list[BenchTarget]:
     """Return the targets that libraries, releases and commits of the corpus stand for.
 
     Raises:
-        LibraryError: if a name stands for nothing that can be timed.
+        TargetError: if a name stands for nothing that can be timed.
     """
     targets = dict.fromkeys(target for name in names for target in _targets_of(name))
     for release, bug in targets:
         if release.library.has_threads:
-            raise LibraryError(
+            raise TargetError(
                 f"{release.name} owns its threads, and has no simulation: use raft-ref bench bugs"
             )
         if bug is None and release.version not in (tested := release.library.versions):
-            raise LibraryError(f"{release} has no known findings: choose {' or '.join(tested)}")
+            raise TargetError(f"{release} has no known findings: choose {' or '.join(tested)}")
     return [*targets]
 
 
@@ -57,7 +58,7 @@ def _targets_of(name: str) -> list[BenchTarget]:
         if name in (library, bug.commit)
     )
     if not targets:
-        raise LibraryError(
+        raise TargetError(
             f"{name!r} names no bug: give a library or a commit from raft-ref bench bugs --list"
         )
     return targets

@@ -11,8 +11,7 @@ import click
 
 from model_check.cli.exit_codes import BuildStopped
 from model_check.cli.output import live_status, periodic_lines
-from model_check.targets.catalogue import LibraryError
-from model_check.targets.confinement import WriteDenied
+from model_check.targets.errors import TargetError, WriteDenied
 from raft_ref.entry.systems import require
 
 
@@ -26,7 +25,7 @@ def building(what: str) -> Iterator[None]:
     """Show that ``what`` is being built, and stop the clock of ``--budget`` meanwhile.
 
     Raises:
-        click.ClickException: for a `LibraryError`.
+        click.ClickException: for a `TargetError`.
     """
     require("adapters")
     start = time.monotonic()
@@ -35,7 +34,7 @@ def building(what: str) -> Iterator[None]:
             yield
     except WriteDenied as error:
         raise BuildStopped(str(error)) from None
-    except LibraryError as error:
+    except TargetError as error:
         raise click.ClickException(str(error)) from None
     context = click.get_current_context(silent=True)
     if context is not None and context.obj is not None:  # a cold cache must not change the verdict

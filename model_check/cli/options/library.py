@@ -24,14 +24,8 @@ from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.protocol.settings import BASE
 from model_check.targets.build import TOOLCHAINS, built
-from model_check.targets.catalogue import (
-    Library,
-    LibraryAdapter,
-    LibraryChoice,
-    LibraryError,
-    choose,
-    libraries,
-)
+from model_check.targets.catalogue import Library, LibraryAdapter, LibraryChoice, choose, libraries
+from model_check.targets.errors import TargetError
 from model_check.targets.known_bugs import known_bugs_of
 from model_check.targets.toolchain import Instrumentation
 from model_check.targets.transfer import installer_of
@@ -66,7 +60,7 @@ def _on_library(context: click.Context, _option: object, text: str | None) -> st
         click.echo("To see a known finding: raft-ref conform replay NAME --library LIBRARY")
         context.exit()
     if text:
-        with suppress(LibraryError):  # `LibraryOptions` reports it
+        with suppress(TargetError):  # `LibraryOptions` reports it
             network = choose(text).library.network
             context.default_map = {"network": network, **(context.default_map or {})}
     return text
@@ -137,7 +131,7 @@ class LibraryOptions:
         """The chosen release or checkout."""
         try:
             return None if self.library_name is None else choose(self.library_name, self.source)
-        except LibraryError as error:
+        except TargetError as error:
             raise click.UsageError(str(error)) from None
 
     @property

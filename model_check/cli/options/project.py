@@ -15,7 +15,8 @@ from msgspec import structs
 from model_check.cli.options.building import building, tell
 from model_check.cli.options.profile import has_profile
 from model_check.cli.options.usage import given
-from model_check.targets.catalogue import LibraryError, as_folder, choose
+from model_check.targets.catalogue import as_folder, choose
+from model_check.targets.errors import TargetError
 from model_check.targets.known_bugs import known_bugs_of
 from model_check.targets.projects.build import build_project
 from model_check.targets.projects.file import Project, find_project
@@ -95,7 +96,7 @@ def use_project_file(context: click.Context, parsed: Mapping[str, Any]) -> None:
         if project.table.adapter and not is_named:
             use.project = project
             _require_known_bugs(project)
-    except LibraryError as error:
+    except TargetError as error:
         raise click.ClickException(str(error)) from None
     use.file = str(project) if use.project or use.defaults or use.options else ""
     context.meta[__name__], context.default_map = use, dict(use.defaults)
@@ -139,7 +140,7 @@ def _require_valid(
         parameter.type.convert(value, parameter, context)
         if key == "library":
             choose(value)
-    except (click.BadParameter, LibraryError) as error:
+    except (click.BadParameter, TargetError) as error:
         raise project.error(key, f"{key}: {str(error).rstrip('.')}", "correct it") from None
 
 

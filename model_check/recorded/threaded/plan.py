@@ -124,7 +124,7 @@ def carry_out(
     The deadline is enforced only in the phases that can be cut short without losing a finding.
 
     Raises:
-        LibraryError: if the harness cannot work.
+        TargetError: if the harness cannot work.
         OSError: if a file cannot be written.
     """
     tally, reached = FindingTally(plan.baseline, plan.unusual), Counter[str]()

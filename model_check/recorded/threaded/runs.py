@@ -51,7 +51,7 @@ from model_check.recorded.threaded.sources import (
 )
 from model_check.recorded.threaded.steps import broken_steps
 from model_check.recorded.wire.files import check_wire_file
-from model_check.targets.catalogue import LibraryError
+from model_check.targets.errors import TargetError
 
 _UNCONFIRMED = "READ-CONFIRMED"
 _LATENT = STALE_READ, _UNCONFIRMED, "SNAPSHOT-KEEPS", "VOTE-STORED-WITH-TERM"
@@ -64,7 +64,7 @@ _SETTINGS_BITS = 40
 """The number of low bits of a seed from which a harness draws its settings."""
 
 
-class RefusedSettings(LibraryError):
+class RefusedSettings(TargetError):
     """The harness does not take the options of a run."""
 
 
@@ -118,7 +118,7 @@ def run_and_check(
     pin settings that the seed would otherwise choose.
 
     Raises:
-        LibraryError: if the harness cannot work.
+        TargetError: if the harness cannot work.
     """
     program = ClusterProgram(binary=harness, root=work_directory, is_virtual=True)
     pinned = {"OPTIONS": msgspec.json.encode(options or {}).decode()}

@@ -38,7 +38,7 @@ from model_check.recorded.runner.process import (
 from model_check.recorded.threaded.steps import BrokenStep
 from model_check.recorded.wire.answer import wire_causes
 from model_check.recorded.wire.report import WireFinding
-from model_check.targets.catalogue import LibraryError
+from model_check.targets.errors import TargetError
 from raft_ref.files.text import abridged
 
 FindingSource: TypeAlias = Literal["wire", "history", "harness"]
@@ -215,7 +215,7 @@ def crash_findings(ended: EndedRun, lines: int) -> Iterator[RunFinding]:
         )  # stays if the title is reworded
     else:
         last = abridged("".join(output.strip().splitlines()[-1:]), 200) or "no message"
-        raise LibraryError(
+        raise TargetError(
             f"the harness has ended with code {ended.exit_code} ({last}): check the free memory "
             "and disk space, and run the command again"
         )

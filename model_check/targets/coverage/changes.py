@@ -7,8 +7,9 @@ import shutil
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 
-from model_check.targets.catalogue import LibraryError, ProtocolCode
+from model_check.targets.catalogue import ProtocolCode
 from model_check.targets.coverage import import_hook
+from model_check.targets.errors import TargetError
 from model_check.targets.locating.changes import changed_lines, unreached_changes
 from model_check.targets.probes.basic_blocks import with_block_probes
 from model_check.targets.probes.python import PythonTracer
@@ -53,12 +54,12 @@ def unreached_in_project(
     """Return the unreached lines in which a user's project differs from the sources ``base``.
 
     Raises:
-        LibraryError: if a changed file has run without its probes.
+        TargetError: if a changed file has run without its probes.
     """
     table = project.table
     if import_hook.WITHOUT_PROBES in hits:
         file = table.probes[hits.index(import_hook.WITHOUT_PROBES)].file
-        raise LibraryError(f"{file} is not loaded by a plain import; add --coverage FILE")
+        raise TargetError(f"{file} is not loaded by a plain import; add --coverage FILE")
     code = project.protocol_code(number for number, hit in enumerate(hits) if hit)
     blocks = zip(table.probes, hits, strict=False)
     return _within(code, table, unreached_changes(blocks, table.sources, base))

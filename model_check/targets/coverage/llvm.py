@@ -14,9 +14,9 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from model_check.targets.cargo import Cargo
-from model_check.targets.catalogue import LibraryError
 from model_check.targets.coverage.formats import lcov_file
 from model_check.targets.coverage.meter import CoverageFile, CoverageMeter
+from model_check.targets.errors import TargetError
 from model_check.targets.locating.stacks import library_file
 from model_check.targets.processes import run_tool
 
@@ -29,7 +29,7 @@ class LlvmMeter(CoverageMeter):
         """Return the paths of ``llvm-profdata`` and ``llvm-cov`` in the version of rustc's LLVM.
 
         Raises:
-            LibraryError: if one is missing.
+            TargetError: if one is missing.
         """
         rustc = Cargo.find_tool("rustc")
         major = _llvm_major(rustc, "-vV")
@@ -41,7 +41,7 @@ class LlvmMeter(CoverageMeter):
             paths = map(os.path.abspath, filter(None, map(shutil.which, names)))
             path = next((path for path in paths if _llvm_major(path, "--version") == major), None)
             if path is None:
-                raise LibraryError(
+                raise TargetError(
                     f"--coverage needs {name} of LLVM {major}, which rustc uses"
                     f"{f', and {chosen} is not that' if chosen else ''}: run rustup component add "
                     "llvm-tools, or set LLVM_PROFDATA and LLVM_COV to the paths of the two tools"

@@ -18,7 +18,8 @@ from typing import ClassVar, Literal, NamedTuple
 import msgspec
 
 from model_check.targets.build import TOOLCHAINS
-from model_check.targets.catalogue import LibraryChoice, LibraryError
+from model_check.targets.catalogue import LibraryChoice
+from model_check.targets.errors import TargetError
 from model_check.targets.probes.table import VARIABLE, ProbeTable, read_probe_table
 from model_check.targets.processes import run_tool
 from model_check.targets.toolchain import Instrumentation
@@ -80,7 +81,7 @@ class CoverageMeter(ABC):
         """Return the paths of the tools that the meter needs besides those of a build.
 
         Raises:
-            LibraryError: if one is missing.
+            TargetError: if one is missing.
         """
         return ()
 
@@ -106,9 +107,7 @@ class CoverageMeter(ABC):
         """The library's source files in the measured build, and the blocks into which raft-ref has
         inserted counters. There are no such blocks if the language's own tool counts."""
         if (table := read_probe_table(self.build)) is None:
-            raise LibraryError(
-                f"{self.choice} does not compile with counters: leave out --coverage"
-            )
+            raise TargetError(f"{self.choice} does not compile with counters: leave out --coverage")
         return table
 
     def is_protocol_code(self, file: str, line: int) -> bool:
@@ -120,11 +119,9 @@ class CoverageMeter(ABC):
         """Run a tool, and return its output.
 
         Raises:
-            LibraryError: if it fails.
+            TargetError: if it fails.
         """
         exit_code, output = run_tool(command, self.directory, os.environ)
         if exit_code:
-            raise LibraryError(
-                f"{command[0]} has failed: {abridged(' '.join(output.split()), 400)}"
-            )
+            raise TargetError(f"{command[0]} has failed: {abridged(' '.join(output.split()), 400)}")
         return output

@@ -30,7 +30,8 @@ from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.protocol.schedule import local_event
 from model_check.stepped.setup import ForeignSetup
 from model_check.targets.build import TOOLCHAINS
-from model_check.targets.catalogue import Library, LibraryError
+from model_check.targets.catalogue import Library
+from model_check.targets.errors import TargetError
 from model_check.targets.locating.changes import changed_lines
 from model_check.targets.locating.location import CauseLocation, CodePlace
 from model_check.targets.locating.ranking import FunctionRanking, SuspectFunction, step_weights
@@ -213,7 +214,7 @@ class FindingLocator(SourceLocator):
         """Yield the location of each numbered cause.
 
         Raises:
-            LibraryError: if the build has no probes. The stacks of Java are yielded before that.
+            TargetError: if the build has no probes. The stacks of Java are yielded before that.
         """
         if not self._table.probes:
             for cause, (run, _) in causes.items() if self.library.language == "java" else ():
@@ -221,7 +222,7 @@ class FindingLocator(SourceLocator):
                     printed = run_spectra(self._setup_of(run), self._table, run).printed
                     stack = stack_without_sources(printed, self.library)
                     yield CauseLocation(cause=cause, stack=stack)
-            raise LibraryError("the library has no sources that compile with raft-ref's probes")
+            raise TargetError("the library has no sources that compile with raft-ref's probes")
         yield from super().locate(causes)
 
     @cached_property

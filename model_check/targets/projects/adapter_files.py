@@ -6,7 +6,7 @@ import os
 import re
 from pathlib import PurePosixPath
 
-from model_check.targets.catalogue import LibraryError
+from model_check.targets.errors import TargetError
 from model_check.targets.projects.file import Project
 from model_check.targets.projects.omissions import Omissions, from_root, is_build_file, matches
 from model_check.targets.projects.trees import Tree, read_file, work_tree
@@ -58,7 +58,7 @@ def lent_files(project: Project, today: Tree, base: Tree) -> set[str]:
     Unless the project declares them, no source file of the base is replaced: it may hold the Raft.
 
     Raises:
-        LibraryError: if the declaration names no file, or the Raft may be among the files.
+        TargetError: if the declaration names no file, or the Raft may be among the files.
     """
     own = adapter_files(project, today)
     if (declared := project.table.adapter_files) is not None:
@@ -89,7 +89,7 @@ def _refuse_moved(lent: set[str], today: Tree, base: Tree) -> None:
         lines = {*filter(None, base[deleted].content.splitlines())}
         for name in sorted(lent):
             if 2 * len(lines.intersection(today[name].content.splitlines())) > len(lines):
-                raise LibraryError(
+                raise TargetError(
                     f"{name} was {deleted} in the base, so it may be part of the Raft: list the "
                     f"adapter's own files as adapter_files in the project file"
                 )

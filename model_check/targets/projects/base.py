@@ -16,8 +16,7 @@ from typing import NamedTuple
 
 from msgspec import structs
 
-from model_check.targets.catalogue import LibraryError
-from model_check.targets.confinement import WriteDenied
+from model_check.targets.errors import TargetError, WriteDenied
 from model_check.targets.projects.adapter_files import (
     adapter_files,
     lent_files,
@@ -57,7 +56,7 @@ def choose_project_base(text: str, project: Project) -> ProjectBase:
     """Return the revision or the directory that ``text`` names.
 
     Raises:
-        LibraryError: if there is none, or its project file is not valid.
+        TargetError: if there is none, or its project file is not valid.
     """
     root = project.root
     if (found := find_base(text, root)) is None:
@@ -82,7 +81,7 @@ def _directory_tree(text: str, project: Project, omissions: Omissions) -> Tree:
     """Return the files of another checkout, given its root or its project's directory."""
     other, below = Path(text).resolve(), project.directory.relative_to(project.root)
     if other == project.directory:
-        raise LibraryError(
+        raise TargetError(
             f"--against {text} is the project itself: for its last commit, write HEAD"
         )
     if below.parts and other.parts[-len(below.parts) :] == below.parts:
@@ -113,9 +112,9 @@ def _own_project(project: Project, tree: Tree, today: Tree, name: str) -> Projec
         (copy := Path(directory, PROJECT_FILE)).write_bytes(file.content)
         try:
             own = read_project(copy)
-        except LibraryError as error:
+        except TargetError as error:
             problem = str(error).replace(os.path.relpath(copy), path)
-            raise LibraryError(f"in the base, {name}: {problem}") from None
+            raise TargetError(f"in the base, {name}: {problem}") from None
     return Project(project.root / path, own.table) if own and own.table.adapter else None
 
 
@@ -128,14 +127,14 @@ def built_base(
     """Return the built copy of ``base``. ``starts`` tries the command of an adapter.
 
     Raises:
-        LibraryError: if it cannot be built, or would not run the base's Raft.
+        TargetError: if it cannot be built, or would not run the base's Raft.
     """
 
     def starts_with(project: Project, names: set[str], added: Tree) -> bool:
         tree = added | {name: base.tree[name] for name in names}
         try:
             return starts(built_copy(project, tree, "no-sources", lambda _: None).command)
-        except LibraryError:
+        except TargetError:
             return False
 
     def attempt(
@@ -151,7 +150,7 @@ def built_base(
     scripts = {name for name, file in base.tree.items() if _is_script(name, file)}
     unbuilt = replace(project, table=structs.replace(project.table, build=None))
     if starts_with(unbuilt, scripts, {}):
-        raise LibraryError(
+        raise TargetError(
             f"`{project.table.adapter}` starts even without the base's sources, so it would not "
             "run the base's Raft: build the adapter inside the repository, and start it from there"
         )
@@ -161,14 +160,14 @@ def built_base(
         copy, ignored = with_dependencies_if_needed(project, base.tree, attempt, say)
     except _DoesNotStart as failed:
         copy, ignored = failed.args  # the caller's own start reports the adapter's reason
-    except LibraryError as error:
+    except TargetError as error:
         hint = lent and "; if the adapter needs more of today's files, list all as adapter_files"
         hint = hint or "; if it needs a file that Git ignores, let the build make that file"
-        raise error if isinstance(error, WriteDenied) else LibraryError(f"{error}{hint}") from None
+        raise error if isinstance(error, WriteDenied) else TargetError(f"{error}{hint}") from None
     shared = listed([*ignored.names, *_siblings(base)], 6)
     adapter = base.lent or adapter_files(project, base.tree)
     if (lent or shared) and starts_with(project, scripts | adapter, ignored.files):
-        raise LibraryError(
+        raise TargetError(
             f"the adapter needs no source of the base but its own, so its Raft may be today's, in "
             f"{shared}: keep the Raft in this repository, in files that are not adapter_files"
             if shared
@@ -181,7 +180,7 @@ def built_base(
     return copy
 
 
-class _DoesNotStart(LibraryError):
+class _DoesNotStart(TargetError):
     """A copy builds, but its adapter does not start. The arguments are the attempt's result."""
 
 

@@ -21,8 +21,8 @@ from msgspec import structs
 
 from model_check.adapters.kits import install_kits
 from model_check.targets.cache import cache_directory, reserved_directory
-from model_check.targets.catalogue import LibraryError
 from model_check.targets.confinement import Confinement, require_no_denial
+from model_check.targets.errors import TargetError
 from model_check.targets.git import outside_hooks
 from model_check.targets.processes import run_tool
 from model_check.targets.projects.file import Project, as_argument
@@ -46,7 +46,7 @@ def build_project(
     """Install the kits, and run the build. ``say`` gets the output of a build that fails.
 
     Raises:
-        LibraryError: if it fails, or leaves no adapter.
+        TargetError: if it fails, or leaves no adapter.
     """
     build, program = project.table.build, project.program
     environment = {**outside_hooks(), **dict(project.environment)}
@@ -54,7 +54,7 @@ def build_project(
         install_kits(project.directory)
         lend_vendored_modules(project)
     except OSError as error:
-        raise LibraryError(f"cannot write {error.filename}: {error.strerror}") from None
+        raise TargetError(f"cannot write {error.filename}: {error.strerror}") from None
     if build:
         _run_build(project, environment, say, confinement)
     if program is None:
@@ -93,7 +93,7 @@ def _run_build(
 
 def _failure(
     project: Project, exit_code: int, output: str, say: Callable[[str], None]
-) -> LibraryError:
+) -> TargetError:
     lines = [abridged(printable(line.expandtabs())) for line in output.splitlines() if line.strip()]
     first = next((line for line in lines if re.search(r"(?i)\berror\b|\.go:\d+", line)), None)
     if len(lines) > _SHOWN_LINES:
@@ -117,7 +117,7 @@ def built_copy(
     valid until this process ends, and is kept for the next one with the same ``purpose``.
 
     Raises:
-        LibraryError: if it cannot be built.
+        TargetError: if it cannot be built.
     """
     refuse_installs(project, tree)
     owner = hashlib.sha256(os.fsencode(project.path)).hexdigest()[:12]
@@ -136,7 +136,7 @@ def built_copy(
         build_project(copy, say, confinement)
         stamp.write_text(contents, "utf-8")
     except OSError as error:
-        raise LibraryError(
+        raise TargetError(
             f"cannot build in {cache_directory()}: {error}; set XDG_CACHE_HOME to a writable "
             "directory with free space"
         ) from None

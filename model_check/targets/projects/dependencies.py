@@ -14,7 +14,7 @@ from pathlib import Path, PurePosixPath
 from typing import NamedTuple, TypeVar
 from zipfile import BadZipFile, ZipFile
 
-from model_check.targets.catalogue import LibraryError
+from model_check.targets.errors import TargetError
 from model_check.targets.git import GitFailed, git
 from model_check.targets.projects.file import Project
 from model_check.targets.projects.omissions import Omissions
@@ -46,12 +46,12 @@ def with_dependencies_if_needed(
     A build that fetches its dependencies thus gets the versions that ``tree`` asks for.
 
     Raises:
-        LibraryError: if the last attempt fails. ``say`` gets only the output of that one.
+        TargetError: if the last attempt fails. ``say`` gets only the output of that one.
     """
     output = list[str]()
     try:
         return attempt(IgnoredDependencies({}, []), output.append)
-    except LibraryError:
+    except TargetError:
         if not (found := _ignored_dependencies(project, tree)).files:
             for line in output:
                 say(line)
@@ -78,7 +78,7 @@ def _ignored_dependencies(project: Project, tree: Tree) -> IgnoredDependencies:
             files |= found
             names += [name] if found and path.name not in _FILES else []
     except OSError as error:
-        raise LibraryError(f"cannot read {error.filename}: {error.strerror}") from None
+        raise TargetError(f"cannot read {error.filename}: {error.strerror}") from None
     return IgnoredDependencies(files, names)
 
 

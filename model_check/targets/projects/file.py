@@ -13,7 +13,8 @@ from typing import Annotated, Any, Literal
 import msgspec
 
 from model_check.stepped.protocol.cluster import Adapter
-from model_check.targets.catalogue import LibraryError, ProtocolCode
+from model_check.targets.catalogue import ProtocolCode
+from model_check.targets.errors import TargetError
 from raft_ref.files.documents import read_text, read_toml
 from raft_ref.files.errors import InputError
 from spec.monitor.profiles import PROFILE_KEYS, PROJECT_TABLE
@@ -136,11 +137,11 @@ class Project:
         """Return a ``path`` of the file as a path from the current directory."""
         return os.path.relpath(self.directory / os.path.expanduser(path))
 
-    def error(self, key: str, cause: str, remedy: str) -> LibraryError:
+    def error(self, key: str, cause: str, remedy: str) -> TargetError:
         """Return the error for the line with ``key``. A copy's file is unknown to the user, so it
         is not named."""
         if self.copy_root:
-            return LibraryError(cause)
+            return TargetError(cause)
         return _error(Path(str(self)), key, cause, remedy)
 
 
@@ -184,7 +185,7 @@ def find_project(directory: Path, *, is_needed: bool = True) -> Project | None:
     Unless it ``is_needed``, a file that never mentions the table is passed over unparsed.
 
     Raises:
-        LibraryError: if its file is not valid.
+        TargetError: if its file is not valid.
     """
     root = repository_root(directory := directory.resolve())
     for folder in (directory, *directory.parents):
@@ -211,15 +212,15 @@ def read_project(path: Path) -> Project | None:
     """Return the project in a file; None if the file has only a profile.
 
     Raises:
-        LibraryError: if it is not valid.
+        TargetError: if it is not valid.
     """
     shown = Path(os.path.relpath(path))
     try:
         tables = read_toml(shown)
     except OSError as error:
-        raise LibraryError(f"cannot read {shown}: {error.strerror}") from None
+        raise TargetError(f"cannot read {shown}: {error.strerror}") from None
     except InputError as error:
-        raise LibraryError(str(error)) from None
+        raise TargetError(str(error)) from None
     for key in tables:
         if key in ConformTable.__struct_fields__:
             raise _error(shown, key, f"{key} is outside [conform]", "move it into that table")
@@ -260,8 +261,8 @@ def _require_known(path: Path, key: str, known: tuple[str, ...], place: str) -> 
         raise _error(path, key, f"{place} takes no key {key!r}", remedy)
 
 
-def _error(path: Path, key: str, cause: str, remedy: str) -> LibraryError:
+def _error(path: Path, key: str, cause: str, remedy: str) -> TargetError:
     text = read_text(path)
     found = re.search(rf"""(?m)^[ \t\[]*(conform\.)?["']?{re.escape(key)}["']?\s*[=.\]]""", text)
     number = text.count("\n", 0, found.start()) + 1 if found else 0
-    return LibraryError(str(InputError(cause, remedy, file=str(path), number=number)))
+    return TargetError(str(InputError(cause, remedy, file=str(path), number=number)))

@@ -9,8 +9,8 @@ from contextlib import suppress
 from pathlib import Path
 from xml.etree import ElementTree
 
-from model_check.targets.catalogue import LibraryError
 from model_check.targets.confinement import maven_repository
+from model_check.targets.errors import TargetError
 from model_check.targets.projects.file import Project
 from model_check.targets.projects.relocation import Relocation
 from model_check.targets.projects.trees import Tree
@@ -35,7 +35,7 @@ _PREFIXES = {"GOBIN": "bin", "CARGO_INSTALL_ROOT": ""}
 
 
 def refuse_installs(project: Project, tree: Tree) -> None:
-    """Raise `LibraryError` if the project's build must not run in a copy with these files."""
+    """Raise `TargetError` if the project's build must not run in a copy with these files."""
     found = _SHARED.search(build := project.table.build or "")
     if not found and not landlock.version():
         folder = project.directory.relative_to(project.root)
@@ -45,7 +45,7 @@ def refuse_installs(project: Project, tree: Tree) -> None:
         inside = Relocation(project.root, Path("copy"))
         found = _OUTSIDE.search(re.sub(r"(?m)^\s*#.*", "", inside.text("\n".join(texts))))
     if found:
-        raise LibraryError(
+        raise TargetError(
             f"`{found[0].strip()}` in a copy would replace what your own build has installed: let "
             "the build write only below the project"
         )

@@ -12,7 +12,7 @@ from fnmatch import fnmatchcase
 from pathlib import PurePosixPath
 
 from model_check.targets import checkout
-from model_check.targets.catalogue import LibraryError
+from model_check.targets.errors import TargetError
 from model_check.targets.projects.file import PROJECT_FILE, Project
 from raft_ref.files.limits import size
 from raft_ref.files.text import listed
@@ -67,7 +67,7 @@ class Omissions:
         """Return the files to copy, given the size of each file by its path from the root.
 
         Raises:
-            LibraryError: if even those that may be needed are too large.
+            TargetError: if even those that may be needed are too large.
         """
         sizes = {name: length for name, length in sizes.items() if not self._is_omitted(name)}
         if (excess := sum(sizes.values()) - checkout.LARGEST_CHECKOUT) <= 0:
@@ -78,7 +78,7 @@ class Omissions:
             if (excess := excess - sum(parts[name].values())) <= 0:
                 return [name for name in sizes if not self._is_omitted(name)]
         largest = sorted(parts.keys() - self._bulk, key=lambda name: -sum(parts[name].values()))
-        raise LibraryError(
+        raise TargetError(
             f"the project has over {size(checkout.LARGEST_CHECKOUT)} of files to copy, most in "
             f"{listed(largest, 3)}: list the folders that its build does not need as "
             f'exclude = ["FOLDER"] in {self._project}'

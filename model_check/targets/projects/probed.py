@@ -20,7 +20,8 @@ from pathlib import Path, PurePosixPath
 from model_check.adapters.libraries import SHIPPED
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.process import AdapterFailed
-from model_check.targets.catalogue import LibraryError, ProtocolCode
+from model_check.targets.catalogue import ProtocolCode
+from model_check.targets.errors import TargetError
 from model_check.targets.go import find_go
 from model_check.targets.probes.basic_blocks import with_block_probes
 from model_check.targets.probes.go import COVER_OPTIONS, with_go_probes
@@ -91,7 +92,7 @@ def probed_project(adapter: Adapter, scratch: Path, say: Callable[[str], None]) 
     """Return ``adapter`` with probes. `has_sources` must hold, and ``scratch`` outlast its use.
 
     Raises:
-        LibraryError: if its language has no probes, or it does not build or start with them.
+        TargetError: if its language has no probes, or it does not build or start with them.
     """
     if (project := project_of(adapter)) is None:
         program = _python_program(adapter)
@@ -112,7 +113,7 @@ def probed_project(adapter: Adapter, scratch: Path, say: Callable[[str], None]) 
             place = "probes-with-ignored" if ignored.files else "probes"
             try:
                 copy = built_copy(project, ignored.files | edited, place, say, _WITH_LINE_NUMBERS)
-            except LibraryError as error:
+            except TargetError as error:
                 raise type(error)(f"a copy with probes does not build: {error}") from None
             built = ProbedProject(language, copy.command, table, project.root)
             _require_hits(adapter, built, scratch / "first hits")
@@ -154,7 +155,7 @@ def language_of(project: Project, tree: Tree) -> str:
     ]
     language = project.table.language or (max(found)[-1] if found else "")
     if not language:
-        raise LibraryError(
+        raise TargetError(
             "locations and coverage need a Raft in Python, Go, Rust or Java; if this is one, name "
             f'it in {PROJECT_FILE}, as in language = "go"'
         )
@@ -184,7 +185,7 @@ def _go_inserter(scratch: Path) -> Callable[[str, str, int], tuple[str, list[Sou
     # Finding the tool takes longer than running it.
     exit_code, printed = run([go.program, "tool", "-n", "cover"])
     if exit_code:
-        raise LibraryError(f"go tool cover does not work: {printed.strip()}")
+        raise TargetError(f"go tool cover does not work: {printed.strip()}")
 
     def insert(file: str, text: str, first: int) -> tuple[str, list[SourceProbe]]:
         (scratch / "plain.go").write_bytes(text.encode(errors="surrogateescape"))
@@ -215,12 +216,12 @@ def _crate_roots(tree: Tree, sources: Collection[str]) -> set[str]:
 
 
 def _require_hits(adapter: Adapter, probed: ProbedProject, hits: Path) -> None:
-    """Raise `LibraryError` unless the ``probed`` command starts a program that has the probes."""
+    """Raise `TargetError` unless the ``probed`` command starts a program that has the probes."""
     remedy = f"in {PROJECT_FILE}, build must compile the program that adapter starts"
     hits.write_bytes(bytes(len(probed.table.probes) or 1))
     _start(adapter, ("env", f"{VARIABLE}={hits}", *probed.command), remedy)
     if not any(hits.read_bytes()):
-        raise LibraryError(f"the adapter was not rebuilt with probes: {remedy}")
+        raise TargetError(f"the adapter was not rebuilt with probes: {remedy}")
 
 
 def _start(adapter: Adapter, command: tuple[str, ...], remedy: str) -> None:
@@ -228,7 +229,7 @@ def _start(adapter: Adapter, command: tuple[str, ...], remedy: str) -> None:
         replace(adapter, command=command, step_timeout=FIRST_START).start().close()
     except AdapterFailed as failed:
         adapter.start().close()  # it may fail without probes, too
-        raise LibraryError(f"the adapter does not start with probes ({failed}): {remedy}") from None
+        raise TargetError(f"the adapter does not start with probes ({failed}): {remedy}") from None
 
 
 def _python_program(adapter: Adapter) -> Path | None:
@@ -250,7 +251,7 @@ def _traced(adapter: Adapter, root: Path, known: Mapping[str, str], scratch: Pat
     remedy = "Python must inherit PYTHONPATH, and run without -E, -I and -S"
     _start(adapter, command, remedy)
     if not (folders := {path.parent for path in tracer.loaded_files()}):
-        raise LibraryError(f"the adapter does not load raft-ref's probes: {remedy}")
+        raise TargetError(f"the adapter does not load raft-ref's probes: {remedy}")
     names = {(root / name).resolve(): name for name in known}
     by_text = {(Path(name).name, text): name for name, text in known.items() if text}
     for folder in filter(_may_be_the_users, folders):

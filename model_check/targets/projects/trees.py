@@ -10,8 +10,8 @@ from pathlib import Path
 from typing import Literal, NamedTuple, TypeAlias
 
 from model_check.targets.cache import cache_directory
-from model_check.targets.catalogue import LibraryError
 from model_check.targets.checkout import LARGEST_CHECKOUT, LARGEST_FILE, is_tool_output
+from model_check.targets.errors import TargetError
 from model_check.targets.git import GitFailed, commit_of, git
 from raft_ref.files.limits import size
 
@@ -43,19 +43,19 @@ def work_tree(root: Path, choose: FileChoice = list) -> Tree:
     that Git ignores are left out, unless it ignores all. So are the folders of tools.
 
     Raises:
-        LibraryError: if the chosen files are too large, or cannot be read.
+        TargetError: if the chosen files are too large, or cannot be read.
     """
     try:
         sizes = {it.relative_to(root).as_posix(): it.lstat().st_size for it in _work_files(root)}
         return {name: read_file(root / name) for name in _chosen(sizes, choose, str(root))}
     except OSError as error:
-        raise LibraryError(f"cannot read {error.filename}: {error.strerror}") from None
+        raise TargetError(f"cannot read {error.filename}: {error.strerror}") from None
 
 
 def _chosen(sizes: Mapping[str, int], choose: FileChoice, place: str) -> Collection[str]:
     names = choose(sizes)
     if sum(sizes[name] for name in names) > LARGEST_CHECKOUT:
-        raise LibraryError(f"{place} has over {size(LARGEST_CHECKOUT)} of files, too many to copy")
+        raise TargetError(f"{place} has over {size(LARGEST_CHECKOUT)} of files, too many to copy")
     return names
 
 
@@ -126,7 +126,7 @@ def revision_tree(
     ``git archive`` would run filters, and leave out the files that are marked ``export-ignore``.
 
     Raises:
-        LibraryError: if the repository lacks some of them, or they are too large.
+        TargetError: if the repository lacks some of them, or they are too large.
     """
     try:
         blobs = dict(_blobs(commit, root, "", is_wanted))
@@ -134,7 +134,7 @@ def revision_tree(
         chosen = {path: blobs[path] for path in _chosen(sizes, choose, f"revision {commit[:10]}")}
         return dict(_contents(chosen))
     except GitFailed as failed:
-        raise LibraryError(
+        raise TargetError(
             f"cannot read revision {commit[:10]} ({failed}): use a clone without --filter, or "
             "give --against a directory with the base"
         ) from None
@@ -153,7 +153,7 @@ def _blobs(
             yield prefix + name, blob
         elif (folder / name / ".git").exists():  # else today's build does without it, too
             if commit_of(digest.decode(), folder / name) is None:
-                raise LibraryError(
+                raise TargetError(
                     f"the submodule {folder / name} lacks the base's commit: run git fetch origin "
                     f"{digest.decode()} there, or give actions/checkout the input fetch-depth: 0"
                 )

@@ -20,7 +20,7 @@ from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.setup import ForeignSetup
 from model_check.targets import catalogue
-from model_check.targets.catalogue import LibraryError
+from model_check.targets.errors import TargetError
 from raft_ref import ElectionTimeout, HeartbeatTimeout
 from raft_ref.examples import toy
 from tests.plan.test_surveys import guided
@@ -74,7 +74,7 @@ def conform(monkeypatch, capsys, tmp_path):
 
     def built(choice, *_, **__):
         if not (path := tmp_path / (choice.source or choice.version) / "adapter.py").exists():
-            raise LibraryError("syntax error")
+            raise TargetError("syntax error")
         return sys.executable, str(path)
 
     monkeypatch.setattr("model_check.cli.options.library.built", built)

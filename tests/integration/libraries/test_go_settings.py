@@ -10,8 +10,8 @@ import pytest
 from model_check.cli.main import run
 from model_check.targets import catalogue
 from model_check.targets.build import built
-from model_check.targets.catalogue import LibraryError
 from model_check.targets.checkout import mirror
+from model_check.targets.errors import TargetError
 from tests.support.labs import CHECKOUT
 from tests.support.libraries import require_tools
 
@@ -59,7 +59,7 @@ def test_an_unusable_setting_is_not_blamed_on_the_checkout(
     monkeypatch.setattr(catalogue, "SHIPPED", root)
     monkeypatch.delenv(name, raising=False)
     (tmp_path / "env").write_text(f"{name}=gone\n")
-    with pytest.raises(LibraryError, match=r"its settings.*gone|gone.*its settings"):
+    with pytest.raises(TargetError, match=r"its settings.*gone|gone.*its settings"):
         built(catalogue.choose("toy", root / "fork"))
 
 

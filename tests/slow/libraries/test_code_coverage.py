@@ -6,8 +6,8 @@ import re
 
 import pytest
 
-from model_check.targets.catalogue import LibraryError
 from model_check.targets.coverage.llvm import LlvmMeter
+from model_check.targets.errors import TargetError
 from tests.support.libraries import report_on
 
 JACOCO = r'"LINE" missed="\d+" covered="(\d+)" />(?:<counter[^>]*>)*</report>'
@@ -26,7 +26,7 @@ def test_the_file_agrees_with_the_report(library, tmp_path):
     if library == "raft-rs":
         try:
             LlvmMeter.find_tools()
-        except LibraryError as error:
+        except TargetError as error:
             pytest.skip(str(error))
     path = tmp_path / "coverage"
     options = "--depth=quick", "--stop-at-first", "--workers=2", "--coverage", path

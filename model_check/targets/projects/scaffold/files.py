@@ -11,7 +11,7 @@ from pathlib import Path
 
 from jinja2 import Environment, PackageLoader, StrictUndefined
 
-from model_check.targets.catalogue import LibraryError
+from model_check.targets.errors import TargetError
 from model_check.targets.projects.scaffold.layout import relative
 
 quoted = partial(json.dumps, ensure_ascii=False)
@@ -37,11 +37,11 @@ class Scaffold:
         """Create all files, or none.
 
         Raises:
-            LibraryError: if one exists.
+            TargetError: if one exists.
             OSError: if one cannot be written.
         """
         for path in filter(os.path.lexists, self.files):
-            raise LibraryError(
+            raise TargetError(
                 f"{relative(path)} exists, so nothing was written: delete it, or choose another "
                 "directory"
             )

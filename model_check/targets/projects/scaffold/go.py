@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from model_check.adapters.kits import KITS, kit_files
-from model_check.targets.catalogue import LibraryError
+from model_check.targets.errors import TargetError
 from model_check.targets.projects.go_modules import (
     DEFAULT_GO,
     VENDORED,
@@ -107,7 +107,7 @@ def _package_name(directory: Path) -> str:
 def _module_path(manifest: Path) -> str:
     for words in directives(read_text(manifest), "module"):
         return words[0]
-    raise LibraryError(f"{relative(manifest)} names no module: add the line `module PATH`")
+    raise TargetError(f"{relative(manifest)} names no module: add the line `module PATH`")
 
 
 def _go_version(manifest: str) -> str:

@@ -22,7 +22,7 @@ def plan_project(
     """Return the files of a project, which uses the user's ``profile`` if there is one.
 
     Raises:
-        LibraryError, InputError: if a manifest of the user is not valid.
+        TargetError, InputError: if a manifest of the user is not valid.
     """
     folder, file = layout.folder, layout.project / PROJECT_FILE
     scaffold = ON_KIT[language](layout) if on_kit else _on_skeleton(language, layout)

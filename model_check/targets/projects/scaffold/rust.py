@@ -13,7 +13,7 @@ from typing import Any, TypeVar
 import msgspec
 
 from model_check.adapters.kits import KITS
-from model_check.targets.catalogue import LibraryError
+from model_check.targets.errors import TargetError
 from model_check.targets.projects.scaffold.files import Scaffold, quoted, render
 from model_check.targets.projects.scaffold.layout import Layout, relative
 from raft_ref.files.documents import read_text, read_toml
@@ -120,7 +120,7 @@ def _decoded(file: Path, kind: type[_T]) -> _T:
     try:
         return msgspec.convert(read_toml(path), kind)
     except msgspec.ValidationError as error:
-        raise LibraryError(f"{path} is no manifest of Cargo ({error}): correct it") from None
+        raise TargetError(f"{path} is no manifest of Cargo ({error}): correct it") from None
 
 
 def _is_library(directory: Path, manifest: _Manifest) -> bool:
@@ -148,7 +148,7 @@ def _refuse_membership(folder: Path, root: Path, workspace: _Workspace) -> None:
     if folder == root or any(folder.is_relative_to(root / path) for path in workspace.exclude):
         return
     if any(folder.match(str(root / pattern)) for pattern in workspace.members):
-        raise LibraryError(
+        raise TargetError(
             f"the adapter would become a member of {relative(root / 'Cargo.toml')}, which then "
             f"could not be built without raft-ref: add {quoted(relative(folder, root))} to "
             "`exclude` under [workspace]"
