@@ -18,7 +18,7 @@ from model_check.cli.verbose import verbose_option
 from model_check.kernel.deadline import enforced
 from model_check.recorded.lab.answer import lab_answer
 from model_check.recorded.lab.check import check_lab
-from model_check.recorded.lab.plan import STEERED_RUNS, TEST_RUNS, LabOptions
+from model_check.recorded.lab.runs import STEERED_RUNS, TEST_RUNS, LabOptions
 from model_check.recorded.lab.text import lab_lines
 from model_check.recorded.wire.corrections import read_corrections
 from raft_ref.entry.systems import require

@@ -17,7 +17,7 @@ from model_check.cli.output import live_status, require_writable, usable, write_
 from model_check.cli.verbose import verbose_option
 from model_check.cli.wire import corrections_in, fields_option
 from model_check.recorded.maelstrom.answer import maelstrom_answer
-from model_check.recorded.maelstrom.runs import LEAST_RUNS, MOST_RUNS, MaelstromPlan, check_nodes
+from model_check.recorded.maelstrom.runs import LEAST_RUNS, MOST_RUNS, MaelstromOptions, check_nodes
 from model_check.recorded.maelstrom.text import maelstrom_lines
 from raft_ref.entry.systems import require
 
@@ -33,7 +33,7 @@ from raft_ref.entry.systems import require
 @click.option(
     "--time-limit",
     type=DurationOption(),
-    default=f"{MaelstromPlan.seconds}s",
+    default=f"{MaelstromOptions.seconds}s",
     help="The length of a run. It then goes on without faults, until writes succeed again.",
 )
 @click.option(
@@ -44,13 +44,13 @@ from raft_ref.entry.systems import require
 @click.option(
     "--rate",
     type=CountOption(1, 10_000),
-    default=MaelstromPlan.rate,
+    default=MaelstromOptions.rate,
     help="Requests a second, of all clients together.",
 )
 @click.option(
     "--seed",
     type=CountOption(0),
-    default=MaelstromPlan.seed,
+    default=MaelstromOptions.seed,
     help="That of the first run; each further run has the next. It chooses faults and requests, "
     "but the nodes have their own clocks.",
 )
@@ -58,7 +58,7 @@ from raft_ref.entry.systems import require
 @click.option(
     "--init-timeout",
     type=DurationOption(),
-    default=f"{MaelstromPlan.init_seconds}s",
+    default=f"{MaelstromOptions.init_seconds}s",
     help="The time in which a node must start and answer init.",
 )
 @fields_option
@@ -107,7 +107,7 @@ def maelstrom_command(
     require_writable(json_path, html_path)
     corrections = corrections_in(fields_path)
     directory = keep or Path(mkdtemp(prefix="raft-ref-maelstrom-"))
-    plan = MaelstromPlan(
+    options = MaelstromOptions(
         command=command,
         directory=directory,
         seed=seed,
@@ -121,7 +121,7 @@ def maelstrom_command(
     )
     with usable(directory), live_status("starting the nodes") as update:
         deadline = deadline_of(max_seconds)
-        result = check_nodes(plan, deadline, update)
+        result = check_nodes(options, deadline, update)
     report, history = result.report, result.history
     has_stdout = write_json(report, json_path)
     if html_path is not None:

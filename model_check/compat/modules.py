@@ -630,7 +630,8 @@ MOVED: dict[str, Homes] = {
     ),
     "model_check.recorded.lab.edits": "model_check.recorded.lab.edits: RENAMED=RENAMED_PREFIX",
     "model_check.recorded.lab.plan": (
-        "model_check.recorded.lab.plan: SLEEPERS=REAL_TIME_RUNS_PER_JOB JudgedRun=CheckedLabRun",
+        "model_check.recorded.lab.runs: * SLEEPERS=REAL_TIME_RUNS_PER_JOB JudgedRun=CheckedLabRun "
+        "LabPlan=LabRuns",
         "model_check.recorded.lab.check: judge_lab=check_lab",
     ),
     "model_check.stepped.servers.adapter": "model_check.stepped.servers.confirmation: confirmed",

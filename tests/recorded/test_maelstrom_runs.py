@@ -16,7 +16,7 @@ from model_check.kernel.deadline import Deadline
 from model_check.kernel.stop_reason import StopReason
 from model_check.recorded.maelstrom import cluster
 from model_check.recorded.maelstrom.answer import maelstrom_answer
-from model_check.recorded.maelstrom.runs import MaelstromPlan, check_nodes
+from model_check.recorded.maelstrom.runs import MaelstromOptions, check_nodes
 from model_check.recorded.maelstrom.steering import FAULTS
 from spec import formats
 from tests.support.maelstrom_node import BUGS, StoreNode
@@ -29,24 +29,24 @@ SHORT = {"runs": 1, "seconds": 2, "rate": 20}
 @pytest.mark.expensive
 @pytest.mark.parametrize("dialect", DIALECTS)
 def test_a_correct_node_conforms_in_every_dialect_and_a_bug_is_found(tmp_path, dialect):
-    options = {"plan": SHORT, "dialect": DIALECTS[dialect]}
+    options = {"settings": SHORT, "dialect": DIALECTS[dialect]}
     assert shown_by(judged_nodes(tmp_path, **options)) == {"conforms"}
     assert BUGS["truncates"] in shown_by(judged_nodes(tmp_path, bug="truncates", **options))
 
 
 def test_slow_nodes_get_runs_until_each_fault_has_reached_its_moment(tmp_path):
-    report = judged_nodes(tmp_path, plan={"rate": 5, "seconds": 12}, timeout=2)
+    report = judged_nodes(tmp_path, settings={"rate": 5, "seconds": 12}, timeout=2)
     assert report.verdict == "conforms"
     assert len(report.runs) > 3
     assert {name for made in report.runs for name, n in made.faults.items() if n} == set(FAULTS)
 
 
 def test_a_run_in_which_no_fault_has_ended_is_inconclusive(tmp_path):
-    assert judged_nodes(tmp_path, plan={"runs": 1, "seconds": 4.5}, timeout=3).reason.startswith(
-        "no fault"
-    )
-    assert judged_nodes(tmp_path, plan=SHORT | {"has_faults": False}).verdict == "conforms"
-    assert judged_nodes(tmp_path, plan=SHORT | {"nodes": 1}).verdict == "inconclusive"
+    assert judged_nodes(
+        tmp_path, settings={"runs": 1, "seconds": 4.5}, timeout=3
+    ).reason.startswith("no fault")
+    assert judged_nodes(tmp_path, settings=SHORT | {"has_faults": False}).verdict == "conforms"
+    assert judged_nodes(tmp_path, settings=SHORT | {"nodes": 1}).verdict == "inconclusive"
 
 
 class NeverVotes(StoreNode):
@@ -66,7 +66,7 @@ class CampaignsOnce(StoreNode):
 
 
 def test_if_nothing_commits_there_are_hints(tmp_path):
-    (found,) = judged_nodes(tmp_path, plan=SHORT, node=NeverVotes).runs
+    (found,) = judged_nodes(tmp_path, settings=SHORT, node=NeverVotes).runs
     assert (found.verdict, found.wire.hints[0].kind) == ("inconclusive", "terms-without-leader")
     assert "11 no leader" in found.hints[0]
 
@@ -79,7 +79,7 @@ class Hangs(StoreNode):
 
 
 def test_a_node_that_answers_nobody_is_a_hint(tmp_path):
-    (found,) = judged_nodes(tmp_path, plan={"seconds": 4}, node=Hangs).runs
+    (found,) = judged_nodes(tmp_path, settings={"seconds": 4}, node=Hangs).runs
     (hint,) = found.hints
     assert "has answered nobody" in hint
 
@@ -95,14 +95,14 @@ def test_a_node_whose_reads_get_no_value_is_not_said_to_conform(tmp_path, answer
             result = super().execute(op)
             return answer if result["type"] == "read_ok" else result
 
-    plan = SHORT | {"has_faults": False}
-    (found,) = judged_nodes(tmp_path, plan=plan, node=CannotRead).runs
+    settings = SHORT | {"has_faults": False}
+    (found,) = judged_nodes(tmp_path, settings=settings, node=CannotRead).runs
     assert (found.verdict, "no read got a value" in found.reason) == ("inconclusive", True)
     assert sign in " ".join([*found.hints, *found.notes])
 
 
 def test_a_cluster_that_does_not_recover_is_not_said_to_conform(tmp_path):
-    report = judged_nodes(tmp_path, plan=SHORT | {"rate": 8, "runs": 2}, node=CampaignsOnce)
+    report = judged_nodes(tmp_path, settings=SHORT | {"rate": 8, "runs": 2}, node=CampaignsOnce)
     assert (report.verdict, len(report.runs), report.shown) == ("inconclusive", 2, 0)
     assert "though the network was whole" in report.reason
 
@@ -111,14 +111,14 @@ def test_replies_that_are_not_recognised_cause_no_false_positive(tmp_path):
     def opaque(body):
         return {"type": "blob", "data": "..."} if body["type"].endswith("_ok") else body
 
-    report = judged_nodes(tmp_path, plan=SHORT, dialect=opaque)
+    report = judged_nodes(tmp_path, settings=SHORT, dialect=opaque)
     assert shown_by(report) == {"inconclusive"}
     assert "blob" in report.reason
 
 
 def test_a_flood_ends_the_run(tmp_path, monkeypatch):
     monkeypatch.setattr(cluster, "MOST_LOGGED", 20_000)
-    report = judged_nodes(tmp_path, plan=SHORT)
+    report = judged_nodes(tmp_path, settings=SHORT)
     assert (report.verdict, report.reason[:19]) == ("inconclusive", "the nodes have sent")
 
 
@@ -136,7 +136,7 @@ class Proxy(StoreNode):
 
 
 def test_a_proxy_of_a_service_is_linearizable_but_no_raft(tmp_path):
-    (found,) = judged_nodes(tmp_path, plan=SHORT | {"rate": 60}, node=Proxy).runs
+    (found,) = judged_nodes(tmp_path, settings=SHORT | {"rate": 60}, node=Proxy).runs
     assert (found.verdict, found.history.verdict) == ("inconclusive", "linearizable")
     assert found.operations["answered"] > 50
     assert "sent to nobody" in found.notes[0]
@@ -148,8 +148,8 @@ def maelstrom(tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(tmp_path)
 
     def check(*words, **options):
-        def virtually(plan, *rest):
-            return check_nodes(replace(plan, start=virtual_start(**options)), *rest)
+        def virtually(settings, *rest):
+            return check_nodes(replace(settings, start=virtual_start(**options)), *rest)
 
         monkeypatch.setattr(command, "check_nodes", virtually)
         files = "--keep", "kept", "--json", "report.json", "--html", "page.html"
@@ -186,16 +186,18 @@ def test_the_budget_ends_a_run_without_a_verdict(maelstrom):
 
 
 @pytest.mark.parametrize(
-    ("plan", "options", "advice"),
+    ("settings", "options", "advice"),
     [
         ({"runs": 1, "seconds": 4.5}, {"timeout": 3}, "a longer --time-limit"),
         (SHORT, {"node": NeverVotes}, "standard error"),
         (SHORT, {"node": Proxy}, "--fields"),
     ],
 )
-def test_the_advice_does_not_depend_on_the_wording_of_the_reason(tmp_path, plan, options, advice):
-    whole = MaelstromPlan(
-        command=["node"], directory=tmp_path, start=virtual_start(**options), **plan
+def test_the_advice_does_not_depend_on_the_wording_of_the_reason(
+    tmp_path, settings, options, advice
+):
+    whole = MaelstromOptions(
+        command=["node"], directory=tmp_path, start=virtual_start(**options), **settings
     )
     result = check_nodes(whole, Deadline())
     reworded = result._replace(report=structs.replace(result.report, reason="other words"))
@@ -207,7 +209,9 @@ def test_a_stopped_run_gets_the_advice_for_its_limit(tmp_path):
         raise KeyboardInterrupt(StopReason("time", "other words"))
 
     deadline = Deadline()
-    result = check_nodes(MaelstromPlan(command=["node"], directory=tmp_path, start=start), deadline)
+    result = check_nodes(
+        MaelstromOptions(command=["node"], directory=tmp_path, start=start), deadline
+    )
     assert "--budget" in maelstrom_answer(result, deadline.ended).advice
 
 

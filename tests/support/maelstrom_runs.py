@@ -8,7 +8,7 @@ from itertools import count
 from random import Random
 
 from model_check.kernel.deadline import Deadline
-from model_check.recorded.maelstrom.runs import MaelstromPlan, check_nodes
+from model_check.recorded.maelstrom.runs import MaelstromOptions, check_nodes
 from tests.support.maelstrom_node import StoreNode
 
 
@@ -135,11 +135,11 @@ def virtual_start(seed=1, **options):
     return lambda _command, names, _directory: nullcontext(VirtualNodes(names, random, **options))
 
 
-def judged_nodes(directory, seed=1, plan=None, **options):
+def judged_nodes(directory, seed=1, settings=None, **options):
     """The report on nodes with these options."""
     start = virtual_start(seed, **options)
-    whole = MaelstromPlan(
-        command=["node"], directory=directory, seed=seed, start=start, **plan or {}
+    whole = MaelstromOptions(
+        command=["node"], directory=directory, seed=seed, start=start, **settings or {}
     )
     return check_nodes(whole, Deadline()).report
 

@@ -9,7 +9,7 @@ the lab's interface alone: ``Make``, ``Start``, ``Kill``, the snapshot calls, th
 - `checkout`: finds the Raft, the packages that it imports, and what the course's tests demand.
 - `edits`: instruments the copy with calls of ``hook/``, using `go_source` to edit Go files.
 - `program`: builds the copy. ``timeline/`` is a stub for a module that the course's tests import.
-- `plan`: makes all runs with `model_check.recorded.runner`, and decides the verdict.
+- `runs`: makes all runs with `model_check.recorded.runner`, and decides the verdict.
 - `failures`: explains panics, deadlocks and failed tests.
 - `statuses`: reads replies that have a status in place of a success flag.
 - `report` and `reasons` hold the result. `answer` shows it briefly, and `text` in full.

@@ -3,7 +3,7 @@
 The Raft is a solution of the lab of MIT's course 6.5840, in Go. *Virtual time* is tried first: its
 clock jumps whenever all goroutines sleep, so runs are fast, and a seed repeats its run. If that
 cannot work, if the clock gets stuck (a watchdog sees it stand still, as in a busy loop), or if no
-leader is elected, the Raft is built and run in real time. `LabPlan` makes the runs of each attempt.
+leader is elected, the Raft is built and run in real time. `LabRuns` makes the runs of each attempt.
 """
 
 from __future__ import annotations
@@ -18,10 +18,10 @@ from msgspec.structs import replace
 from model_check.kernel.deadline import Deadline
 from model_check.recorded.lab.checkout import LabCheckout, LabError
 from model_check.recorded.lab.edits import BuildKind
-from model_check.recorded.lab.plan import ClockStuck, LabOptions, LabPlan
 from model_check.recorded.lab.program import build
 from model_check.recorded.lab.reasons import NO_LEADER, typed_reason
 from model_check.recorded.lab.report import LabReport
+from model_check.recorded.lab.runs import ClockStuck, LabOptions, LabRuns
 from model_check.targets.go import GoUnusable, find_go
 
 _REAL_TIME = "the runs are in real time, since {}"
@@ -53,7 +53,7 @@ def check_lab(
                 )
                 with deadline.phase("building"):
                     program = build(checkout, go, kind, build_directory)
-                report = LabPlan(checkout, program, options, notes).carry_out(deadline, on_progress)
+                report = LabRuns(checkout, program, options, notes).make_all(deadline, on_progress)
                 return replace(report, go=go.version)
 
             # Newer tests start each server as a process, and processes share no virtual clock.

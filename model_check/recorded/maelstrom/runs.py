@@ -64,7 +64,7 @@ InconclusiveKind: TypeAlias = Literal[
 
 
 @dataclass(frozen=True, kw_only=True)
-class MaelstromPlan:
+class MaelstromOptions:
     """The settings of the runs. ``command`` starts a node, and ``rate`` is in requests a second."""
 
     command: Sequence[str]
@@ -95,7 +95,9 @@ class MaelstromResult(NamedTuple):
 
 
 def check_nodes(
-    plan: MaelstromPlan, deadline: Deadline, on_progress: Callable[[str], None] = lambda _: None
+    options: MaelstromOptions,
+    deadline: Deadline,
+    on_progress: Callable[[str], None] = lambda _: None,
 ) -> MaelstromResult:
     """Make the planned runs, up to the first violation or failed node, and return the result. After
     an interrupt, the run so far is still checked.
@@ -103,16 +105,16 @@ def check_nodes(
     Raises:
         OSError: if the directory cannot be written.
     """
-    has_faults = plan.has_faults and plan.nodes != 1
-    faults = FaultOrder(Random(plan.seed)) if has_faults else None  # noqa: S311
+    has_faults = options.has_faults and options.nodes != 1
+    faults = FaultOrder(Random(options.seed)) if has_faults else None  # noqa: S311
     runs: list[MaelstromRunPart] = []
     shown, history = 0, None
     inconclusive_kind: InconclusiveKind | None = None
-    for number in range(plan.runs or MOST_RUNS):
-        if plan.runs is None and number >= LEAST_RUNS and not (faults and faults.is_first_round):
+    for number in range(options.runs or MOST_RUNS):
+        if options.runs is None and number >= LEAST_RUNS and not (faults and faults.is_first_round):
             break
         on_progress(f"run {number + 1}")
-        current = _NodesRun(plan, number, deadline)
+        current = _NodesRun(options, number, deadline)
         run, run_history, run_kind = current.run_and_check(faults)
         runs.append(run)
         has_found = run.verdict not in ("conforms", "inconclusive")
@@ -126,7 +128,7 @@ def check_nodes(
         verdict, reason = "inconclusive", "no fault has run its course; raise --time-limit"
         inconclusive_kind = "no-fault"
     report = MaelstromReport(
-        verdict=verdict, reason=reason, node=plan.command, runs=runs, shown=shown
+        verdict=verdict, reason=reason, node=options.command, runs=runs, shown=shown
     )
     return MaelstromResult(report, history, inconclusive_kind)
 
@@ -134,11 +136,11 @@ def check_nodes(
 class _NodesRun:
     """One run of a new cluster, with its own seed and directory."""
 
-    def __init__(self, plan: MaelstromPlan, number: int, deadline: Deadline) -> None:
-        self._plan, self._deadline, self._seed = plan, deadline, plan.seed + number
-        count = plan.nodes or (3 if self._seed % 3 else 5)
+    def __init__(self, options: MaelstromOptions, number: int, deadline: Deadline) -> None:
+        self._options, self._deadline, self._seed = options, deadline, options.seed + number
+        count = options.nodes or (3 if self._seed % 3 else 5)
         self._names = [f"n{index}" for index in range(count)]
-        self._directory = plan.directory / f"seed-{self._seed}"
+        self._directory = options.directory / f"seed-{self._seed}"
         self._cluster: MaelstromCluster | None = None
         """The cluster; None until all nodes have answered ``init``."""
 
@@ -187,16 +189,16 @@ class _NodesRun:
         return run, history, "stopped" if run.verdict == "inconclusive" else None
 
     def _run(self, faults: FaultOrder | None) -> None:
-        plan, check = self._plan, self._deadline.check
+        options, check = self._options, self._deadline.check
         with (
             (self._directory / _MESSAGES).open("wb") as log,
-            plan.start(plan.command, self._names, self._directory) as nodes,
+            options.start(options.command, self._names, self._directory) as nodes,
         ):
             random = Random(self._seed)  # noqa: S311
-            cluster = MaelstromCluster(nodes, log, plan.corrections, plan.rate, random)
-            cluster.initialise(plan.init_seconds, check)
+            cluster = MaelstromCluster(nodes, log, options.corrections, options.rate, random)
+            cluster.initialise(options.init_seconds, check)
             self._cluster = cluster
-            cluster.run(faults, plan.seconds, check)
+            cluster.run(faults, options.seconds, check)
 
     def _check_history(self, cluster: MaelstromCluster) -> JudgedHistory | None:
         """Save the clients' history and check its linearizability. Return None if it is empty."""
@@ -213,7 +215,7 @@ class _NodesRun:
         """Write and check the wire, and return ``run`` with both checks' results and the
         statistics."""
         directory, clients = self._directory, cluster.clients
-        given, path, fields = self._plan.corrections, directory / _WIRE, directory / _FIELDS
+        given, path, fields = self._options.corrections, directory / _WIRE, directory / _FIELDS
         corrections, notes, why_incomplete = write_wire(
             directory / _MESSAGES, self._names, given, path
         )

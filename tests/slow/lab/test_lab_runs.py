@@ -10,8 +10,8 @@ from model_check.cli.main import run
 from model_check.kernel.deadline import Deadline
 from model_check.recorded.lab.checkout import LabCheckout
 from model_check.recorded.lab.edits import BuildKind
-from model_check.recorded.lab.plan import LabOptions, LabPlan
 from model_check.recorded.lab.program import build
+from model_check.recorded.lab.runs import LabOptions, LabRuns
 from model_check.recorded.lab.text import lab_lines
 from model_check.recorded.runner import process
 from model_check.targets.go import find_go
@@ -38,8 +38,8 @@ def judged(programs, monkeypatch, tmp_path):
     def judged(bug, deadline=None, **options):
         monkeypatch.setenv("BUG", bug)
         chosen = LabOptions(keep=tmp_path, **options)
-        plan = LabPlan(LabCheckout(CHECKOUT), programs["test" in options], chosen, [])
-        return plan.carry_out(deadline or Deadline(), lambda _: None)
+        runs = LabRuns(LabCheckout(CHECKOUT), programs["test" in options], chosen, [])
+        return runs.make_all(deadline or Deadline(), lambda _: None)
 
     return judged
 

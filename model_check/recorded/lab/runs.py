@@ -6,7 +6,7 @@ servers reach no agreement, ``forgetful`` if they persist nothing, ``cut`` if th
 early. A run is one of the course's tests, or is *steered*: the hook injects random faults.
 
 Before steered runs comes a *calm* run, without faults. It shows whether the Raft works at all, and
-whether its messages are understood. The plan ends at the first run that fails, cannot be judged,
+whether its messages are understood. The runs end at the first run that fails, cannot be judged,
 or breaks a rule in a way that can do harm.
 
 The verdict on a wire has ``findings`` (broken rules), ``reasons`` why it could not be checked in
@@ -115,7 +115,7 @@ class ClockStuck(Exception):
     """Virtual time does not work for this solution. The argument says why."""
 
 
-class LabPlan:
+class LabRuns:
     """The runs of one built program, and the state from which their verdict is made."""
 
     def __init__(
@@ -154,7 +154,7 @@ class LabPlan:
         }
         """The settings that the hook gets in each run."""
 
-    def carry_out(self, deadline: Deadline, on_progress: Callable[[str], None]) -> LabReport:
+    def make_all(self, deadline: Deadline, on_progress: Callable[[str], None]) -> LabReport:
         """Make the runs, and return the report. After an interrupt, it never says ``conforms``.
 
         Raises:
@@ -180,7 +180,7 @@ class LabPlan:
         return self._report("conforms", f"{passes}no run breaks a rule", None)
 
     def _calm_run(self) -> LabReport | None:
-        """Make the calm run. Return the report if it decides the verdict, or else adapt the plan.
+        """Make the calm run. Return the report if it decides the verdict, or else adapt later runs.
 
         For example, a Raft that persists nothing yet is not restarted in later runs.
         """

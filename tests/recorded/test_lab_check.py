@@ -7,9 +7,10 @@ import pytest
 
 from model_check.cli.main import run
 from model_check.kernel.deadline import Deadline
-from model_check.recorded.lab import check, plan
+from model_check.recorded.lab import check
 from model_check.recorded.lab.answer import lab_answer
 from model_check.recorded.lab.program import LabProgram
+from model_check.recorded.lab.runs import LabOptions
 from tests.support.labs import CHECKOUT
 from tests.support.recorded_programs import GivenRun, recorded_program, two_leaders
 from tests.support.wire_scripts import Script, led
@@ -40,7 +41,7 @@ def lab(tmp_path, monkeypatch):
             )
 
         monkeypatch.setattr(check, "build", build)
-        return check.check_lab(CHECKOUT, plan.LabOptions(runs=4, keep=tmp_path / "kept"), deadline)
+        return check.check_lab(CHECKOUT, LabOptions(runs=4, keep=tmp_path / "kept"), deadline)
 
     return judged
 
