@@ -32,6 +32,7 @@ from model_check.cli.sinks import Sinks
 from model_check.findings.base import kind_of
 from model_check.findings.baseline_file import NewEntry
 from model_check.findings.known import unknown_first
+from model_check.findings.location import CauseLocation
 from model_check.findings.races import accepts
 from model_check.findings.signature import Signature
 from model_check.kernel.deadline import Deadline
@@ -61,7 +62,6 @@ from model_check.stepped.play.plan import Plan
 from model_check.targets.catalogue import LibraryChoice
 from model_check.targets.errors import TargetError
 from model_check.targets.known_bugs import known_bugs_of
-from model_check.targets.locating.location import CauseLocation
 from model_check.targets.locating.locator import probe_table_of
 from model_check.targets.locating.stacks import library_stack
 from raft_ref.entry.github import annotation

@@ -11,6 +11,7 @@ import click
 from model_check.cli.options.building import tell
 from model_check.cli.output import live_status
 from model_check.cli.probes import with_probes
+from model_check.findings.location import CauseLocation
 from model_check.kernel.deadline import Deadline, OutOfTime, enforced
 from model_check.present.text.conform_answer import explained_finding, worst_findings
 from model_check.present.text.notes import Note
@@ -19,7 +20,6 @@ from model_check.stepped.protocol.process import AdapterFailed
 from model_check.targets.build import TOOLCHAINS
 from model_check.targets.catalogue import LibraryChoice, choice_of
 from model_check.targets.errors import TargetError
-from model_check.targets.locating.location import CauseLocation
 from model_check.targets.locating.locator import FindingLocator, SourceLocator
 from model_check.targets.locating.project import ProjectLocator
 from model_check.targets.projects.file import project_of

@@ -711,4 +711,5 @@ MOVED: dict[str, Homes] = {
     "model_check.wiretap.proxy": "model_check.recorded.proxy",
     "model_check.wiretap.runner": "model_check.recorded.runner",
     "model_check.wiretap.threaded": "model_check.recorded.threaded",
+    "model_check.libraries.locating.location": "model_check.findings.location",
 }

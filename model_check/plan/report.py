@@ -27,6 +27,7 @@ from msgspec import UNSET, UnsetType
 from model_check.findings.availability import AvailabilityLimit
 from model_check.findings.cost import Cost, CostKind
 from model_check.findings.known import KnownMatch
+from model_check.findings.location import CauseLocation
 from model_check.kernel.explore import Exploration, Verdict
 from model_check.plan.detection import Detection
 from model_check.plan.results import CounterexampleT, SearchResult
@@ -68,7 +69,6 @@ from model_check.stepped.play.campaign import Campaign
 from model_check.stepped.play.plan import ScheduleKind
 from model_check.targets.catalogue import choice_of
 from model_check.targets.coverage.meter import CodeCoverage
-from model_check.targets.locating.location import CauseLocation
 
 _FindingPartT = TypeVar("_FindingPartT", CheckReport, FindingPart)
 _CausePartT = TypeVar("_CausePartT", bound="CausePart")

@@ -9,6 +9,7 @@ from xml.etree import ElementTree
 import pytest
 
 from model_check.cli.main import run
+from model_check.findings.location import CodePlace
 from model_check.targets.build_errors import build_error
 from model_check.targets.cargo import Cargo
 from model_check.targets.catalogue import choose
@@ -16,7 +17,6 @@ from model_check.targets.checkout import Checkout, mirror
 from model_check.targets.coverage.jacoco import JacocoMeter
 from model_check.targets.coverage.llvm import LlvmMeter
 from model_check.targets.locating.changes import changed_lines
-from model_check.targets.locating.location import CodePlace
 from model_check.targets.locating.locator import with_crash_first
 from model_check.targets.locating.ranking import FunctionRanking
 from model_check.targets.locating.stacks import library_stack, stack_without_sources

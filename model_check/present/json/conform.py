@@ -24,6 +24,7 @@ import msgspec
 from msgspec import UNSET, Meta, UnsetType, structs
 
 from model_check.findings.availability import AvailabilityLimit
+from model_check.findings.location import CauseLocation
 from model_check.findings.promises import LibraryPromise, promise_of
 from model_check.findings.settings import SettingValue, changed_settings
 from model_check.findings.signature import Baseline
@@ -64,7 +65,6 @@ from model_check.stepped.protocol.schedule import (
 )
 from model_check.stepped.setup import ForeignSetup, schedule_of
 from model_check.targets.catalogue import LibraryChoice, choice_of
-from model_check.targets.locating.location import CauseLocation
 
 Judgement: TypeAlias = Literal["conforms", "violates", "failed-step", "inconclusive"]
 

@@ -12,6 +12,7 @@ from collections.abc import Sequence
 from typing import Literal
 
 from model_check.findings.availability import AvailabilityLimit
+from model_check.findings.location import CauseLocation
 from model_check.present.json.conform import (
     CheckedLibrary,
     FindingPart,
@@ -20,7 +21,6 @@ from model_check.present.json.conform import (
 )
 from model_check.present.json.report import Count, Names, Positive, Report, part_from
 from model_check.stepped.schedules.interpreter import PlayedSchedule, ScheduleVerdict
-from model_check.targets.locating.location import CauseLocation
 
 
 class PlayedScheduleReport(Report, frozen=True, kw_only=True):

@@ -10,8 +10,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from model_check.findings.location import CauseLocation
 from model_check.present.text.answer import AnswerRow
-from model_check.targets.locating.location import CauseLocation
 from raft_ref.entry.github import annotation
 
 BRIEF_FRAMES = 4

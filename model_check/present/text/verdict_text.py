@@ -30,6 +30,7 @@ import click
 from model_check.findings.availability import AvailabilityLimit
 from model_check.findings.cost import CONSEQUENCES, Cost
 from model_check.findings.known import known_text
+from model_check.findings.location import CauseLocation
 from model_check.findings.settings import SettingValue, settings_phrase
 from model_check.findings.severity import severity_of
 from model_check.present.json.against import AgainstPart
@@ -65,7 +66,6 @@ from model_check.stepped.schedules.writer import schedule_text
 from model_check.stepped.setup import ForeignSetup, reported_rules
 from model_check.targets.catalogue import choice_of
 from model_check.targets.coverage.meter import CodeCoverage
-from model_check.targets.locating.location import CauseLocation
 from model_check.targets.projects.file import project_of
 from spec.describe import describe_undecidable
 from spec.monitor.run import RuleViolation

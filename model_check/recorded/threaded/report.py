@@ -21,6 +21,7 @@ from msgspec import structs
 
 from model_check.findings.availability import AvailabilityLimit
 from model_check.findings.known import KnownMatch
+from model_check.findings.location import CauseLocation
 from model_check.findings.promises import LibraryPromise
 from model_check.findings.settings import SettingValue, changed_settings, settings_phrase
 from model_check.present.json.against import AgainstPart, against_part
@@ -34,7 +35,6 @@ from model_check.recorded.threaded.runs import HarnessRun
 from model_check.recorded.threaded.sources import FindingSource
 from model_check.targets.catalogue import LibraryChoice
 from model_check.targets.coverage.meter import CodeCoverage
-from model_check.targets.locating.location import CauseLocation
 
 
 class ThreadedCause(ReportPart, frozen=True, kw_only=True):

@@ -3,6 +3,6 @@
 `recording` takes the finding's run and some passing runs and notes the code that they execute.
 `ranking` orders the functions by what sets the finding's run apart: spectrum-based fault
 localisation. `stacks` reads the stack of a crash, and `changes` compares the sources with those of
-another build. `locator` combines these into the result, a `location`. `project` adapts it to a
+another build. `locator` combines these into a `CauseLocation`. `project` adapts it to a
 user's own Raft. No verdict depends on any of it.
 """

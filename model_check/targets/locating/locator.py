@@ -18,6 +18,7 @@ from contextlib import closing, suppress
 from dataclasses import dataclass, replace
 from functools import cached_property
 
+from model_check.findings.location import CauseLocation, CodePlace
 from model_check.kernel.machine import cores
 from model_check.kernel.monitor import TOTALITY
 from model_check.raft.age import age_of
@@ -33,7 +34,6 @@ from model_check.targets.build import TOOLCHAINS
 from model_check.targets.catalogue import Library
 from model_check.targets.errors import TargetError
 from model_check.targets.locating.changes import changed_lines
-from model_check.targets.locating.location import CauseLocation, CodePlace
 from model_check.targets.locating.ranking import FunctionRanking, SuspectFunction, step_weights
 from model_check.targets.locating.recording import (
     PassingSpectra,

@@ -6,8 +6,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from functools import cached_property
 
+from model_check.findings.location import CodePlace
 from model_check.stepped.setup import ForeignSetup
-from model_check.targets.locating.location import CodePlace
 from model_check.targets.locating.locator import SourceLocator
 from model_check.targets.locating.recording import RunSpectra
 from model_check.targets.locating.stacks import project_stack

@@ -12,8 +12,8 @@ from itertools import groupby
 from operator import eq
 from pathlib import Path
 
+from model_check.findings.location import CodePlace
 from model_check.targets.catalogue import Library
-from model_check.targets.locating.location import CodePlace
 from model_check.targets.maven import SOURCES
 from model_check.targets.probes.table import ProbeTable
 

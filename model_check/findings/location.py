@@ -1,8 +1,4 @@
-"""The places in a library's source that a report names for one cause of findings.
-
-A *cause* is one presumed bug, shown by a run whose *actions* are numbered from 1. The *base* of
-``--against`` is the library before the user's change.
-"""
+"""The places in a target's source that a report names for one cause of findings."""
 
 from __future__ import annotations
 
