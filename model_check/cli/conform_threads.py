@@ -48,16 +48,16 @@ from model_check.recorded.threaded.answer import (
     threaded_headline,
     threaded_lines,
 )
-from model_check.recorded.threaded.causes import FoundCause
+from model_check.recorded.threaded.causes import FindingGroup
 from model_check.recorded.threaded.functions import unshared_functions
-from model_check.recorded.threaded.plan import (
-    RUNS,
-    ThreadedOutcome,
-    ThreadedPlan,
-    carry_out,
-    findings_of_seed,
-)
 from model_check.recorded.threaded.report import ThreadedReport, threaded_report
+from model_check.recorded.threaded.search import (
+    RUNS,
+    ThreadedResult,
+    ThreadedSearch,
+    findings_of_seed,
+    search_runs,
+)
 from model_check.stepped.play.plan import Plan
 from model_check.targets.catalogue import LibraryChoice
 from model_check.targets.errors import TargetError
@@ -120,7 +120,7 @@ def conform_threads(library: LibraryChoice, options: _Options, plan_options: Pla
     if changes := ChangeRecorder(base, harness, coverage) if base else None:
         changes.measure_library(library.library)
     recorder = changes or coverage
-    runs = ThreadedPlan(
+    runs = ThreadedSearch(
         harness=Path((recorder.command if recorder else harness)[0]),
         unusual=frozenset(library.library.unusual_conditions),
         runs=RUNS[plan_options.depth],
@@ -194,7 +194,7 @@ def replay_threads(
     _require_applicable(library)
     refuse(given("baseline_path", "adapter_options"), f"does not apply to a replay of {name}")
     require_writable(sinks.json_path)
-    plan = ThreadedPlan(
+    plan = ThreadedSearch(
         harness=Path(library_command(library)[0]),
         unusual=frozenset(library.library.unusual_conditions),
         runs=RUNS["quick"],
@@ -217,7 +217,7 @@ def _replay_seed(library: LibraryChoice, seed: int, sinks: Sinks, options: dict[
     _require_applicable(library)
     refuse(given("baseline_path"), "does not apply to the replay of a seed")
     require_writable(sinks.json_path)
-    plan = ThreadedPlan(
+    plan = ThreadedSearch(
         harness=Path(library_command(library)[0]),
         unusual=frozenset(library.library.unusual_conditions),
         runs=1,
@@ -238,11 +238,13 @@ def _threaded_base(base: BuiltBase, library: LibraryChoice, changed: Path) -> Th
     return ThreadedBase(base.name, harness, base.known, unshared)
 
 
-def _carried_out(plan: ThreadedPlan, library: LibraryChoice, deadline: Deadline) -> ThreadedOutcome:
+def _carried_out(
+    plan: ThreadedSearch, library: LibraryChoice, deadline: Deadline
+) -> ThreadedResult:
     """Return the outcome of ``plan``, with the known causes named and after the others."""
     try:
         with live_status("making the first runs") as update:
-            outcome = carry_out(plan, deadline, update)
+            outcome = search_runs(plan, deadline, update)
     except TargetError as error:
         raise click.ClickException(str(error)) from None
     if plan.base or not outcome.causes:
@@ -256,7 +258,7 @@ def _carried_out(plan: ThreadedPlan, library: LibraryChoice, deadline: Deadline)
     return replace(outcome, causes=causes, entries=entries)
 
 
-def _named(names: BugNames, seen: frozenset[Signature], cause: FoundCause) -> FoundCause:
+def _named(names: BugNames, seen: frozenset[Signature], cause: FindingGroup) -> FindingGroup:
     """Return ``cause`` with the known bugs that it matches, given the findings ``seen`` in all
     runs. Only the conditions that all its runs have count."""
     if cause.exceeded:
@@ -279,23 +281,23 @@ def _require_applicable(library: LibraryChoice) -> None:
 
 
 def _update_baseline(
-    outcome: ThreadedOutcome, options: BaselineOptions, library: LibraryChoice
-) -> ThreadedOutcome:
+    outcome: ThreadedResult, options: BaselineOptions, library: LibraryChoice
+) -> ThreadedResult:
     """Add the new findings to the baseline file, and return the outcome with them as known.
 
     A baseline changes no run, so no run is made again.
     """
-    if outcome.plan.keep is None:  # the answer names none of these recordings
+    if outcome.search.keep is None:  # the answer names none of these recordings
         for place in {cause.run.files["wire"].parent for cause in outcome.causes}:
             shutil.rmtree(place)
-    unusual = outcome.plan.unusual
+    unusual = outcome.search.unusual
     entries: list[NewEntry] = []
     for cause, entry in zip(outcome.causes, outcome.entries, strict=True):
         if cause.exceeded or not any(accepts(added.signature, entry, unusual) for added in entries):
-            entries.append(NewEntry(entry, (f"For example: {cause.finding.cause.title}.",)))
-    before, after = {*outcome.plan.baseline}, options.extend(library, entries)
+            entries.append(NewEntry(entry, (f"For example: {cause.finding.summary}.",)))
+    before, after = {*outcome.search.baseline}, options.extend(library, entries)
     if entries:
         click.echo(f"added {len(entries)} to {options.baseline_path}", err=True)
     seen = outcome.seen | {index for index, entry in enumerate(after) if entry not in before}
-    plan = replace(outcome.plan, baseline=after)
-    return replace(outcome, plan=plan, causes=(), entries=(), seen=seen)
+    plan = replace(outcome.search, baseline=after)
+    return replace(outcome, search=plan, causes=(), entries=(), seen=seen)

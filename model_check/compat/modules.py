@@ -712,4 +712,5 @@ MOVED: dict[str, Homes] = {
     "model_check.wiretap.runner": "model_check.recorded.runner",
     "model_check.wiretap.threaded": "model_check.recorded.threaded",
     "model_check.libraries.locating.location": "model_check.findings.location",
+    "model_check.recorded.threaded.plan": "model_check.recorded.threaded.search",
 }

@@ -1,6 +1,7 @@
 """``conform --library`` for a library with threads, on given runs."""
 
 import json
+import pickle
 import shlex
 from itertools import islice
 from pathlib import Path
@@ -14,9 +15,10 @@ from model_check.cli.main import run
 from model_check.findings.baseline_file import read_baseline
 from model_check.findings.rates import max_rate
 from model_check.kernel.deadline import Deadline
-from model_check.recorded.threaded import plan
+from model_check.recorded.threaded import search
 from model_check.recorded.threaded.against import ThreadedBase
 from model_check.recorded.threaded.causes import FindingTally
+from model_check.recorded.threaded.runs import run_and_check
 from spec import formats
 from tests.support.answers import flat, replay_in
 from tests.support.deadlines import alarm_at_call
@@ -48,12 +50,12 @@ WRITE, STALE = operation("set", 1, value="1", result="OK"), operation("get", 7, 
 
 @pytest.fixture(autouse=True)
 def harness(tmp_path, monkeypatch):
-    """Sets the first runs of the plan."""
+    """Sets the first runs of the search."""
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setitem(plan.RUNS, "standard", 6)
+    monkeypatch.setitem(search.RUNS, "standard", 6)
 
     def set_runs(*runs):
-        seeds = islice(plan.seeds_from(0), len(runs))
+        seeds = islice(search.seeds_from(0), len(runs))
         program = recorded_program(tmp_path / "harness", dict(zip(seeds, runs, strict=True)))
         monkeypatch.setattr(conform_threads, "library_command", lambda _: (str(program),))
 
@@ -102,6 +104,14 @@ def test_each_judge_has_a_replay(found, command, shown, harness, answer):
     assert replay_in(text)[0] == command
     more = ["--workers", "1", "--save-schedule", "again/"] * (command == "conform")
     answer(1, "", *replay_in(text), *more)
+
+
+@pytest.mark.parametrize("found", [given(script=two_leaders), given(("history", [WRITE, STALE]))])
+def test_a_worker_can_send_the_evidence_of_a_finding(found, tmp_path):
+    program = recorded_program(tmp_path / "program", {0: found})
+    findings = run_and_check(program, 0, tmp_path, frozenset()).findings
+    assert findings
+    assert pickle.loads(pickle.dumps(findings)) == findings  # noqa: S301
 
 
 @pytest.mark.expensive
@@ -168,10 +178,10 @@ def test_a_limit_hides_no_later_finding(checked):
 def test_a_limit_fails_only_if_the_base_makes_progress(base_stalls, tmp_path):
     stalling = recorded_program(tmp_path / "stalling", {"other": given(limit())})
     base = ThreadedBase("base", stalling if base_stalls else recorded_program(tmp_path / "b", {}))
-    runs = plan.ThreadedPlan(
+    runs = search.ThreadedSearch(
         harness=stalling, unusual=frozenset(), runs=2, base=base, keep=tmp_path
     )
-    outcome = plan.carry_out(runs, Deadline())
+    outcome = search.search_runs(runs, Deadline())
     assert (len(outcome.causes), len(outcome.limits)) == (not base_stalls, base_stalls)
     assert not outcome.old
 
@@ -283,7 +293,7 @@ def test_an_undecided_cause_names_its_candidates_and_is_not_known(harness, answe
 def test_a_replay_does_not_take_another_race_for_its_bug(
     found, after, is_shown, harness, monkeypatch, tmp_path
 ):
-    monkeypatch.setitem(plan.RUNS, "quick", 1)
+    monkeypatch.setitem(search.RUNS, "quick", 1)
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
     harness(given(found, after=["commit beyond a request", *after]))
     code = run(["conform", "replay", "commits-unconfirmed", "--library", "hashicorp-raft"])
@@ -350,7 +360,7 @@ def test_a_known_finding_that_has_become_frequent_is_new(after, checked, answer)
 
 @pytest.mark.expensive
 def test_an_entry_has_the_rate_of_all_the_runs_that_it_fits(checked, monkeypatch):
-    monkeypatch.setitem(plan.RUNS, "standard", 20)
+    monkeypatch.setitem(search.RUNS, "standard", 20)
     runs = (given(finding(each), after=[RACE]) for each in ("MonotonicTerm", "Progress"))
     checked(0, *runs, options="--baseline known.toml --update-baseline")
     assert [each.max_rate for each in read_baseline(Path("known.toml"), [RACE]).entries] == [
@@ -389,7 +399,7 @@ def test_what_needs_an_adapter_is_refused(words, error, capsys):
 
 
 @pytest.mark.expensive
-@pytest.mark.parametrize("start", [plan._reduce_settings, plan._with_kept_files])
+@pytest.mark.parametrize("start", [search._reduce_settings, search._with_kept_files])
 def test_the_signal_of_the_budget_loses_no_finding(start, checked, monkeypatch):
     with alarm_at_call(monkeypatch, start, 1) as deadline:
         monkeypatch.setattr(conform_threads, "deadline_of", lambda _: deadline)

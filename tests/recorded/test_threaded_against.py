@@ -190,7 +190,9 @@ def test_a_finding_is_compared_by_a_function_of_both_builds(
     def finding(stack):
         names = tuple(stack.split())
         signature = Signature("Progress", prefix + names[0])
-        return RunFinding(signature=signature, judge="harness", line=1, cause=None, stack=names)
+        return RunFinding(
+            signature=signature, judge="harness", line=1, summary="", evidence=None, stack=names
+        )
 
     changed, base = tmp_path / "changed", tmp_path / "base"
     for path, names in (changed, functions), (base, "send loop other"):

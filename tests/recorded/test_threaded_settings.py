@@ -7,8 +7,7 @@ import pytest
 
 from model_check.findings.settings import SettingValue
 from model_check.findings.signature import Signature
-from model_check.present.text.answer import AnswerCause
-from model_check.recorded.threaded.causes import FoundCause
+from model_check.recorded.threaded.causes import FindingGroup
 from model_check.recorded.threaded.reduce import simpler_examples
 from model_check.recorded.threaded.runs import HarnessRun, RefusedSettings
 from model_check.recorded.threaded.sources import RunFinding
@@ -18,7 +17,8 @@ FINDING = RunFinding(
     signature=Signature("COMMIT-STABLE", "key"),
     judge="harness",
     line=1,
-    cause=AnswerCause(severity="BROKEN RULE", title=""),
+    summary="",
+    evidence=None,
 )
 
 
@@ -35,7 +35,7 @@ def reduced(findings_of, pinned=()):
         )
 
     run = make_run(0, ALL)
-    cause = FoundCause(
+    cause = FindingGroup(
         run=run,
         finding=run.findings[0],
         run_bits=1,

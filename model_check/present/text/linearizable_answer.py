@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
 
 from model_check.linearizability.explanation import SHOWN, headline
 from model_check.linearizability.failed_writes import failed_writes
@@ -29,6 +30,7 @@ from model_check.linearizability.stores.check import RefutedLines
 from model_check.present.text.advice import advice_after_stop
 from model_check.present.text.answer import (
     AnswerCause,
+    AnswerRow,
     Caveat,
     KeyStep,
     ShortAnswer,
@@ -150,14 +152,27 @@ def history_causes(outcomes: Sequence[HistoryOutcome]) -> list[AnswerCause]:
 
 def _refutation_as_cause(judged: JudgedHistory, refuted: RefutedLines) -> AnswerCause:
     lines = judged.history.line_numbers()
+    cause = wrong_answer_cause(
+        refuted,
+        lines,
+        ("answer", place_of_wrong_answer(judged.history, refuted, explains_times=not lines)),
+        ("hint", _failed_write_hint(judged, refuted)),
+    )
+    summary = f"{listed(_file_names(judged), 1)}: {_describe_wrong_answer(refuted, lines)}"
+    return replace(cause, summary=summary)
+
+
+def wrong_answer_cause(
+    refuted: RefutedLines, lines: Mapping[float, int], *file_rows: AnswerRow
+) -> AnswerCause:
+    """Return the cause for an answer that no order explains. ``lines`` has the line of each time
+    if that is known, and ``file_rows`` say what the history's file adds."""
     return AnswerCause(
         severity="SAFETY BUG",
         title="a client got an answer that no single copy of the data could have given",
-        summary=f"{listed(_file_names(judged), 1)}: {_describe_wrong_answer(refuted, lines)}",
         rows=[
             ("property", _PROPERTY),
-            ("answer", place_of_wrong_answer(judged.history, refuted, explains_times=not lines)),
-            ("hint", _failed_write_hint(judged, refuted)),
+            *file_rows,
             ("note", "" if refuted.is_furthest else NOT_FURTHEST),
             ("order", "the operations that can be explained, and then one that cannot:"),
         ],

@@ -1,15 +1,26 @@
-"""Checks a library that owns its threads, such as hashicorp/raft: ``conform --library``.
+"""Searches for violations in a Raft that owns its threads, such as hashicorp/raft.
 
-Such a library cannot be fed single events. So its *harness*, a Go program in
-`model_check.targets`, runs a whole cluster under random faults, on a simulated clock. It records
-the messages, the history of the clients' operations, the steps of each server, and the violations
-that it finds itself.
+Such a Raft cannot be fed single events. So its *harness*, a Go program, runs a whole cluster under
+random faults, on a simulated clock. A *seed* chooses the settings, the faults and the timing of a
+run. A *finding* is a violation in one run, which one of three records proves:
 
+- the *wire*, the recording of all messages, whose line numbers serve as the run's clock;
+- the *history* of the clients' operations, which must be linearizable;
+- the *notes* of the harness, which sees the servers' disks: the violations that it finds itself,
+  and the steps of each server. A *symptom* is its name for a violation that it recognises directly.
+
+A finding violates a rule or property of Raft, ``Progress`` (the cluster does not recover),
+``Totality`` (a server panics or loops), or a *promise*: a guarantee beyond Raft in the target's
+documentation.
+
+The harness also notes *conditions*: events such as a failed write, which help to tell bugs apart.
+A finding's ``needs`` are the conditions that its run had met by then. *Unusual* conditions are
+rare, and identify races; see `model_check.findings.races`.
+
+- `search`: the entry point, which makes all runs in parallel.
 - `runs`: makes one run, and checks its records. `steps` checks those of single servers by `spec`.
 - `sources`: turns each record into findings.
-- `causes`: groups the findings of all runs, and compares them with the user's known findings.
-- `against`: compares the findings with those of an earlier build.
+- `causes`: groups the findings of all runs, and compares them with the baseline.
+- `against`: compares the findings with those of the base, with the help of `functions`.
 - `reduce`: finds a run with fewer non-default settings for each group.
-- `plan`: makes all runs, in parallel.
-- `report` has the verdict as JSON, and `answer` as text.
 """

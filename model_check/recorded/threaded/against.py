@@ -1,10 +1,8 @@
-"""Decides which findings in a library with threads are new against a *base*, an earlier build.
+"""Decides which findings in a Raft with threads are new against the base, an earlier build.
 
-Each build has a *harness*, a program that runs a cluster under random faults. A seed chooses a
-run's settings and its timing (the *schedule*). After any change of timing, one seed gives the
-builds different runs. So *kinds* of findings are compared by frequency: the settings of their runs
-are repeated on both builds, in *pairs* of runs with fresh schedules. The runs that raised the
-suspicion are no part of this test.
+After any change of timing, one seed gives the two builds different runs. So *kinds* of findings are
+compared by frequency: the settings of their runs are repeated on both builds, in *pairs* of runs
+with fresh timing. The runs that raised the suspicion are no part of this test.
 
 The test is sequential, by betting. Its hypothesis is that the changed build shows the kind at most
 `MARGIN` times as often as the base; or just as often, while the base has never shown it. Each pair
@@ -40,7 +38,7 @@ SIGNIFICANT, FUTILE = 1000, 0.05
 STAKE = 0.9
 """The share of the evidence that is lost if only the base shows the kind in a pair."""
 SAMPLED = 5
-"""The sampling interval: the base runs one in this many of the plan's seeds, to estimate its own
+"""The sampling interval: the base runs one in this many of the search's seeds, to estimate its own
 rate of each finding."""
 OWN_SEEDS = 3
 """The number of a kind's runs whose seeds the base takes, if that sample lacks the kind."""
@@ -60,12 +58,12 @@ class ThreadedBase(NamedTuple):
     harness: Path
     known: Baseline = ()
     unshared: frozenset[str] = frozenset()
-    """The library's functions that only one of the two builds has."""
+    """The target's functions that only one of the two builds has."""
 
 
 class _Kind(NamedTuple):
     """A kind of finding: the broken part of a rule, and whether the run had met a rare condition
-    that the library's known races need."""
+    that the target's known races need."""
 
     violation: Signature
     follows_race: bool
@@ -113,7 +111,7 @@ class _KindRecord:
 
 class FrequencyComparison:
     """Compares the runs of the ``changed`` harness with those of its ``base``. ``unusual`` names
-    the rare conditions, such as a torn write, that the library's known races need."""
+    the rare conditions, such as a torn write, that the target's known races need."""
 
     def __init__(
         self, changed: Path, base: ThreadedBase, unusual: frozenset[str], make_runs: MakeRuns
@@ -199,7 +197,7 @@ class FrequencyComparison:
         return False
 
     def judge_all(self) -> None:
-        """Judge all kinds, after the last run of the plan."""
+        """Judge all kinds, after the last run of the search."""
         sample = self._seeds[::SAMPLED] if self._kinds else []
         self._run_base(sample)
         for kind, record in self._kinds.items():

@@ -36,14 +36,15 @@ from model_check.present.text.layout import MOST_FURTHER
 from model_check.present.text.notes import Note, note_rows
 from model_check.present.text.rows import as_line, as_rows
 from model_check.present.text.severity import risk_of
-from model_check.recorded.threaded.causes import FoundCause
-from model_check.recorded.threaded.plan import ThreadedOutcome
+from model_check.recorded.threaded.causes import FindingGroup
+from model_check.recorded.threaded.finding_text import described
 from model_check.recorded.threaded.report import ThreadedCause, ThreadedReport
+from model_check.recorded.threaded.search import ThreadedResult
 from model_check.recorded.wire.answer import describe_reached
 
 
 def threaded_answer(
-    report: ThreadedReport, outcome: ThreadedOutcome, notes: Sequence[Note] = ()
+    report: ThreadedReport, outcome: ThreadedResult, notes: Sequence[Note] = ()
 ) -> ShortAnswer:
     """Return the default answer: the verdict, the run of the worst cause, and what to do next."""
     causes = [
@@ -53,9 +54,9 @@ def threaded_answer(
     unnamed = [("more", _brief_name(part)) for part in report.causes[1 + MOST_FURTHER :]]
     advice = "--depth deep makes more runs, and --seed N other ones"
     # With `wanted`, the user has asked for certain findings only.
-    if causes and (report.against or outcome.plan.wanted):
+    if causes and (report.against or outcome.search.wanted):
         advice = ""
-    elif causes and outcome.plan.baseline:
+    elif causes and outcome.search.baseline:
         advice = "this finding is new: fix it, or accept it with --update-baseline"
     elif causes:
         advice = "to fail only on new findings, add --against REVISION, or --baseline FILE"
@@ -90,7 +91,7 @@ def threaded_headline(report: ThreadedReport) -> str:
     return f"{report.verdict}: {report.reason.replace(name, words, 1)}"
 
 
-def threaded_lines(report: ThreadedReport, outcome: ThreadedOutcome) -> Iterator[str]:
+def threaded_lines(report: ThreadedReport, outcome: ThreadedResult) -> Iterator[str]:
     """Yield the lines of the full report, with the run of each cause."""
     yield as_line(threaded_headline(report))
     reached = ", ".join(f"{name} {count:,}" for name, count in report.reached.items() if count)
@@ -103,7 +104,7 @@ def threaded_lines(report: ThreadedReport, outcome: ThreadedOutcome) -> Iterator
         yield from ("", *f"[{number}] {text}".splitlines())
 
 
-def cause_texts(report: ThreadedReport, outcome: ThreadedOutcome) -> Iterator[str]:
+def cause_texts(report: ThreadedReport, outcome: ThreadedResult) -> Iterator[str]:
     """Yield the full text of each cause. Its first line is a title."""
     for found, part in zip(outcome.causes, report.causes, strict=True):
         cause = _answer_cause(found, part, report)
@@ -130,7 +131,7 @@ def _describe_scope(report: ThreadedReport) -> str:
     return f"{report.library}: {runs}, {describe_reached(report.reached)}"
 
 
-def _caveats(report: ThreadedReport, outcome: ThreadedOutcome) -> Iterator[Caveat]:
+def _caveats(report: ThreadedReport, outcome: ThreadedResult) -> Iterator[Caveat]:
     """Yield the rows that qualify the verdict: what the baseline accepts, and what was left out.
 
     A row has a label, a text, and perhaps a shorter text for when space is tight.
@@ -138,20 +139,22 @@ def _caveats(report: ThreadedReport, outcome: ThreadedOutcome) -> Iterator[Cavea
     if report.code_coverage:
         yield "coverage", str(report.code_coverage)
     is_complete = report.runs == report.planned
-    rule_of_entry = {str(entry): entry.violates for entry in outcome.plan.baseline}
-    for label, text in baseline_rows(outcome.plan.baseline, outcome.seen, is_complete=is_complete):
+    rule_of_entry = {str(entry): entry.violates for entry in outcome.search.baseline}
+    for label, text in baseline_rows(
+        outcome.search.baseline, outcome.seen, is_complete=is_complete
+    ):
         yield (label, text, rule_of_entry[text]) if text in rule_of_entry else (label, text)
     yield from (("limits", reason) for reason in report.doubts if reason != report.reason)
-    if outcome.plan.stop_at_first and report.causes:
+    if outcome.search.stop_at_first and report.causes:
         yield FIRST_ONLY
     if not report.causes:
         yield "limits", ", ".join(filter(None, ["random runs", report.library.library.limits]))
 
 
-def _answer_cause(found: FoundCause, part: ThreadedCause, report: ThreadedReport) -> AnswerCause:
+def _answer_cause(found: FindingGroup, part: ThreadedCause, report: ThreadedReport) -> AnswerCause:
     """Return a cause for display, with rows on its harm, its frequency and its recording. ``part``
     is the report's form of ``found``. The harm is the run's worst consequence, with its line."""
-    cause, harm = found.finding.cause, found.finding.harm
+    cause, harm = described(found.finding), found.finding.harm
     needs = " and ".join(part.needs)
     effect = CONSEQUENCES.get(part.violates) or risk_of([part.violates])
     if harm:

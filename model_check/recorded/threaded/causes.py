@@ -1,12 +1,7 @@
-"""Groups the findings of many random runs by their probable cause, and sets known causes aside.
-
-A *finding* is a rule of Raft that one run of a library with threads violates. Its *signature* has
-that rule, a key for the way of breaking it, and the *conditions* that the run had met (``needs``),
-such as a failed write. A *baseline* is the user's file of known findings, which do not fail the
-check.
+"""Groups the findings of many runs by their probable cause, and applies the baseline to them.
 
 A race shows as almost any violation, so its symptom does not identify it. A finding that shows only
-after a rare, *unusual* condition, such as a crash between two writes of a vote, is therefore
+after an unusual condition, such as a crash between two writes of a vote, is therefore
 identified by that condition and by its `severity_class`: a risk to data, a crash, a lack of
 progress, or a rule that serves only liveness. Any other finding is identified by its rule and key.
 Most runs cannot meet a given unusual condition, so they still show the bugs that a baseline entry
@@ -36,13 +31,13 @@ _KeyT = TypeVar("_KeyT")
 
 
 @dataclass(frozen=True, kw_only=True)
-class FoundCause:
+class FindingGroup:
     """A group of similar findings. `run` and `finding` are its best example."""
 
     run: HarnessRun
     finding: RunFinding
     run_bits: int
-    """The runs with such a finding, as one bit for each run of the plan."""
+    """The runs with such a finding, as one bit for each run of the search."""
     needs: frozenset[str]
     """The conditions that all findings of the group have."""
     also: frozenset[str] = frozenset()
@@ -94,7 +89,7 @@ class FoundCause:
             needs = self.needs
         return replace(self.finding.signature, needs=needs)
 
-    def merged(self, other: FoundCause) -> FoundCause:
+    def merged(self, other: FindingGroup) -> FindingGroup:
         """Return the union of both groups, with the example of this group."""
         return replace(
             self,
@@ -104,17 +99,17 @@ class FoundCause:
         )
 
 
-def _example_order(cause: FoundCause) -> tuple[int, ...]:
+def _example_order(cause: FindingGroup) -> tuple[int, ...]:
     """Return the sort key for examples of one kind: the worst, nearest to the default settings,
     proved by a file, and earliest."""
     finding = cause.finding
     return cause.severity, len(cause.run.changed_options), finding.judge == "harness", finding.line
 
 
-def _merge_into(causes: dict[_KeyT, FoundCause], key: _KeyT, cause: FoundCause) -> None:
+def _merge_into(causes: dict[_KeyT, FindingGroup], key: _KeyT, cause: FindingGroup) -> None:
     """Add ``cause`` to the group at ``key``, keeping the better example."""
     if earlier := causes.get(key):
-        cause = FoundCause.merged(*sorted([earlier, cause], key=_example_order))
+        cause = FindingGroup.merged(*sorted([earlier, cause], key=_example_order))
     causes[key] = cause
 
 
@@ -123,9 +118,9 @@ class FindingTally:
 
     def __init__(self, baseline: Baseline, unusual: frozenset[str]) -> None:
         self._baseline, self._accepts = baseline, partial(accepts, unusual=unusual)
-        self._kinds: dict[Signature, FoundCause] = {}
+        self._kinds: dict[Signature, FindingGroup] = {}
         """The new findings by *kind*: their signature with only its unusual conditions."""
-        self._known: dict[int, FoundCause] = {}
+        self._known: dict[int, FindingGroup] = {}
         """The known findings, by the index of the baseline entry that accepts them."""
         self._runs = Counter[frozenset[Signature]]()
         """The number of runs for each set of findings."""
@@ -150,10 +145,10 @@ class FindingTally:
         """Count the findings of a run."""
         bit = 1 << self._runs.total()
         self._runs[frozenset(finding.signature for finding in run.findings)] += 1
-        earlier, known = self._examples(), dict[int, FoundCause]()
+        earlier, known = self._examples(), dict[int, FindingGroup]()
         for finding in run.findings:
             found = finding.signature
-            cause = FoundCause(
+            cause = FindingGroup(
                 run=run,
                 finding=finding,
                 run_bits=bit,
@@ -174,7 +169,7 @@ class FindingTally:
             if seed not in examples:
                 candidate.discard()
 
-    def entry(self, cause: FoundCause) -> Signature:
+    def entry(self, cause: FindingGroup) -> Signature:
         """Return the baseline entry for a cause, with a maximum rate derived from these runs."""
         entry = cause.signature
         seen = sum(
@@ -188,9 +183,9 @@ class FindingTally:
         """Forget the other kinds of findings, before they are grouped with the wanted ones."""
         self._kinds = {kind: cause for kind, cause in self._kinds.items() if is_wanted(kind)}
 
-    def causes(self) -> list[FoundCause]:
+    def causes(self) -> list[FindingGroup]:
         """Return the groups of new or too frequent findings, the worst first."""
-        groups: dict[Hashable, FoundCause] = {}
+        groups: dict[Hashable, FindingGroup] = {}
         for kind, cause in sorted(
             self._kinds.items(), key=lambda item: (len(item[0].needs), item[1].order)
         ):
@@ -209,7 +204,7 @@ class FindingTally:
             cause.run.seed: cause.run for cause in chain(self._kinds.values(), self._known.values())
         }
 
-    def _too_frequent(self) -> Iterator[FoundCause]:
+    def _too_frequent(self) -> Iterator[FindingGroup]:
         """Yield the known findings that exceed their entry's rate, unless another allows more."""
         runs = self._runs.total()
         for index, cause in self._known.items():
@@ -219,7 +214,7 @@ class FindingTally:
             ):
                 yield replace(cause, exceeded=entry)
 
-    def _group_of(self, kind: Signature, groups: Mapping[Hashable, FoundCause]) -> Hashable:
+    def _group_of(self, kind: Signature, groups: Mapping[Hashable, FindingGroup]) -> Hashable:
         """Return the key of the group for a kind of finding, with as few conditions as possible.
 
         A run may meet an unusual condition by chance. For example, VOTE-ONCE after both a torn

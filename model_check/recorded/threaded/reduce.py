@@ -1,11 +1,9 @@
-"""Finds a run with fewer non-default settings for a finding in a library with threads.
+"""Finds a run with fewer non-default settings for a group of findings.
 
-A run is a simulated cluster under random faults, and its seed chooses the library's settings, the
-faults and the timing. Changing almost any setting changes the whole run, so a run cannot be
-shortened step by step. Instead, its kinds of faults are repeated with fresh random timing, with
-some settings at their defaults. A run that shows the same finding with the same harm becomes the
-example. So the settings that are printed always suffice, but a rare finding may keep some that it
-does not need.
+Changing almost any setting changes the whole run, so a run cannot be shortened step by step.
+Instead, its kinds of faults are repeated with fresh random timing, with some settings at their
+defaults. A run that shows the same finding with the same harm becomes the example. So the settings
+that are printed always suffice, but a rare finding may keep some that it does not need.
 
 The first attempt drops all settings, that is, resets them to their defaults. Later attempts
 alternate between dropping several, and dropping the single setting that was tried least often.
@@ -21,7 +19,7 @@ from random import Random
 from typing import TypeAlias
 
 from model_check.findings.settings import changed_settings
-from model_check.recorded.threaded.causes import FoundCause
+from model_check.recorded.threaded.causes import FindingGroup
 from model_check.recorded.threaded.runs import HarnessRun, RefusedSettings, varied
 
 _TRIES = 16
@@ -32,8 +30,8 @@ MakeRun: TypeAlias = Callable[[int, Mapping[str, str]], HarnessRun]
 
 
 def simpler_examples(
-    cause: FoundCause, pinned: Mapping[str, str], make_run: MakeRun, most_runs: int
-) -> Iterator[FoundCause]:
+    cause: FindingGroup, pinned: Mapping[str, str], make_run: MakeRun, most_runs: int
+) -> Iterator[FindingGroup]:
     """Yield ``cause``, a group of findings, with example runs that have ever fewer non-default
     settings. The options that the user has ``pinned`` stay. The option ``settings`` names a preset
     for all settings, so pinning it leaves nothing to reduce."""
@@ -66,10 +64,9 @@ def simpler_examples(
             run.discard()
 
 
-def _shown_by(run: HarnessRun, cause: FoundCause) -> FoundCause | None:
+def _shown_by(run: HarnessRun, cause: FindingGroup) -> FindingGroup | None:
     """Return ``cause`` with ``run`` as its example, if the run has the same finding with no less
-    harm (a lower ``severity`` is worse). A finding's ``needs`` are the conditions that its run had
-    met, such as a failed write. A further rare (``unusual``) condition may mean another bug."""
+    harm (a lower ``severity`` is worse). A further unusual condition may mean another bug."""
     wanted = cause.finding.signature
     for finding in run.findings:
         other, found = replace(cause, run=run, finding=finding), finding.signature

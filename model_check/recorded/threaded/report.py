@@ -29,9 +29,10 @@ from model_check.present.json.conform import KnownPart, known_parts
 from model_check.present.json.report import Count, Report, ReportPart
 from model_check.present.text.against import nothing_new
 from model_check.present.text.summary import count
-from model_check.recorded.threaded.causes import FoundCause
-from model_check.recorded.threaded.plan import ThreadedOutcome
+from model_check.recorded.threaded.causes import FindingGroup
+from model_check.recorded.threaded.finding_text import described
 from model_check.recorded.threaded.runs import HarnessRun
+from model_check.recorded.threaded.search import ThreadedResult
 from model_check.recorded.threaded.sources import FindingSource
 from model_check.targets.catalogue import LibraryChoice
 from model_check.targets.coverage.meter import CodeCoverage
@@ -114,11 +115,11 @@ class ThreadedReport(Report, frozen=True, kw_only=True):
     """Warnings, such as on changed lines that no run has reached."""
 
 
-def threaded_report(outcome: ThreadedOutcome, library: LibraryChoice) -> ThreadedReport:
+def threaded_report(outcome: ThreadedResult, library: LibraryChoice) -> ThreadedReport:
     """Return the report on all runs. A new cause outweighs an incomplete check."""
     causes = [_cause_part(cause, outcome, library) for cause in outcome.causes]
     verdict: Literal["violates", "inconclusive", "conforms"] = "violates"
-    against = against_part(base.name, outcome.old) if (base := outcome.plan.base) else None
+    against = against_part(base.name, outcome.old) if (base := outcome.search.base) else None
     if causes:
         place = f" at line {causes[0].line} of a recording" if causes[0].line else ""
         reason = causes[0].violates + place
@@ -136,14 +137,14 @@ def threaded_report(outcome: ThreadedOutcome, library: LibraryChoice) -> Threade
         verdict=verdict,
         reason=reason,
         library=library,
-        seed=outcome.plan.seed,
+        seed=outcome.search.seed,
         runs=outcome.runs,
-        planned=outcome.plan.runs,
+        planned=outcome.search.runs,
         reached=outcome.reached,
         causes=causes,
         against=against,
         doubts=outcome.inconclusive_reasons,
-        baseline=known_parts(outcome.plan.baseline, outcome.seen),
+        baseline=known_parts(outcome.search.baseline, outcome.seen),
         availability_limits=[_with_run(limit, run, library) for limit, run in outcome.limits],
     )
 
@@ -161,7 +162,7 @@ def _options(run: HarnessRun) -> list[str]:
 
 
 def _cause_part(
-    cause: FoundCause, outcome: ThreadedOutcome, library: LibraryChoice
+    cause: FindingGroup, outcome: ThreadedResult, library: LibraryChoice
 ) -> ThreadedCause:
     """Return a cause as the report has it.
 
@@ -188,7 +189,7 @@ def _cause_part(
         runs=cause.runs,
         max_rate=cause.exceeded.max_rate if cause.exceeded else None,
         also=sorted(cause.also - {finding.rule}),
-        summary=finding.cause.title,
+        summary=finding.summary,
         consequence=finding.harm[0] if finding.harm else None,
         seed=seed,
         settings=changed_settings(cause.run.settings),
@@ -198,7 +199,7 @@ def _cause_part(
         why_new=cause.why_new or None,
         judge=finding.judge,
         line=finding.line,
-        steps=[f"{step.place}: {step.text}" for step in finding.cause.steps],
+        steps=[f"{step.place}: {step.text}" for step in described(finding).steps],
         recording=files["wire"],
         history=files.get("history"),
         output=files.get("harness"),

@@ -1,18 +1,7 @@
-"""Makes one run of a library with threads, and turns its records into findings.
+"""Makes one run of a harness, and checks its records.
 
-A Raft library that owns its threads cannot be fed single events. So its *harness*, a Go program,
-runs a whole cluster under random faults, once for each seed. A *finding* is a violated rule or
-property, from one of three sources:
-
-- the *wire*, the recording of all messages, whose line numbers serve as the run's clock;
-- the *history* of the clients' operations, which must be linearizable;
-- the harness itself, which sees the servers' disks and writes *notes*, or crashes. Its notes have
-  its own findings, and the steps of each server for `model_check.recorded.threaded.steps`.
-
-The harness also notes *conditions*: events such as a failed write, which help to tell bugs apart.
-The *unusual* conditions are rare, and identify races. Once a finding has corrupted the cluster,
-later findings count only as its *harm*. A lower `rank` is a worse harm. Breaking a *promise*, a
-guarantee beyond Raft in the library's documentation, does not count as corruption.
+Once a finding has corrupted the cluster, later findings count only as its *harm*. A lower `rank` is
+a worse harm. A broken promise does not count as corruption.
 """
 
 from __future__ import annotations
@@ -82,7 +71,7 @@ class HarnessRun:
     files: Mapping[FindingSource, Path]
     """The wire, the history if there is one, and what the harness has printed."""
     unusual: frozenset[str]
-    """All unusual conditions of the library; see `model_check.findings.races`."""
+    """All unusual conditions of the target; see `model_check.findings.races`."""
     options: Mapping[str, str] = field(default_factory=dict)
     """The options that are needed, besides the seed, to repeat the run."""
     settings: Sequence[SettingValue] = ()
@@ -191,8 +180,7 @@ def _may_be_harm(later: RunFinding, unusual: frozenset[str], *, of: RunFinding) 
 
     The harness or a client must have observed it. A stall has no consequence but itself. And an
     unusual condition between the two, such as a torn write, may be the real cause. A broken promise
-    has a cause of its own, and so has a *symptom*: a finding that the harness recognises and names
-    directly.
+    has a cause of its own, and so has a symptom.
     """
     further = later.signature.needs - of.signature.needs
     is_seen = (

@@ -1,42 +1,23 @@
-"""Turns each record of a run of a library with threads into findings of one form.
-
-The run is made by a *harness*, a Go program. Its records are the *wire* of all messages, whose line
-numbers serve as a clock; the clients' history; the steps of the servers; the harness's own notes;
-and the output of a crash.
-
-A finding violates a rule of Raft, `PROGRESS` (the cluster does not recover), `TOTALITY` (the
-library panics or loops), or a *promise*: a guarantee beyond Raft in the library's documentation.
-"""
+"""Turns each record of a run into findings of one form, which keep their evidence."""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Container, Iterable, Iterator
+from collections.abc import Container, Iterator, Sequence
 from dataclasses import dataclass, replace
-from itertools import islice
-from typing import Literal, TypeAlias
+from typing import Literal, NamedTuple, TypeAlias
 
 import msgspec
 
 from model_check.findings.availability import AvailabilityLimit
 from model_check.findings.promises import LibraryPromise
-from model_check.findings.severity import severity_of
 from model_check.findings.signature import Signature
-from model_check.findings.stall import PROGRESS
-from model_check.findings.visibility import UNSEEN_REASONS
 from model_check.kernel.monitor import TOTALITY
 from model_check.linearizability.history import Completed
 from model_check.linearizability.judging import JudgedHistory
 from model_check.linearizability.stores.check import RefutedLines
-from model_check.present.text.answer import AnswerCause, AnswerRow, KeyStep
-from model_check.present.text.linearizable_answer import history_causes
-from model_check.present.text.severity import rule_row
-from model_check.recorded.runner.process import (
-    PANIC,
-    EndedRun,
-)
+from model_check.recorded.runner.process import PANIC, EndedRun
 from model_check.recorded.threaded.steps import BrokenStep
-from model_check.recorded.wire.answer import wire_causes
 from model_check.recorded.wire.report import WireFinding
 from model_check.targets.errors import TargetError
 from raft_ref.files.text import abridged
@@ -46,15 +27,45 @@ FindingSource: TypeAlias = Literal["wire", "history", "harness"]
 
 STALE_READ = "LinearizableReads"
 _FRAME = re.compile(
-    r"^(\S+)\(.*\)\n\t(?!runtime/|harness/|\S*/raftrefprobes/)\S*/(\w+\.go):(\d+)", re.MULTILINE
+    r"^(\S+)\(.*\)\n\t(?!runtime/|harness/|\S*/raftrefprobes/)\S*/(\w+\.go:\d+)", re.MULTILINE
 )
-"""Matches a frame of the library in a Go traceback. The groups are function, file and line."""
-_MOST_FRAMES = 5
-_GOAL = (
-    "A healthy, connected majority commits. After the faults have ended, each member catches up, "
-    "each call ends, and each voter can lead."
-)
-"""The requirement that is shown with a finding of no progress."""
+"""Matches a frame of the target in a Go traceback. The groups are its function and its place."""
+MOST_FRAMES = 5
+
+
+class StackFrame(msgspec.Struct):
+    """A call on the stack of a goroutine. ``place`` is a file and a line."""
+
+    function: str
+    place: str
+
+
+class Crash(NamedTuple):
+    """A panic or an endless loop, with the innermost calls in the target."""
+
+    stack: Sequence[StackFrame]
+
+
+class _NotedStep(msgspec.Struct):
+    line: int
+    text: str
+
+
+class NotedFinding(msgspec.Struct):
+    """A finding as the harness writes it. ``format`` is the format string of its summary."""
+
+    key: str
+    line: int
+    summary: str
+    format: str
+    steps: list[_NotedStep]
+    rule: str = ""
+    promise: LibraryPromise | None = None
+    """The promise that is broken instead of a rule. `key` then tells its parts apart."""
+    symptom: str = ""
+    limit: AvailabilityLimit | None = None
+    stack: list[StackFrame] = []
+    """Where a goroutine is blocked, the innermost call first."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -67,19 +78,19 @@ class RunFinding:
     judge: FindingSource
     line: int
     """The line of the wire at which the violation is proved."""
-    cause: AnswerCause
-    """The finding as the user sees it: a title, the rule, and the steps that lead to it."""
+    summary: str
+    """The violation in words."""
+    evidence: WireFinding | RefutedLines | NotedFinding | BrokenStep | Crash
+    """The part of the record that shows how the violation came about."""
     harm: tuple[str, int] | None = None
     """The worst consequence in the run from there on, with its line."""
     symptom: str = ""
-    """The harness's name for a finding that it recognises directly, and not by a rare condition
-    that precedes it."""
     promise: LibraryPromise | None = None
     limit: AvailabilityLimit | None = None
-    """Set for a stall that the library does not promise to avoid. It counts only if it is new
+    """Set for a stall that the target does not promise to avoid. It counts only if it is new
     against a base."""
     stack: tuple[str, ...] = ()
-    """The library's functions in which a goroutine panics or is blocked, the innermost first."""
+    """The target's functions in which a goroutine panics or is blocked, the innermost first."""
 
     @property
     def rule(self) -> str:
@@ -98,33 +109,6 @@ class RunFinding:
         return replace(self.signature, key=place[1] + caller)
 
 
-class _NotedStep(msgspec.Struct):
-    line: int
-    text: str
-
-
-class _NotedFrame(msgspec.Struct):
-    function: str
-    place: str
-
-
-class _NotedFinding(msgspec.Struct):
-    """A finding as the harness writes it. ``format`` is the format string of its summary."""
-
-    key: str
-    line: int
-    summary: str
-    format: str
-    steps: list[_NotedStep]
-    rule: str = ""
-    promise: LibraryPromise | None = None
-    """The promise that is broken instead of a rule. `key` then tells its parts apart."""
-    symptom: str = ""
-    limit: AvailabilityLimit | None = None
-    stack: list[_NotedFrame] = []
-    """Where a goroutine is blocked, the innermost call first."""
-
-
 def _without_numbers(text: str) -> str:
     """Return ``text`` with ``#`` for its numbers, so that it fits other runs, too.
 
@@ -136,102 +120,76 @@ def _without_numbers(text: str) -> str:
 
 def wire_finding(finding: WireFinding) -> RunFinding:
     """Return a violation that the messages prove."""
-    (cause,) = wire_causes([finding], {})
     return RunFinding(
         signature=Signature(finding.rule, finding.key, detail=_without_numbers(finding.summary)),
         judge="wire",
         line=max([finding.line, *(message.line for message in finding.messages)]),
-        cause=replace(cause, rows=[row for row in cause.rows if row[0] == "rule"]),
+        summary=finding.summary,
+        evidence=finding,
     )
 
 
 def harness_findings(ended: EndedRun) -> Iterator[RunFinding]:
     """Yield the violations and broken promises that the harness has noted."""
     for text in ended.notes.get("finding", ()):
-        noted = msgspec.json.decode(text, type=_NotedFinding)
-        steps = [KeyStep(f"line {step.line}", step.text, weight=step.line) for step in noted.steps]
-        rule, key, symptom = noted.rule, _without_numbers(noted.key), noted.symptom
-        row = ("goal", _GOAL) if rule == PROGRESS else rule_row(rule)
+        noted = msgspec.json.decode(text, type=NotedFinding)
+        rule, key = noted.rule, _without_numbers(noted.key)
         if promise := noted.promise:
-            rule, row = promise.violates, ("promise", str(promise))
-            key = f"{promise.name}/{key}" if key else promise.name
-        if rule != PROGRESS:
-            broken = promise.name if promise else rule
-            steps.append(KeyStep(f"line {noted.line}", noted.summary, f"breaks {broken}"))
-        rows = [row, _stack_row((frame.function, frame.place) for frame in noted.stack)]
+            rule, key = promise.violates, f"{promise.name}/{key}" if key else promise.name
         yield RunFinding(
             signature=Signature(rule, key, detail=_without_numbers(noted.format)),
             judge="harness",
             line=noted.line,
-            symptom=symptom,
+            summary=noted.summary,
+            evidence=noted,
+            symptom=noted.symptom,
             promise=promise,
             limit=noted.limit,
             stack=tuple(frame.function for frame in noted.stack),
-            cause=AnswerCause(
-                # The harness looks inside a server, where no other server or client can.
-                severity=severity_of([rule], unseen=UNSEEN_REASONS),
-                title=noted.summary,
-                rows=rows,
-                steps=steps,
-            ),
         )
-
-
-def _stack_row(frames: Iterable[tuple[str, str]]) -> AnswerRow:
-    """Return a row with the innermost of these functions and their places."""
-    return "stack", ", ".join(f"{name} ({place})" for name, place in islice(frames, _MOST_FRAMES))
 
 
 def step_finding(broken: BrokenStep) -> RunFinding:
     """Return a rule that a step of one server breaks."""
-    *earlier, (line, last) = broken.steps
-    steps = [KeyStep(f"line {place}", text, weight=place) for place, text in earlier]
+    line, _ = broken.steps[-1]
     detail = _without_numbers(broken.mismatch.conjunct)
     return RunFinding(
         signature=Signature(broken.rule, broken.key, detail=detail),
         judge="harness",
         line=line,
-        cause=AnswerCause(
-            severity=severity_of([broken.rule]),
-            title=f"at server {broken.server}, {broken.mismatch}",
-            rows=[rule_row(broken.rule)],
-            steps=[*steps, KeyStep(f"line {line}", last, f"breaks {broken.rule}")],
-        ),
+        summary=f"at server {broken.server}, {broken.mismatch}",
+        evidence=broken,
     )
 
 
 def crash_findings(ended: EndedRun, lines: int) -> Iterator[RunFinding]:
-    """Yield a finding if the library has panicked, or has stopped the clock by an endless loop."""
+    """Yield a finding if the target has panicked, or has stopped the clock by an endless loop."""
     if "done" in ended.notes or (ended.stopped_by and not ended.is_clock_stuck):
         return
     output = ended.output()
     if ended.stopped_by:
-        title, stack = "a goroutine runs without end", output.partition("[running")[2]
+        summary, stack = "a goroutine runs without end", output.partition("[running")[2]
         key = "endless-loop"
     elif panic := PANIC.search(output):
-        title, stack = f"panic: {abridged(panic[1], 200)}", output[panic.end() :]
-        key = _without_numbers(
-            f"panic: {abridged(panic[1], 200)}"
-        )  # stays if the title is reworded
+        summary, stack = f"panic: {abridged(panic[1], 200)}", output[panic.end() :]
+        # Baselines store the key, so it must stay as it is if the summary is reworded.
+        key = _without_numbers(f"panic: {abridged(panic[1], 200)}")
     else:
         last = abridged("".join(output.strip().splitlines()[-1:]), 200) or "no message"
         raise TargetError(
             f"the harness has ended with code {ended.exit_code} ({last}): check the free memory "
             "and disk space, and run the command again"
         )
-    frames = _FRAME.findall(stack.partition("\n\ngoroutine")[2] or stack)[:_MOST_FRAMES]
-    steps = [
-        KeyStep(f"{file}:{line}", f"in {function.rpartition('.')[2]}", weight=-depth)
-        for depth, (function, file, line) in enumerate(frames)
-    ]
-    functions = tuple(function.rpartition(".")[2] for function, _, _ in frames)
-    location = f" in {functions[0]}" if functions else ""
+    calls = _FRAME.findall(stack.partition("\n\ngoroutine")[2] or stack)[:MOST_FRAMES]
+    frames = [StackFrame(function.rpartition(".")[2], place) for function, place in calls]
+    location = f" in {frames[0].function}" if frames else ""
     yield RunFinding(
-        signature=Signature(TOTALITY, key + location, detail=_without_numbers(title) + location),
+        signature=Signature(TOTALITY, key + location, detail=_without_numbers(summary) + location),
         judge="harness",
         line=lines + 1,
-        stack=functions,
-        cause=AnswerCause(severity="CRASH", title=title, steps=steps),
+        summary=summary,
+        evidence=Crash(frames),
+        stack=tuple(frame.function for frame in frames),
     )
 
 
@@ -243,15 +201,16 @@ def history_findings(history: JudgedHistory) -> Iterator[RunFinding]:
     if isinstance(history.found, RefutedLines):
         # `refused` is an operation whose result fits nowhere at the point where the search is
         # stuck.
-        (cause,), refused = history_causes([history]), history.found.found.impasse.refusals[0]
+        refused = history.found.found.impasse.refusals[0]
         assert isinstance(refused.operation, Completed)
         method = _without_numbers(str(refused.operation.client).rpartition(" ")[2])
-        title = f"a read at {refused.operation.client} returns a wrong value"
+        summary = f"a read at {refused.operation.client} returns a wrong value"
         yield RunFinding(
             signature=Signature(
-                STALE_READ, f"wrong-value/{method}", detail=_without_numbers(title)
+                STALE_READ, f"wrong-value/{method}", detail=_without_numbers(summary)
             ),
             judge="history",
             line=int(refused.operation.responded),
-            cause=replace(cause, title=title, summary=""),
+            summary=summary,
+            evidence=history.found,
         )

@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 from model_check.findings.settings import changed_settings
-from model_check.recorded.threaded.plan import DIRECTED
 from model_check.recorded.threaded.runs import RefusedSettings, run_and_check, varied
+from model_check.recorded.threaded.search import DIRECTED
 from model_check.targets.build import adapter_variants, built
 from model_check.targets.catalogue import choose
 from model_check.targets.checkout import mirror, read_files

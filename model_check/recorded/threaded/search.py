@@ -1,13 +1,8 @@
-"""Makes all runs of a library with threads, in parallel, and collects what they have found.
+"""Makes all runs of a Raft with threads, in parallel, and collects what they have found.
 
-A Raft library that owns its threads cannot be fed single events. So its *harness*, a Go program,
-runs a whole cluster under random faults, once for each seed. Similar violations of many runs are
-grouped into a *cause*, and the files of one example are kept. A *baseline* is the user's file of
-known findings, which do not fail the check.
-
-`carry_out` makes the runs, and drops the findings that an earlier build (the *base*, if given) has
-too. It then *reduces* each cause: it looks for an example with fewer non-default settings. Last, it
-keeps the examples' files, and checks that each example can be shown again.
+`search_runs` makes the runs, groups their findings, and drops the groups that the base has too. It
+then *reduces* each group: it looks for an example with fewer non-default settings. Last, it keeps
+the examples' files, and checks that each example can be shown again.
 """
 
 from __future__ import annotations
@@ -33,7 +28,7 @@ from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.worker_processes import leaving_interrupts_to_the_parent, workers
 from model_check.recorded.runner.series import RunProgress, keep_directory, results_in_order
 from model_check.recorded.threaded.against import FrequencyComparison, ThreadedBase
-from model_check.recorded.threaded.causes import FindingTally, FoundCause
+from model_check.recorded.threaded.causes import FindingGroup, FindingTally
 from model_check.recorded.threaded.reduce import simpler_examples
 from model_check.recorded.threaded.runs import HarnessRun, run_and_check
 
@@ -53,12 +48,12 @@ _QUEUED_PER_WORKER = 4
 
 
 @dataclass(frozen=True, kw_only=True)
-class ThreadedPlan:
-    """The runs to make."""
+class ThreadedSearch:
+    """A search by random runs of a harness."""
 
     harness: Path
     unusual: frozenset[str]
-    """The names of the rare events by which this library's races are identified."""
+    """The names of the rare events by which the target's races are identified."""
     runs: int
     seed: int = 0
     workers: int = 1
@@ -74,16 +69,16 @@ class ThreadedPlan:
     """If not empty, only the findings that these entries accept count. After another race, a
     finding must fit an entry exactly."""
     known: Baseline = ()
-    """The signatures of the library's known bugs, whose settings are reduced last."""
+    """The signatures of the target's known bugs, whose settings are reduced last."""
 
 
 @dataclass(frozen=True, kw_only=True)
-class ThreadedOutcome:
-    """The result of a plan."""
+class ThreadedResult:
+    """The findings of a `ThreadedSearch`, and what its runs have reached."""
 
-    plan: ThreadedPlan
+    search: ThreadedSearch
     runs: int
-    causes: Sequence[FoundCause]
+    causes: Sequence[FindingGroup]
     """The causes that the baseline does not accept, the worst first."""
     entries: Baseline
     """For each of the `causes`, the baseline entry that would accept it."""
@@ -104,10 +99,11 @@ class ThreadedOutcome:
 
 
 def seeds_from(seed: int) -> Iterator[int]:
-    """Yield the seeds of a plan: ``seed``, and then always a hash of the previous seed.
+    """Yield the seeds of a search: ``seed``, and then always a hash of the previous seed.
 
-    So the seed of any run begins a plan with that run. Unlike with consecutive numbers, the plans
-    of ``--seed 1`` and ``--seed 2`` do not overlap. A third of the hashes get the bit `DIRECTED`.
+    So the seed of any run begins a search with that run. Unlike with consecutive numbers, the
+    searches of ``--seed 1`` and ``--seed 2`` do not overlap. A third of the hashes get the bit
+    `DIRECTED`.
     """
     while True:
         yield seed
@@ -116,10 +112,10 @@ def seeds_from(seed: int) -> Iterator[int]:
             seed += DIRECTED
 
 
-def carry_out(
-    plan: ThreadedPlan, deadline: Deadline, on_progress: Callable[[str], None] = lambda _: None
-) -> ThreadedOutcome:
-    """Make and check the runs. After an interrupt, return the outcome of the runs so far.
+def search_runs(
+    search: ThreadedSearch, deadline: Deadline, on_progress: Callable[[str], None] = lambda _: None
+) -> ThreadedResult:
+    """Make and check the runs. After an interrupt, return the result of the runs so far.
 
     The deadline is enforced only in the phases that can be cut short without losing a finding.
 
@@ -127,25 +123,25 @@ def carry_out(
         TargetError: if the harness cannot work.
         OSError: if a file cannot be written.
     """
-    tally, reached = FindingTally(plan.baseline, plan.unusual), Counter[str]()
-    progress = RunProgress(planned=plan.runs)
+    tally, reached = FindingTally(search.baseline, search.unusual), Counter[str]()
+    progress = RunProgress(planned=search.runs)
     reasons, unjudged = list[str](), list[str]()
     comparison, limits = None, dict[str, tuple[AvailabilityLimit, HarnessRun]]()
     with tempfile.TemporaryDirectory(prefix="raft-ref-runs-", ignore_cleanup_errors=True) as name:
         try:
             with enforced(deadline), ExitStack() as stack:
-                pool = stack.enter_context(workers(plan.workers)) if plan.workers > 1 else None
-                runner = _Runner(plan, Path(name), pool, deadline)
-                if plan.base:
+                pool = stack.enter_context(workers(search.workers)) if search.workers > 1 else None
+                runner = _Runner(search, Path(name), pool, deadline)
+                if search.base:
                     comparison = FrequencyComparison(
-                        plan.harness, plan.base, plan.unusual, runner.findings
+                        search.harness, search.base, search.unusual, runner.findings
                     )
                 for run in progress.track(runner.planned(), deadline, on_progress):
                     reached.update(run.reached)
                     _note_limits(run, limits)
                     if run.inconclusive_reason:
                         unjudged.append(f"with seed {run.seed}, {run.inconclusive_reason}")
-                    if _counts_as_last(run, plan, tally, comparison):
+                    if _counts_as_last(run, search, tally, comparison):
                         break
                 else:
                     if comparison:
@@ -159,22 +155,22 @@ def carry_out(
         reasons += comparison.undecided if comparison else ()
         with deadline.finishing():
             causes = _new_causes(tally, comparison)
-        # A plan that ends after one run is taken for the replay of a seed, which is shown
+        # A search that ends after one run is taken for the replay of a seed, which is shown
         # unchanged.
-        is_replay = progress.done == 1 and not (plan.base or plan.baseline)
+        is_replay = progress.done == 1 and not (search.base or search.baseline)
         if is_complete and not is_replay:
             # Reducing only simplifies the examples, so an interrupt here loses no finding.
             with suppress(KeyboardInterrupt), enforced(deadline):
                 on_progress("reducing the settings of the findings")
-                _reduce_settings(causes, plan, Path(name), deadline)
+                _reduce_settings(causes, search, Path(name), deadline)
         with deadline.finishing():
-            causes = _with_kept_files(causes, plan.keep)
+            causes = _with_kept_files(causes, search.keep)
             unrepeated = {
-                cause.run.seed for cause in causes if not _repeats(cause, plan, Path(name))
+                cause.run.seed for cause in causes if not _repeats(cause, search, Path(name))
             }
             new = {cause.finding.limit.name for cause in causes if cause.finding.limit}
-            return ThreadedOutcome(
-                plan=plan,
+            return ThreadedResult(
+                search=search,
                 runs=progress.done,
                 causes=causes,
                 entries=tuple(map(tally.entry, causes)),
@@ -197,35 +193,38 @@ def _note_limits(run: HarnessRun, limits: dict[str, tuple[AvailabilityLimit, Har
 
 
 def _counts_as_last(
-    run: HarnessRun, plan: ThreadedPlan, tally: FindingTally, comparison: FrequencyComparison | None
+    run: HarnessRun,
+    search: ThreadedSearch,
+    tally: FindingTally,
+    comparison: FrequencyComparison | None,
 ) -> bool:
-    """Count the findings of ``run``, and return whether the plan stops there."""
+    """Count the findings of ``run``, and return whether the search stops there."""
 
     def is_among(entries: Baseline, found: Signature) -> bool:
-        return any(accepts(entry, found, plan.unusual) for entry in entries)
+        return any(accepts(entry, found, search.unusual) for entry in entries)
 
     def is_wanted(found: Signature) -> bool:
-        races = found.needs & plan.unusual
-        own = tuple(entry for entry in plan.wanted if races <= entry.needs or entry.covers(found))
+        races = found.needs & search.unusual
+        own = tuple(entry for entry in search.wanted if races <= entry.needs or entry.covers(found))
         return is_among(own, found)
 
-    if plan.wanted:
+    if search.wanted:
         wanted = [finding for finding in run.findings if is_wanted(finding.signature)]
         run = replace(run, findings=wanted)
     if comparison is None:
         tally.add(replace(run, findings=[found for found in run.findings if not found.limit]))
-        return plan.stop_at_first and tally.has_new_finding
+        return search.stop_at_first and tally.has_new_finding
     tally.add(run)
-    counted = (found for found in run.findings if not is_among(plan.baseline, found.signature))
+    counted = (found for found in run.findings if not is_among(search.baseline, found.signature))
     comparison.add(
         run.seed,
         map(comparison.shared_signature, counted),
         limits={finding.signature for finding in run.findings if finding.limit},
     )
-    return plan.stop_at_first and comparison.has_new_kind()
+    return search.stop_at_first and comparison.has_new_kind()
 
 
-def _new_causes(tally: FindingTally, comparison: FrequencyComparison | None) -> list[FoundCause]:
+def _new_causes(tally: FindingTally, comparison: FrequencyComparison | None) -> list[FindingGroup]:
     """Return the causes, except those that the base has too."""
     if comparison is None:
         return tally.causes()
@@ -237,7 +236,7 @@ def _new_causes(tally: FindingTally, comparison: FrequencyComparison | None) -> 
 
 
 def _reduce_settings(
-    causes: list[FoundCause], plan: ThreadedPlan, directory: Path, deadline: Deadline
+    causes: list[FindingGroup], search: ThreadedSearch, directory: Path, deadline: Deadline
 ) -> None:
     """Give the ``causes`` examples with fewer non-default settings, the unknown ones first."""
     numbers = count(1)
@@ -246,7 +245,7 @@ def _reduce_settings(
         deadline.check()
         prefix = f"reduced-{next(numbers)}"  # the example of another cause may have the same seed
         (directory / prefix).mkdir()
-        run = run_and_check(plan.harness, seed, directory / prefix, plan.unusual, options)
+        run = run_and_check(search.harness, seed, directory / prefix, search.unusual, options)
         files = {
             source: path.rename(directory / f"{prefix}-{path.name}")
             for source, path in run.files.items()
@@ -255,14 +254,14 @@ def _reduce_settings(
 
     def is_known(place: int) -> bool:
         found = causes[place].finding.signature
-        return any(accepts(bug, found, plan.unusual) for bug in plan.known)
+        return any(accepts(bug, found, search.unusual) for bug in search.known)
 
     limits = chain(REDUCING_RUNS, repeat(REDUCING_RUNS[-1]))
     for rank, place in enumerate(sorted(range(len(causes)), key=is_known)):
         limit = next(limits)
-        if rank and plan.runs <= RUNS["quick"] and is_known(place):
+        if rank and search.runs <= RUNS["quick"] and is_known(place):
             limit = min(limit, REDUCING_RUNS_IF_KNOWN)
-        for simpler in simpler_examples(causes[place], plan.options, make_run, limit):
+        for simpler in simpler_examples(causes[place], search.options, make_run, limit):
             causes[place] = simpler
 
 
@@ -270,19 +269,19 @@ def _reduce_settings(
 class _Runner:
     """Makes runs on the ``pool``, or else in this process, with their files in ``directory``."""
 
-    plan: ThreadedPlan
+    search: ThreadedSearch
     directory: Path
     pool: Executor | None
     deadline: Deadline
 
     def planned(self) -> Iterator[HarnessRun]:
-        """Yield the checked runs of the plan, in the order of their seeds."""
-        seeds = islice(seeds_from(self.plan.seed), self.plan.runs)
-        return self._results(run_and_check, ((self.plan.harness, seed) for seed in seeds))
+        """Yield the checked runs of the search, in the order of their seeds."""
+        seeds = islice(seeds_from(self.search.seed), self.search.runs)
+        return self._results(run_and_check, ((self.search.harness, seed) for seed in seeds))
 
     def findings(self, runs: Iterable[tuple[Path, int]]) -> Iterator[frozenset[Signature] | None]:
         """Yield the findings of a run for each harness and seed."""
-        unshared = self.plan.base.unshared if self.plan.base else frozenset()
+        unshared = self.search.base.unshared if self.search.base else frozenset()
         for found in self._results(partial(findings_of_seed, unshared=unshared), runs):
             self.deadline.check()
             yield found
@@ -290,7 +289,7 @@ class _Runner:
     def _results(
         self, make: Callable[..., _ResultT], runs: Iterable[tuple[Path, int]]
     ) -> Iterator[_ResultT]:
-        pool, others = self.pool, (self.directory, self.plan.unusual, self.plan.options)
+        pool, others = self.pool, (self.directory, self.search.unusual, self.search.options)
         if pool is None:
             return (make(*run, *others) for run in runs)
 
@@ -298,7 +297,7 @@ class _Runner:
             with leaving_interrupts_to_the_parent():
                 return pool.submit(make, *run, *others)
 
-        return results_in_order(start, runs, _QUEUED_PER_WORKER * self.plan.workers)
+        return results_in_order(start, runs, _QUEUED_PER_WORKER * self.search.workers)
 
 
 def findings_of_seed(
@@ -319,7 +318,7 @@ def findings_of_seed(
     return frozenset(finding.signature_without(unshared) for finding in run.findings)
 
 
-def _with_kept_files(causes: Sequence[FoundCause], directory: Path | None) -> list[FoundCause]:
+def _with_kept_files(causes: Sequence[FindingGroup], directory: Path | None) -> list[FindingGroup]:
     """Copy the files of each cause's example to ``directory``, and return causes that name the
     copies."""
     if not causes:
@@ -337,7 +336,7 @@ def _with_kept_files(causes: Sequence[FoundCause], directory: Path | None) -> li
     return kept
 
 
-def _repeats(cause: FoundCause, plan: ThreadedPlan, directory: Path) -> bool:
+def _repeats(cause: FindingGroup, search: ThreadedSearch, directory: Path) -> bool:
     """Return whether the user can see the cause's example again.
 
     A finding in the messages or the clients' history can be checked again from the saved file. A
@@ -347,7 +346,7 @@ def _repeats(cause: FoundCause, plan: ThreadedPlan, directory: Path) -> bool:
         return True
     try:
         again = run_and_check(
-            plan.harness, cause.run.seed, directory, plan.unusual, cause.run.options
+            search.harness, cause.run.seed, directory, search.unusual, cause.run.options
         )
     except KeyboardInterrupt:  # the finding must not be lost
         return False
