@@ -27,11 +27,11 @@ from model_check.stepped.servers.against import BaseDifferences, comparison_with
 from model_check.stepped.setup import ForeignSetup
 from model_check.targets.base import choose_base, with_adapters
 from model_check.targets.catalogue import LibraryChoice
+from model_check.targets.checkout import Tree
 from model_check.targets.errors import TargetError
 from model_check.targets.known_bugs import known_bugs_of
 from model_check.targets.projects.base import built_base, choose_project_base
 from model_check.targets.projects.file import Project
-from model_check.targets.projects.trees import Tree
 from raft_ref.features import MEMBERSHIP
 from raft_ref.files.text import listed
 

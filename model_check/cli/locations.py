@@ -19,12 +19,12 @@ from model_check.present.text.verdict_text import VerdictText
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.targets.build import TOOLCHAINS
 from model_check.targets.catalogue import LibraryChoice, choice_of
+from model_check.targets.checkout import Tree
 from model_check.targets.errors import TargetError
 from model_check.targets.locating.locator import FindingLocator, SourceLocator
 from model_check.targets.locating.project import ProjectLocator
 from model_check.targets.projects.file import project_of
 from model_check.targets.projects.probed import has_sources
-from model_check.targets.projects.trees import Tree
 from raft_ref.files.text import shortened
 
 LEAST_SECONDS = 10.0

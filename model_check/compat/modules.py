@@ -713,4 +713,8 @@ MOVED: dict[str, Homes] = {
     "model_check.wiretap.threaded": "model_check.recorded.threaded",
     "model_check.libraries.locating.location": "model_check.findings.location",
     "model_check.recorded.threaded.plan": "model_check.recorded.threaded.search",
+    "model_check.targets.projects.trees": (
+        "model_check.targets.checkout",
+        "model_check.targets.revisions: revision_tree",
+    ),
 }

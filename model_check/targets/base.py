@@ -16,11 +16,10 @@ from msgspec import structs
 
 from model_check.targets.build import TOOLCHAINS
 from model_check.targets.catalogue import MANIFEST, LibraryChoice, choose
-from model_check.targets.checkout import LARGEST_FILE
+from model_check.targets.checkout import LARGEST_FILE, write_tree
 from model_check.targets.errors import TargetError
 from model_check.targets.git import commit_of
-from model_check.targets.projects.trees import revision_tree, write_tree
-from model_check.targets.revisions import find_base, unknown_base
+from model_check.targets.revisions import find_base, revision_tree, unknown_base
 
 _OTHER_BASES = "give --against a release, or a directory with the base"
 

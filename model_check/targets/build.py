@@ -11,7 +11,6 @@ run, so that a finding can be located in the source. If they do not compile, the
 
 from __future__ import annotations
 
-import hashlib
 import inspect
 import platform
 import re
@@ -28,10 +27,17 @@ from model_check.adapters.libraries import SHIPPED
 from model_check.adapters.skeletons import skeleton_files
 from model_check.targets import go_runtime, source_code
 from model_check.targets.build_errors import build_error, declared_version, is_in_adapter
-from model_check.targets.cache import BuildCache, cache_directory
+from model_check.targets.cache import BuildCache, writing_to_cache
 from model_check.targets.cargo import Cargo
 from model_check.targets.catalogue import MANIFEST, Library, LibraryChoice
-from model_check.targets.checkout import Checkout, Files, mirror, read_files
+from model_check.targets.checkout import (
+    Checkout,
+    Files,
+    digest_of,
+    mirror,
+    read_files,
+    reading_files,
+)
 from model_check.targets.errors import TargetError
 from model_check.targets.go import Go
 from model_check.targets.maven import Maven
@@ -64,17 +70,12 @@ def built(
     if checkout and (unreleased := unreleased_files(choice.library, checkout)):
         variants.insert(0, {**variants[0], **unreleased})
     key = _cache_key(choice, variants, checkout, instrumentation)
-    try:
+    with writing_to_cache():
         while (build := cache.use(key, tools.program)) is None:
             with cache.locked(lambda: say(f"waiting for another build of {choice.name}")) as lock:
                 if cache.use(key, tools.program) is None:
                     toolchain = tools(choice, checkout, cache.work, lock, say, instrumentation)
                     cache.add(key, _compile(toolchain, variants))
-    except OSError as error:
-        raise TargetError(
-            f"cannot build in {cache_directory()}: {error}; set XDG_CACHE_HOME to a writable "
-            "directory with free space"
-        ) from None
     return tools.command(build)
 
 
@@ -149,10 +150,8 @@ def _read_checkout(choice: LibraryChoice, tools: type[Toolchain]) -> Checkout | 
     """Return the files of the user's checkout; None if a release was chosen."""
     if choice.source is None:
         return None
-    try:
+    with reading_files():
         checkout = tools.read_checkout(choice.library, Path(choice.source).resolve())
-    except OSError as error:
-        raise TargetError(f"cannot read {error.filename}: {error.strerror}") from None
     copies = tuple(  # of the adapter, which is no part of the library
         name.removesuffix(MANIFEST)
         for name, content in checkout.files.items()
@@ -173,19 +172,14 @@ def _cache_key(
     The compiler's version is left out, so that a cached build can be used without a compiler.
     """
     subject = choice.version if checkout is None else checkout.package
-    digest = hashlib.sha256(
-        ascii((platform.system(), platform.machine(), subject, instrumentation)).encode()
-    )
     tools = TOOLCHAINS[choice.library.language]
     modules = [Path(inspect.getfile(toolchain)) for toolchain in (Toolchain, tools)]
     if choice.library.has_threads:
         modules.append(Path(go_runtime.__file__))
     modules += [Path(source_code.__file__), *filter(Path.is_file, RUNTIMES.iterdir())]
     recipe = {"/".join(module.parts[-2:]): module.read_bytes() for module in modules}
-    for number, files in enumerate([recipe, checkout.files if checkout else {}, *variants]):
-        for name, content in sorted(files.items()):
-            digest.update(ascii((number, name, len(content))).encode() + content)
-    return digest.hexdigest()[:24]
+    settings = platform.system(), platform.machine(), subject, instrumentation
+    return digest_of(settings, recipe, checkout.files if checkout else {}, *variants)
 
 
 def _compile(toolchain: Toolchain, variants: Sequence[Files]) -> Path:

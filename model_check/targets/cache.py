@@ -1,9 +1,10 @@
 """The on-disk cache of compiled adapters: the programs that connect Raft libraries to the checker.
 
-Several raft-ref processes can share the cache. Each library has one directory ``work``, in which
-one process at a time builds, so that builds share their compiled dependencies. A finished build is
-renamed to ``builds/KEY``, where the key is a digest of its sources, and its files never change. A
-process holds a shared lock on each build that it uses, which protects the build from removal.
+Several raft-ref processes can share the cache. Each copy of a project has a directory, which one
+process at a time reserves. Each library has one directory ``work``, in which one process at a time
+builds, so that builds share their compiled dependencies. A finished build is renamed to
+``builds/KEY``, where the key is a digest of its sources, and its files never change. A process
+holds a shared lock on each build that it uses, which protects the build from removal.
 """
 
 from __future__ import annotations
@@ -38,21 +39,34 @@ def cache_directory() -> Path:
         raise TargetError(f"{error.strerror}: set XDG_CACHE_HOME to an absolute path") from None
 
 
+@contextmanager
+def writing_to_cache() -> Iterator[None]:
+    """Turn a failure to write a build into a `TargetError`."""
+    try:
+        yield
+    except OSError as error:
+        raise TargetError(
+            f"cannot build in {cache_directory()}: {error}; set XDG_CACHE_HOME to a writable "
+            "directory with free space"
+        ) from None
+
+
+def is_overgrown(work: Path) -> bool:
+    """Return whether the files below ``work`` have more than `MOST_WORK_BYTES`."""
+    return sum(path.lstat().st_size for path in work.rglob("*")) > MOST_WORK_BYTES
+
+
 def reserved_directory(name: str) -> Path:
     """Return a directory for a copy of a project, which is this process's own until it ends. It has
     what an earlier process left under this ``name``. Old directories are removed."""
     copies, number = cache_directory() / "projects", 0
     copies.mkdir(parents=True, exist_ok=True)
     with (copies.parent / "projects.lock").open("w") as lock:
-        _flock(lock.fileno(), "LOCK_EX")
+        flock(lock.fileno(), "LOCK_EX")
         while _reserved(path := copies / f"{name}-{number}") is None:
             number += 1
         os.utime(path)
-        for old in sorted(copies.glob("*-*"), key=os.path.getmtime)[:-KEPT_COPIES]:
-            if (descriptor := _reserved(old)) is not None:
-                with suppress(OSError):  # a build may have left read-only folders
-                    _remove(old, copies)
-                os.close(descriptor)
+        _remove_unused(copies, KEPT_COPIES)
     return path
 
 
@@ -60,15 +74,27 @@ def _reserved(path: Path) -> int | None:
     """Return the descriptor of a new lock on a directory; None if it is in use."""
     path.mkdir(exist_ok=True)
     descriptor = os.open(path, os.O_RDONLY)
-    if _flock(descriptor, "LOCK_EX", waits=False):
+    if flock(descriptor, "LOCK_EX", waits=False):
         return descriptor
     os.close(descriptor)
     return None
 
 
+def _remove_unused(folder: Path, kept: int) -> None:
+    """Remove the directories in ``folder``, except the ``kept`` newest and those in use."""
+    by_use = sorted(filter(Path.is_dir, folder.iterdir()), key=lambda it: -it.stat().st_mtime_ns)
+    for path in by_use[kept:]:
+        if (descriptor := _reserved(path)) is not None:
+            with suppress(OSError):  # a container may have left files of another user
+                _remove(path, folder.parent)
+            os.close(descriptor)
+
+
 def _remove(path: Path, root: Path) -> None:
     """Delete a directory below the locked ``root``. It is renamed first, so that a killed process
     leaves no partial build."""
+    for folder, _, _ in os.walk(path):
+        os.chmod(folder, 0o700)  # a build may have left it read-only
     trash = root / "trash"
     shutil.rmtree(trash, ignore_errors=True)
     shutil.rmtree(path.rename(trash))
@@ -93,7 +119,7 @@ class BuildCache:
             descriptor = os.open(path, os.O_RDONLY)
         except FileNotFoundError:
             return None
-        _flock(descriptor, "LOCK_SH")
+        flock(descriptor, "LOCK_SH")
         with suppress(FileNotFoundError):  # the build was removed before the lock was granted
             if os.path.samestat(os.fstat(descriptor), path.stat()) and (path / program).exists():
                 with suppress(OSError):  # a read-only cache
@@ -110,33 +136,26 @@ class BuildCache:
         """
         self._builds.mkdir(parents=True, exist_ok=True)
         with (self._root / "lock").open("w") as file:
-            if not _flock(file.fileno(), "LOCK_EX", waits=False):
+            if not flock(file.fileno(), "LOCK_EX", waits=False):
                 on_wait()
-                _flock(file.fileno(), "LOCK_EX")
+                flock(file.fileno(), "LOCK_EX")
             try:
-                if sum(path.lstat().st_size for path in self.work.rglob("*")) > MOST_WORK_BYTES:
+                if is_overgrown(self.work):
                     _remove(self.work, self._root)
                 self.work.mkdir(exist_ok=True)
                 yield file.fileno()
             finally:  # closing is not enough: a compiler's daemon may have inherited the lock
-                _flock(file.fileno(), "LOCK_UN")
+                flock(file.fileno(), "LOCK_UN")
 
     def add(self, key: str, output: Path) -> None:
         """Move ``output`` into the cache, which must be `locked`, and remove old builds."""
         if (self._builds / key).exists():  # its program was deleted
             _remove(self._builds / key, self._root)
-        by_use = sorted(self._builds.iterdir(), key=lambda build: -build.stat().st_mtime_ns)
+        _remove_unused(self._builds, KEPT_BUILDS - 1)
         output.rename(self._builds / key)
-        for path in filter(Path.is_dir, by_use[KEPT_BUILDS - 1 :]):
-            descriptor = os.open(path, os.O_RDONLY)
-            try:
-                if _flock(descriptor, "LOCK_EX", waits=False):
-                    _remove(path, self._root)
-            finally:
-                os.close(descriptor)
 
 
-def _flock(descriptor: int, operation: str, *, waits: bool = True) -> bool:
+def flock(descriptor: int, operation: str, *, waits: bool = True) -> bool:
     """Apply the ``flock`` operation of this name, and return whether it was granted."""
     import fcntl  # Windows lacks fcntl, but imports this module for its help texts
 

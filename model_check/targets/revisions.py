@@ -1,13 +1,19 @@
-"""Tells which Git revision or directory the value of ``--against`` names, or why it names none."""
+"""Finds the Git revision or directory that ``--against`` names, and reads a revision's files."""
 
 from __future__ import annotations
 
+import io
 import os
+from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
-from typing import NamedTuple
+from typing import Literal, NamedTuple
 
+from model_check.targets.checkout import FileChoice, Tree, TreeFile, within_limit
 from model_check.targets.errors import TargetError
 from model_check.targets.git import GitFailed, commit_of, git
+
+_KINDS: dict[bytes, Literal["file", "program", "link"]] = {b"100755": "program", b"120000": "link"}
+"""The kinds of files by Git's modes."""
 
 
 class FoundBase(NamedTuple):
@@ -64,3 +70,73 @@ def _why_unknown(source: Path | None, others: str) -> str:
             "fetch the base's branch, or give actions/checkout the input fetch-depth: 0"
         )
     return f"{source} has no such revision: run git fetch, and name one such as origin/main"
+
+
+class _Blob(NamedTuple):
+    """A file of a revision, in the Git ``repository`` at this path."""
+
+    repository: Path
+    digest: bytes
+    size: int | None
+    """None if a partial clone lacks the file."""
+    mode: bytes
+
+
+def revision_tree(
+    commit: str,
+    root: Path,
+    is_wanted: Callable[[str, int], bool] = lambda _path, _size: True,
+    choose: FileChoice = list,
+) -> Tree:
+    """Return the files that the directory ``root`` had at ``commit``, as far as their paths and
+    sizes are wanted and chosen. Each submodule that is checked out has its own commit of that time.
+
+    ``git archive`` would run filters, and leave out the files that are marked ``export-ignore``.
+
+    Raises:
+        TargetError: if the repository lacks some of them, or they are too large.
+    """
+    try:
+        blobs = dict(_blobs(commit, root, "", is_wanted))
+        sizes = {path: blob.size or 0 for path, blob in blobs.items()}
+        chosen = within_limit(sizes, f"revision {commit[:10]}", choose)
+        return dict(_contents({path: blobs[path] for path in chosen}))
+    except GitFailed as failed:
+        raise TargetError(
+            f"cannot read revision {commit[:10]} ({failed}): use a clone without --filter, or "
+            "give --against a directory with the base"
+        ) from None
+
+
+def _blobs(
+    commit: str, folder: Path, prefix: str, is_wanted: Callable[[str, int], bool]
+) -> Iterator[tuple[str, _Blob]]:
+    for line in git(folder, "ls-tree", "-r", "-l", "-z", commit).split(b"\0")[:-1]:
+        details, _, raw_name = line.partition(b"\t")
+        name, (mode, kind, digest, length) = os.fsdecode(raw_name), details.split()
+        blob = _Blob(folder, digest, int(length) if length.isdigit() else None, mode)
+        if not is_wanted(prefix + name, blob.size or 0):
+            continue
+        if kind != b"commit":
+            yield prefix + name, blob
+        elif (folder / name / ".git").exists():  # else today's build does without it, too
+            if commit_of(digest.decode(), folder / name) is None:
+                raise TargetError(
+                    f"the submodule {folder / name} lacks the base's commit: run git fetch origin "
+                    f"{digest.decode()} there, or give actions/checkout the input fetch-depth: 0"
+                )
+            yield from _blobs(digest.decode(), folder / name, f"{prefix}{name}/", is_wanted)
+
+
+def _contents(blobs: Mapping[str, _Blob]) -> Iterator[tuple[str, TreeFile]]:
+    for repository in dict.fromkeys(blob.repository for blob in blobs.values()):
+        own = {path: blob for path, blob in blobs.items() if blob.repository == repository}
+        for path in (path for path, blob in own.items() if blob.size is None):
+            raise GitFailed(f"{path} was not fetched")
+        hashes = b"".join(blob.digest + b"\n" for blob in own.values())
+        contents = io.BytesIO(git(repository, "cat-file", "--batch", given=hashes))
+        for path, blob in own.items():
+            # Git prints a header line, the contents and a newline for each file.
+            contents.readline()
+            content = contents.read((blob.size or 0) + 1)[:-1]
+            yield path, TreeFile(content, _KINDS.get(blob.mode, "file"))

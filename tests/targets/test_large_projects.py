@@ -4,11 +4,11 @@ from pathlib import Path
 
 import pytest
 
+from model_check.targets.checkout import TreeFile
 from model_check.targets.errors import TargetError
 from model_check.targets.projects.base import choose_project_base
 from model_check.targets.projects.file import find_project
 from model_check.targets.projects.probed import sources_in
-from model_check.targets.projects.trees import TreeFile
 from tests.support.projects import commit, git, project_file, repository
 
 __all__ = ["repository"]
@@ -19,8 +19,7 @@ SERVICE = {"svc/adapter.py": "import raftlib", "libs/raftlib/raft.py": "#" * 900
 
 @pytest.fixture(autouse=True)
 def small_limit(monkeypatch):
-    for module in ("checkout", "projects.trees"):
-        monkeypatch.setattr(f"model_check.targets.{module}.LARGEST_CHECKOUT", LIMIT)
+    monkeypatch.setattr("model_check.targets.checkout.LARGEST_CHECKOUT", LIMIT)
 
 
 def bulk(pattern):

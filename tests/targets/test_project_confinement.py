@@ -11,10 +11,10 @@ from pathlib import Path
 import pytest
 
 from model_check.cli.main import run
+from model_check.targets.checkout import TreeFile
 from model_check.targets.errors import TargetError, WriteDenied
 from model_check.targets.projects.file import ConformTable, Project
 from model_check.targets.projects.installs import refuse_installs
-from model_check.targets.projects.trees import TreeFile
 from raft_ref.files import landlock
 from tests.support import projects
 from tests.support.projects import commit, project_file, write

@@ -8,13 +8,13 @@ from functools import cached_property
 
 from model_check.findings.location import CodePlace
 from model_check.stepped.setup import ForeignSetup
+from model_check.targets.checkout import Tree
 from model_check.targets.locating.locator import SourceLocator
 from model_check.targets.locating.recording import RunSpectra
 from model_check.targets.locating.stacks import project_stack
 from model_check.targets.probes.table import ProbeTable
 from model_check.targets.projects.probed import ProbedProject, sources_in
 from model_check.targets.projects.protocol_code import ProjectCode
-from model_check.targets.projects.trees import Tree
 
 
 @dataclass(frozen=True)

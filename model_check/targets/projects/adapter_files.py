@@ -6,10 +6,10 @@ import os
 import re
 from pathlib import PurePosixPath
 
+from model_check.targets.checkout import Tree, read_file, work_tree
 from model_check.targets.errors import TargetError
 from model_check.targets.projects.file import Project
 from model_check.targets.projects.omissions import Omissions, from_root, is_build_file, matches
-from model_check.targets.projects.trees import Tree, read_file, work_tree
 
 _SPEAKS_PROTOCOL = re.compile(
     rb"""["']unobservable\b|raft_ref\.(?:adapter|aio)|raftref/kit|raft[_-]ref[_-]kit"""

@@ -16,6 +16,7 @@ from typing import NamedTuple
 
 from msgspec import structs
 
+from model_check.targets.checkout import Tree, TreeFile, work_tree
 from model_check.targets.errors import TargetError, WriteDenied
 from model_check.targets.projects.adapter_files import (
     adapter_files,
@@ -30,8 +31,7 @@ from model_check.targets.projects.dependencies import (
 from model_check.targets.projects.file import PROJECT_FILE, Project, read_project
 from model_check.targets.projects.omissions import Omissions, is_build_file
 from model_check.targets.projects.relocation import Relocation, sibling_paths
-from model_check.targets.projects.trees import Tree, TreeFile, revision_tree, work_tree
-from model_check.targets.revisions import find_base, unknown_base
+from model_check.targets.revisions import find_base, revision_tree, unknown_base
 from raft_ref.files.text import listed
 
 _SHELL = re.compile(rb"#!.*\b(?:ba|da|z)?sh\b")

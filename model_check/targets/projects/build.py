@@ -20,7 +20,8 @@ from types import MappingProxyType
 from msgspec import structs
 
 from model_check.adapters.kits import install_kits
-from model_check.targets.cache import cache_directory, reserved_directory
+from model_check.targets.cache import reserved_directory, writing_to_cache
+from model_check.targets.checkout import Tree, write_tree
 from model_check.targets.confinement import Confinement, require_no_denial
 from model_check.targets.errors import TargetError
 from model_check.targets.git import outside_hooks
@@ -29,7 +30,6 @@ from model_check.targets.projects.file import Project, as_argument
 from model_check.targets.projects.go_modules import lend_vendored_modules
 from model_check.targets.projects.installs import redirected_installs, refuse_installs
 from model_check.targets.projects.relocation import Relocation
-from model_check.targets.projects.trees import Tree, write_tree
 from raft_ref.files.text import abridged, printable
 
 _SHOWN_LINES = 40
@@ -122,7 +122,7 @@ def built_copy(
     refuse_installs(project, tree)
     owner = hashlib.sha256(os.fsencode(project.path)).hexdigest()[:12]
     contents = _digest(tree, (project.table.build, sorted(environment.items())))
-    try:
+    with writing_to_cache():
         place = reserved_directory(f"{owner}-{purpose}")
         move, stamp = Relocation(project.root, place / "tree"), place / "built"
         is_current = stamp.exists() and stamp.read_text("utf-8") == contents
@@ -135,11 +135,6 @@ def built_copy(
         copy.directory.mkdir(parents=True, exist_ok=True)
         build_project(copy, say, confinement)
         stamp.write_text(contents, "utf-8")
-    except OSError as error:
-        raise TargetError(
-            f"cannot build in {cache_directory()}: {error}; set XDG_CACHE_HOME to a writable "
-            "directory with free space"
-        ) from None
     # Any other adapter does only what the user's own does, and a denial would look like a crash.
     may_build = _MAY_BUILD.search(project.table.adapter or "")
     return replace(copy, launcher=confinement.launcher()) if may_build else copy
@@ -170,7 +165,11 @@ def _write_copy(tree: Tree, move: Relocation) -> None:
     for folder in (move.python_folder, move.install_folder, move.copy):
         folder.mkdir(exist_ok=True)
         _clean(folder)
-    write_tree(move.tree(tree), move.copy)
+    write_tree(move.tree(tree), move.copy, {*move.copy.rglob("*")})
+    for name, file in tree.items():
+        if file.is_binary:  # it may be a stale output, which make must not take for up to date
+            yesterday = (move.copy / name).stat().st_mtime - 86_400
+            os.utime(move.copy / name, (yesterday, yesterday))
     for manifest in map(Path, tree):
         if name := {"Cargo.toml": "Cargo.lock", "package.json": "node_modules"}.get(manifest.name):
             source, target = (root / manifest.parent / name for root in (move.original, move.copy))

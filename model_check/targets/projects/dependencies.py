@@ -14,12 +14,12 @@ from pathlib import Path, PurePosixPath
 from typing import NamedTuple, TypeVar
 from zipfile import BadZipFile, ZipFile
 
+from model_check.targets.checkout import Tree, TreeFile, read_file, reading_files, work_tree
 from model_check.targets.errors import TargetError
 from model_check.targets.git import GitFailed, git
 from model_check.targets.projects.file import Project
 from model_check.targets.projects.omissions import Omissions
 from model_check.targets.projects.relocation import is_virtual_environment
-from model_check.targets.projects.trees import Tree, TreeFile, read_file, work_tree
 
 _T = TypeVar("_T")
 _FOLDERS = "vendor", "third_party", "third-party", "external", "deps"
@@ -63,7 +63,7 @@ def _ignored_dependencies(project: Project, tree: Tree) -> IgnoredDependencies:
     root, omissions = project.root, Omissions(project)
     today, files, names = work_tree(root, omissions.kept), Tree(), list[str]()
     classes = _class_names(today)
-    try:
+    with reading_files():
         for path in _candidates(root):
             name = path.relative_to(root).as_posix()
             if name in tree or any(other.startswith(f"{name}/") for other in tree):
@@ -77,8 +77,6 @@ def _ignored_dependencies(project: Project, tree: Tree) -> IgnoredDependencies:
             found = {it: file for it, file in found.items() if not _is_own_jar(it, file, classes)}
             files |= found
             names += [name] if found and path.name not in _FILES else []
-    except OSError as error:
-        raise TargetError(f"cannot read {error.filename}: {error.strerror}") from None
     return IgnoredDependencies(files, names)
 
 

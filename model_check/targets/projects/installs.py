@@ -9,11 +9,11 @@ from contextlib import suppress
 from pathlib import Path
 from xml.etree import ElementTree
 
+from model_check.targets.checkout import Tree
 from model_check.targets.confinement import maven_repository
 from model_check.targets.errors import TargetError
 from model_check.targets.projects.file import Project
 from model_check.targets.projects.relocation import Relocation
-from model_check.targets.projects.trees import Tree
 from raft_ref.files import landlock
 
 _SHARED = re.compile(

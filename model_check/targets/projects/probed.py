@@ -21,6 +21,7 @@ from model_check.adapters.libraries import SHIPPED
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.targets.catalogue import ProtocolCode
+from model_check.targets.checkout import Tree, TreeFile
 from model_check.targets.errors import TargetError
 from model_check.targets.go import find_go
 from model_check.targets.probes.basic_blocks import with_block_probes
@@ -43,7 +44,6 @@ from model_check.targets.projects.protocol_code import (
     is_adapter,
     project_code,
 )
-from model_check.targets.projects.trees import Tree, TreeFile
 from raft_ref.entry import CLASS_ADAPTER
 from raft_ref.files.packages import is_installed
 

@@ -16,11 +16,10 @@ from functools import cached_property
 from pathlib import Path
 
 from model_check.targets.cache import cache_directory
-from model_check.targets.checkout import directories
+from model_check.targets.checkout import Tree, TreeFile, directories
 from model_check.targets.git import HOOK_VARIABLES
 from model_check.targets.projects import python_imports
 from model_check.targets.projects.omissions import is_build_file
-from model_check.targets.projects.trees import Tree, TreeFile
 
 _PYTHON_MANIFESTS = "pyproject.toml", "setup.py", "setup.cfg"
 _MANIFESTS = "go.mod", "go.work", "Cargo.toml", "pom.xml", "package.json", *_PYTHON_MANIFESTS
