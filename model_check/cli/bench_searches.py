@@ -26,7 +26,7 @@ from model_check.cli.exit_codes import EXIT_INCONCLUSIVE
 from model_check.cli.options.library import first_profile, library_adapter, library_command
 from model_check.cli.output import STARTING, live_status, write_json
 from model_check.kernel.deadline import Deadline
-from model_check.plan.foreign import ForeignSubject, foreign_subject
+from model_check.plan.adapter.subject import AdapterSubject, adapter_subject
 from model_check.present.text.paragraph import WIDTH
 from model_check.present.text.tables import show_table
 from model_check.raft.bounds import Bounds
@@ -83,12 +83,12 @@ def _built_setup(target: BenchTarget) -> ForeignSetup:
     return ForeignSetup(adapter=adapter, space=space, profile=first_profile(None, choice))
 
 
-def _tested_subject(target: BenchTarget) -> ForeignSubject:
+def _tested_subject(target: BenchTarget) -> AdapterSubject:
     """Build ``target``, and return it as a system under test once its adapter is known to
     simulate."""
     context = click.get_current_context()
     try:
-        subject = context.with_resource(foreign_subject(_built_setup(target), Deadline()))
+        subject = context.with_resource(adapter_subject(_built_setup(target), Deadline()))
     except AdapterFailed as failed:
         problem = f"the adapter of {target} fails: {failed.reason}"
         raise click.ClickException(f"{problem}; name other bugs") from None
@@ -99,7 +99,7 @@ def _tested_subject(target: BenchTarget) -> ForeignSubject:
 
 def _trials(
     target: BenchTarget,
-    subject: ForeignSubject,
+    subject: AdapterSubject,
     seeds: Sequence[int],
     limit: float,
     on_progress: Callable[[str], None],
@@ -120,7 +120,7 @@ def _trials(
 
 def _trial(
     target: BenchTarget,
-    subject: ForeignSubject,
+    subject: AdapterSubject,
     release: tuple[str, ...] | None,
     limit: float,
     *,

@@ -40,8 +40,8 @@ from model_check.cli.plan import (
 )
 from model_check.cli.saving import run_files, save_findings, save_limits
 from model_check.cli.verbose import verbose_option
+from model_check.plan.adapter.subject import AdapterSubject, adapter_subject
 from model_check.plan.baseline import entries_of_plan
-from model_check.plan.foreign import ForeignSubject, foreign_subject
 from model_check.plan.junit import as_junit, error_as_junit
 from model_check.plan.report import foreign_plan_report
 from model_check.plan.text import text_of_foreign_plan
@@ -196,16 +196,16 @@ def _with_measurements(
 
 def _searched(
     options: _ConformOptions, setup: ForeignSetup
-) -> tuple[PlanResult[Finding], ForeignSubject]:
+) -> tuple[PlanResult[Finding], AdapterSubject]:
     # A stored run has its own cluster and settings, and more conditions than a baseline should.
     is_plain = not (chosen("servers") or setup.adapter.options or options.baseline.baseline_path)
     known_bugs = bugs_to_pass_over(setup, options.plan, uses_stored_runs=is_plain)
     deadline, plan = deadline_of(options.max_seconds), options.play
 
-    def check(setup: ForeignSetup) -> tuple[PlanResult[Finding], ForeignSubject]:
+    def check(setup: ForeignSetup) -> tuple[PlanResult[Finding], AdapterSubject]:
         with ExitStack() as stack:
             with live_status("testing the adapter"):
-                subject = stack.enter_context(foreign_subject(setup, deadline, plan.seed))
+                subject = stack.enter_context(adapter_subject(setup, deadline, plan.seed))
             if chosen("servers"):
                 subject.fixed_servers = setup.adapter.servers
             else:

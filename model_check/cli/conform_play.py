@@ -44,7 +44,12 @@ from model_check.present.text.verdict_text import (
     VerdictText,
 )
 from model_check.stepped.play.campaign import Campaign, run_campaign
-from model_check.stepped.play.plan import DEFAULT_KINDS, SCHEDULE_KINDS, Plan, ScheduleKind
+from model_check.stepped.play.selection import (
+    DEFAULT_KINDS,
+    SCHEDULE_KINDS,
+    RunSelection,
+    ScheduleKind,
+)
 from model_check.stepped.setup import ForeignSetup
 
 
@@ -66,7 +71,7 @@ class PlayOptions(CounterexampleOptions):
         "meanwhile. The last four are added to other random runs if the adapter declares such a "
         "feature.",
     )
-    play: Plan = settings_field(Plan())
+    play: RunSelection = settings_field(RunSelection())
     max_seconds: float | None = parameter_field(max_seconds_option)
     baseline: BaselineOptions = group_field(BaselineOptions)
 
@@ -103,10 +108,10 @@ def play_runs(options: PlayOptions) -> int:
     deadline = deadline_of(options.max_seconds)
 
     def play(setup: ForeignSetup) -> Campaign:
-        plan = replace(options.play, kinds=options.schedules or DEFAULT_KINDS)
+        selection = replace(options.play, kinds=options.schedules or DEFAULT_KINDS)
         with live_status("playing the first runs") as update, enforced(deadline):
             return run_campaign(
-                setup, plan, lambda progress: update(describe_progress(progress)), deadline
+                setup, selection, lambda progress: update(describe_progress(progress)), deadline
             )
 
     def check(setup: ForeignSetup) -> Campaign:

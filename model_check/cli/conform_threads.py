@@ -58,7 +58,7 @@ from model_check.recorded.threaded.search import (
     findings_of_seed,
     search_runs,
 )
-from model_check.stepped.play.plan import Plan
+from model_check.stepped.play.selection import RunSelection
 from model_check.targets.catalogue import LibraryChoice
 from model_check.targets.errors import TargetError
 from model_check.targets.known_bugs import known_bugs_of
@@ -81,7 +81,7 @@ class _Options(Protocol):
     """The other options of ``raft-ref conform`` that apply."""
 
     @property
-    def play(self) -> Plan: ...
+    def play(self) -> RunSelection: ...
     @property
     def baseline(self) -> BaselineOptions: ...
     @property

@@ -34,8 +34,8 @@ from model_check.findings.races import accepts
 from model_check.findings.settings import SettingValue
 from model_check.findings.signature import Signature
 from model_check.kernel.deadline import Deadline
+from model_check.plan.adapter.subject import AdapterSubject
 from model_check.plan.costs import CUT_SHORT
-from model_check.plan.foreign import ForeignSubject
 from model_check.plan.known import BugsOfRelease, signatures_to_explain
 from model_check.plan.results import SearchFinding
 from model_check.plan.verdict import PlanResult
@@ -204,7 +204,7 @@ def _bugs_of_project(checked: ProjectAdapter, uses_stored_runs: bool) -> BugsOfR
 
 
 def with_names(
-    result: PlanResult[Finding], subject: ForeignSubject, deadline: Deadline
+    result: PlanResult[Finding], subject: AdapterSubject, deadline: Deadline
 ) -> PlanResult[Finding]:
     """Return ``result`` with the known causes named, and numbered after the unknown ones."""
     if subject.base is not None:
@@ -283,7 +283,7 @@ def _one_for_each_bug(causes: Sequence[_Cause]) -> list[_Cause]:
 
 def _are_shown_by(
     findings: Sequence[SearchFinding[Finding]],
-    subject: ForeignSubject,
+    subject: AdapterSubject,
     deadline: Deadline,
     command: tuple[str, ...],
     *,

@@ -51,7 +51,7 @@ from model_check.plan.variants import with_further_causes
 from model_check.plan.verdict import PlanResult
 from model_check.plan.worse import with_worse_bugs
 from model_check.present.text.tables import show_table
-from model_check.stepped.play.plan import Plan
+from model_check.stepped.play.selection import RunSelection
 from raft_ref.entry.systems import require
 from spec.monitor.fallbacks import fallbacks_for
 from spec.monitor.profiles import Profile
@@ -118,7 +118,7 @@ def check_by_plan(
     subject: Subject[CounterexampleT],
     deadline: Deadline,
     *,
-    where: Means | Plan,
+    where: Means | RunSelection,
     profile: Profile | None,
 ) -> PlanResult[CounterexampleT]:
     """Run the plan and find the costs of its findings, with progress on standard error.
@@ -189,7 +189,7 @@ def plan_exit_code(result: PlanResult[CounterexampleT]) -> int:
     return EXIT_CODES[CORE_VERDICTS[result.outcome]]
 
 
-def _workers(where: Means | Plan, stack: ExitStack, deadline: Deadline) -> Workers | None:
+def _workers(where: Means | RunSelection, stack: ExitStack, deadline: Deadline) -> Workers | None:
     """The workers that the options ask for; None for one, which is this process."""
     number = where.workers if chosen("workers") else None  # not the default of a --mutant
     if where.engine == "ray":

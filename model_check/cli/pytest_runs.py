@@ -46,8 +46,8 @@ from model_check.raft.check import Setup
 from model_check.raft.system import RaftAction
 from model_check.stepped.confirming.fallbacks import clear
 from model_check.stepped.coverage import Coverage, describe_shortfalls, shortfalls
-from model_check.stepped.play.plan import DEFAULT_KINDS, PlannedRun, named_runs
 from model_check.stepped.play.player import Player
+from model_check.stepped.play.selection import DEFAULT_KINDS, SelectedRun, named_runs
 from model_check.stepped.play.shortening import confirmed_finding
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.schedules.writer import schedule_text
@@ -238,7 +238,7 @@ class _PlayedRuns:
         except Exception:  # a defect of raft-ref, which must not look like a finding
             return RunResult(verdict="internal-error", text=traceback.format_exc())
 
-    def _played(self, run: PlannedRun, *, is_known: bool) -> RunResult:
+    def _played(self, run: SelectedRun, *, is_known: bool) -> RunResult:
         setup, player = self._setup, self._started()
         played = player.play(run, is_known=is_known)
         if played.finding is None:
@@ -314,12 +314,12 @@ def _parsed(options: PluginOptions) -> tuple[PlayOptions, str | None]:
 
 def _named_runs(
     chosen: PlayOptions, vectors: str | None, features: frozenset[str]
-) -> Iterator[tuple[str, PlannedRun]]:
+) -> Iterator[tuple[str, SelectedRun]]:
     if vectors is not None:
         yield from _traces(Path(vectors), chosen.bounds.servers)
     if chosen.schedules or vectors is None:
-        plan = replace(chosen.play, kinds=chosen.schedules or DEFAULT_KINDS)
-        yield from named_runs(plan.for_features(features), chosen.bounds.servers)
+        selection = replace(chosen.play, kinds=chosen.schedules or DEFAULT_KINDS)
+        yield from named_runs(selection.for_features(features), chosen.bounds.servers)
 
 
 def _traces(directory: Path, servers: int) -> Iterator[tuple[str, Sequence[RaftAction]]]:

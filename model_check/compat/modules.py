@@ -157,7 +157,7 @@ MOVED: dict[str, Homes] = {
         "model_check.stepped.protocol.observed: * Sent=ForeignSend observe=observed_state "
         "witnessed=observed_event"
     ),
-    "model_check.conformance.plan": "model_check.stepped.play.plan",
+    "model_check.conformance.plan": "model_check.oracle.play.plan",
     "model_check.conformance.play": "model_check.stepped.play.player",
     "model_check.conformance.process": "model_check.stepped.protocol.process",
     "model_check.conformance.protocol": (
@@ -320,7 +320,7 @@ MOVED: dict[str, Homes] = {
     # --- after 2b9d725 ---
     "model_check.plan.search": (
         "model_check.plan.plan: RUNGS=SEARCHES",
-        "model_check.plan.search: Rung=PlannedSearch PlayedRuns=SchedulesToPlay",
+        "model_check.plan.search: Rung=PlannedSearch PlayedRuns=PlayedSchedules",
     ),
     "model_check.raft.check": (
         "model_check.kernel.means: EngineName ENGINE_NAMES COMPILED_ENGINES ADDRESS_HELP",
@@ -386,7 +386,7 @@ MOVED: dict[str, Homes] = {
     "model_check.oracle.play.live_run": "model_check.stepped.play.recording",
     "model_check.oracle.play.catch_up": "model_check.stepped.play.translation",
     "model_check.oracle.play.goals": "model_check.runs.consequences.guides",
-    "model_check.oracle.play.survey": "model_check.plan.played",
+    "model_check.oracle.play.survey": "model_check.plan.adapter.played",
     "model_check.oracle.play.live_servers": "model_check.stepped.confirming.live_servers",
     "model_check.oracle.play.generators": "model_check.drive.choosers.phases",
     "model_check.oracle.play.generators.batches": "model_check.runs.choosers.phases.kinds",
@@ -573,8 +573,8 @@ MOVED: dict[str, Homes] = {
         "model_check.plan.costs: OF_LIVENESS=LIVENESS_DIVISOR SHORTENING=SHORTENING_STEPS "
         "LOSS=LOST_COMMIT AFTER_DIVERGENCE=DIVERGENCE_DIVISOR"
     ),
-    "model_check.plan.foreign_results": (
-        "model_check.plan.foreign_results: rung_fault=search_finding"
+    "model_check.plan.adapter.results": (
+        "model_check.plan.adapter.results: rung_fault=search_finding"
     ),
     "model_check.plan.guided": (
         "model_check.plan.guided: RESERVE=RESERVED_SECONDS HURRY=SHORTEN_AT_ONCE_SHARE"
@@ -584,7 +584,7 @@ MOVED: dict[str, Homes] = {
     "model_check.plan.plan": (
         "model_check.plan.plan: UNMEASURED=UNMEASURED_SECONDS cost=estimated_seconds"
     ),
-    "model_check.plan.played": "model_check.plan.played: PlayedSurvey=PlayedSearch",
+    "model_check.plan.adapter.played": "model_check.plan.adapter.played: PlayedSurvey=PlayedSearch",
     "model_check.plan.reference": (
         "model_check.plan.reference: SHARE=STEP_SHARE OFTEN=MIN_OCCURRENCES"
     ),
@@ -602,7 +602,7 @@ MOVED: dict[str, Homes] = {
     "model_check.oracle.baseline_file": "model_check.findings.baseline_file",
     "model_check.oracle.libraries": "model_check.libraries",
     "model_check.oracle.play.recalling": (
-        "model_check.stepped.play.caching: * RecallingServers=CachingServers"
+        "model_check.stepped.servers.caching: * RecallingServers=CachingServers"
     ),
     "model_check.present.json.report": "model_check.present.json.report: P=StructT",
     "model_check.present.text.answer": "model_check.findings.severity: Severity",
@@ -716,5 +716,18 @@ MOVED: dict[str, Homes] = {
     "model_check.targets.projects.trees": (
         "model_check.targets.checkout",
         "model_check.targets.revisions: revision_tree",
+    ),
+    "model_check.ladder.foreign": (
+        "model_check.plan.adapter.subject: * ForeignSubject=AdapterSubject "
+        "foreign_subject=adapter_subject"
+    ),
+    "model_check.ladder.foreign_results": "model_check.plan.adapter.results",
+    "model_check.ladder.foreign_searches": "model_check.plan.adapter.searches",
+    "model_check.ladder.lasting": "model_check.plan.adapter.lasting",
+    "model_check.ladder.played": "model_check.plan.adapter.played",
+    "model_check.ladder.shortcuts": "model_check.plan.adapter.shortcuts",
+    "model_check.oracle.play.caching": "model_check.stepped.servers.caching",
+    "model_check.oracle.play.plan": (
+        "model_check.stepped.play.selection: * Plan=RunSelection PlannedRun=SelectedRun"
     ),
 }

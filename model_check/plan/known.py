@@ -22,7 +22,7 @@ from model_check.findings.settings import SettingValue
 from model_check.findings.signature import Signature
 from model_check.findings.stall import Stall
 from model_check.kernel.deadline import Deadline
-from model_check.plan.foreign import ForeignSubject, KnownBugs
+from model_check.plan.adapter.subject import AdapterSubject, KnownBugs
 from model_check.plan.results import SearchFinding
 from model_check.raft.age import OLD, age_of
 from model_check.raft.bounds import Bounds
@@ -76,14 +76,14 @@ class BugsOfRelease(KnownBugs):
     """The findings that were tried on the release, and whether it has shown them."""
 
     def includes(
-        self, finding: SearchFinding[Finding], subject: ForeignSubject, deadline: Deadline
+        self, finding: SearchFinding[Finding], subject: AdapterSubject, deadline: Deadline
     ) -> bool:
         """Return whether the entries of the bugs fit ``finding``, and the release shows it."""
         matches = matching_bugs(self.bugs, signatures_to_explain(self.bugs, finding))
         return bool(matches) and self._release_shows(finding, subject, deadline)
 
     def stored_finding(
-        self, run: Run[ForeignMessage], subject: ForeignSubject, deadline: Deadline
+        self, run: Run[ForeignMessage], subject: AdapterSubject, deadline: Deadline
     ) -> SearchFinding[Finding] | None:
         """Return the finding of the stored run that stands in for ``run``. Return None unless
         exactly one known bug fits, and has a stored run to the same violation."""
@@ -118,7 +118,7 @@ class BugsOfRelease(KnownBugs):
         return [paths[name] for name in (bug.name, *bug.more_schedules) if name in paths]
 
     def _release_shows(
-        self, finding: SearchFinding[Finding], subject: ForeignSubject, deadline: Deadline
+        self, finding: SearchFinding[Finding], subject: AdapterSubject, deadline: Deadline
     ) -> bool:
         if not self.release:
             return True
@@ -138,7 +138,7 @@ class BugsOfRelease(KnownBugs):
         bug: KnownBug,
         like: Run[ForeignMessage],
         found: Signature,
-        subject: ForeignSubject,
+        subject: AdapterSubject,
         deadline: Deadline,
     ) -> SearchFinding[Finding] | None:
         """Return the first finding in the stored runs of ``bug`` that ends as the run ``like``
@@ -179,7 +179,7 @@ def _last_signatures(run: Run[ForeignMessage]) -> list[Signature]:
 
 
 def _finding_in(
-    schedule: TextSchedule, like: Run[ForeignMessage], subject: ForeignSubject, deadline: Deadline
+    schedule: TextSchedule, like: Run[ForeignMessage], subject: AdapterSubject, deadline: Deadline
 ) -> SearchFinding[Finding] | None:
     """Play ``schedule`` up to the violation of the run ``like``, and return its finding, if any."""
     bounds = Bounds(servers=schedule.servers, voters=schedule.voters)

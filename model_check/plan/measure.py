@@ -16,10 +16,10 @@ from typing import Any, TypeAlias
 
 from model_check.kernel.deadline import INTERRUPT, Deadline
 from model_check.kernel.explore import ignore
+from model_check.plan.adapter.subject import adapter_subject
 from model_check.plan.core import CoreSubject
 from model_check.plan.detection import MatrixCell
 from model_check.plan.features import features_in
-from model_check.plan.foreign import foreign_subject
 from model_check.plan.search import PlannedSearch, SubjectKind
 from model_check.plan.subject import Subject
 from model_check.raft.bounds import Bounds
@@ -97,7 +97,7 @@ def _subject(
     options = tuple(features) if mutant is None else (("mutant", mutant),)
     adapter = Adapter(command=COMMAND, servers=3, options=options, step_timeout=STEP_TIMEOUT)
     setup = ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
-    with foreign_subject(setup, Deadline()) as subject:
+    with adapter_subject(setup, Deadline()) as subject:
         yield subject
 
 

@@ -12,7 +12,7 @@ from __future__ import annotations
 import json
 from collections.abc import Collection, Iterator
 
-from model_check.plan.foreign import ForeignSubject
+from model_check.plan.adapter.subject import AdapterSubject
 from model_check.plan.results import CounterexampleT
 from model_check.plan.subject import Subject
 from model_check.plan.verdict import PlanResult
@@ -113,7 +113,7 @@ def notes_on_uncombined(
         yield Note(text, caveat=("note", plain(text), brief))
 
 
-def implementation_notes(result: PlanResult[Finding], subject: ForeignSubject) -> Iterator[Note]:
+def implementation_notes(result: PlanResult[Finding], subject: AdapterSubject) -> Iterator[Note]:
     """Yield the notes on the plan, and on what the adapter or the network kept it from testing."""
     # A fingerprint is the adapter's digest of a server's state, by which states are merged.
     for warning in subject.tested.endless_fingerprints:

@@ -66,7 +66,7 @@ from model_check.raft.setup import NetworkName
 from model_check.runs.guided.extent import RunExtent
 from model_check.stepped.confirming.finding import Finding
 from model_check.stepped.play.campaign import Campaign
-from model_check.stepped.play.plan import ScheduleKind
+from model_check.stepped.play.selection import ScheduleKind
 from model_check.targets.catalogue import choice_of
 from model_check.targets.coverage.meter import CodeCoverage
 
@@ -313,9 +313,9 @@ def _played_part(result: PlanResult[Finding], servers: int) -> PlayedPart:
     progress = [batch.progress for batch in played]
     return PlayedPart(
         servers=played[0].setup.adapter.servers if played else servers,
-        seed=played[0].plan.seed if played else 0,
-        schedules=list(dict.fromkeys(kind for batch in played for kind in batch.plan.kinds)),
-        walks=sum(batch.plan.walks for batch in played if "random" in batch.plan.kinds),
+        seed=played[0].selection.seed if played else 0,
+        schedules=list(dict.fromkeys(kind for batch in played for kind in batch.selection.kinds)),
+        walks=sum(batch.selection.walks for batch in played if "random" in batch.selection.kinds),
         runs=dict(sum((counts.runs for counts in progress), Counter[ScheduleKind]())),
         actions=sum(counts.actions for counts in progress),
         left_out=sum(counts.left_out for counts in progress),

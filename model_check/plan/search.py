@@ -16,7 +16,7 @@ from model_check.raft.bounds import Bounds
 from model_check.runs.guided.large import Stratum
 
 if TYPE_CHECKING:
-    from model_check.stepped.play.plan import ScheduleKind
+    from model_check.stepped.play.selection import ScheduleKind
 
 SubjectKind: TypeAlias = Literal["core", "adapter"]
 """The kind of system under test: a Python step function, or an external implementation that is

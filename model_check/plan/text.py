@@ -25,8 +25,8 @@ from model_check.findings.conditions import essential
 from model_check.findings.cost import Cost
 from model_check.kernel.explore import Verdict
 from model_check.kernel.monitor import TOTALITY
+from model_check.plan.adapter.subject import AdapterSubject
 from model_check.plan.features import ALL_FEATURES
-from model_check.plan.foreign import ForeignSubject
 from model_check.plan.notes import implementation_notes, plan_notes, profile_notes
 from model_check.plan.results import CounterexampleT, SearchResult
 from model_check.plan.search import DEPTHS, PlannedSearch
@@ -284,7 +284,7 @@ def _describe_tolerance(result: PlanResult[CounterexampleT]) -> str:
     if not result.is_tolerated:
         return ""
     words = f"no finding is bad enough for --fail-on {result.costs[0].fail_on}"
-    if isinstance(result.subject, ForeignSubject) and result.subject.failure:
+    if isinstance(result.subject, AdapterSubject) and result.subject.failure:
         return f"adapter-failed: {words}, but the adapter has failed"
     if reason := result.why_worse_may_be_missed:
         return f"inconclusive: {words}, but a worse one may have been missed: {plain(reason)}"
@@ -329,7 +329,7 @@ def _limit_caveats(result: PlanResult[CounterexampleT]) -> Iterator[Caveat]:
             sizes = f"at most {count(result.extent.voters, 'voter')} and {entries}"
             yield "limits", f"runs had {sizes}", sizes
     elif result.unfinished_searches:
-        has_failed = isinstance(result.subject, ForeignSubject) and result.subject.failure
+        has_failed = isinstance(result.subject, AdapterSubject) and result.subject.failure
         why = result.stopped_by or ("a failure of the adapter" if has_failed else "a finding")
         left = f"{len(result.unfinished_searches)} of {len(result.planned)}"
         yield "limits", f"{left} searches not finished: stopped by {why}"
@@ -366,7 +366,7 @@ def _simulates_slowly(result: PlanResult[CounterexampleT]) -> bool:
     """Return whether the user's own adapter has simulated far below the speed that it declares.
     With findings this is unknown, since the times include shortening."""
     subject = result.subject
-    if not isinstance(subject, ForeignSubject) or choice_of(subject.setup.adapter):
+    if not isinstance(subject, AdapterSubject) or choice_of(subject.setup.adapter):
         return False
     seconds = sum(search.seconds for search in result.results if search.search.simulation_seconds)
     # The steps of one more request are added, since a stopped request has counted none.
@@ -384,7 +384,7 @@ def notes_on_profile(result: PlanResult[CounterexampleT]) -> Iterator[str]:
     return map(str, profile_notes(result))
 
 
-def text_of_foreign_plan(result: PlanResult[Finding], subject: ForeignSubject) -> VerdictText:
+def text_of_foreign_plan(result: PlanResult[Finding], subject: AdapterSubject) -> VerdictText:
     """Return the text of ``conform``, from which its default and verbose output are made."""
     setup, findings = subject.setup, tuple(finding.counterexample for finding in result.findings)
     rows = (
@@ -425,7 +425,7 @@ def text_of_foreign_plan(result: PlanResult[Finding], subject: ForeignSubject) -
     )
 
 
-def _describe_drawn_settings(subject: ForeignSubject) -> str:
+def _describe_drawn_settings(subject: AdapterSubject) -> str:
     """Return the settings and presets that guided runs draw from; empty if there are none."""
     free = free_settings(subject.init.settings, dict(subject.setup.adapter.options))
     names = ", ".join(setting.name or setting.option for setting in free if setting.draw)

@@ -159,7 +159,7 @@ def test_a_pass_of_conform_names_the_allowed_deviations(answer):
 def test_known_findings_are_a_pass(answer, tmp_path, monkeypatch):
     bugs = "vote-not-persisted", "truncate-without-conflict"
     runs = {each: recorded_runs()[each] for each in bugs}
-    monkeypatch.setattr("model_check.stepped.play.plan.recorded_runs", lambda: runs)
+    monkeypatch.setattr("model_check.stepped.play.selection.recorded_runs", lambda: runs)
     (tmp_path / "known.toml").write_text(KNOWN)
     words = "conform --schedules mutants --workers 1 --option bug=votes-twice --baseline"
     text = answer(0, words, tmp_path / "known.toml", *TOY)

@@ -23,7 +23,7 @@ from model_check.present.text.summary import warnings
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Means, Setup, check
 from model_check.stepped.play.campaign import Campaign, run_campaign
-from model_check.stepped.play.plan import Plan, ScheduleKind
+from model_check.stepped.play.selection import RunSelection, ScheduleKind
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.setup import ForeignSetup
 from spec.property_forms import Renaming
@@ -250,7 +250,7 @@ def setup(bug: str, bounds: Bounds | None = None) -> ForeignSetup:
 
 
 def played(deadline: Deadline, *kinds: ScheduleKind, bug: str = "") -> Campaign:
-    plan = Plan(kinds=kinds or ("mutants",), workers=1)
+    plan = RunSelection(kinds=kinds or ("mutants",), workers=1)
     return run_campaign(setup(bug), plan, deadline=deadline)
 
 

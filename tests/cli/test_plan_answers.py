@@ -10,9 +10,9 @@ import pytest
 
 from model_check.cli import plan_of as cli_plan
 from model_check.cli.main import run
-from model_check.plan import foreign
+from model_check.plan.adapter import subject as adapter_subject
+from model_check.plan.adapter.searches import AdapterSearches
 from model_check.plan.features import ALL_FEATURES
-from model_check.plan.foreign_searches import AdapterSearches
 from model_check.plan.plan import plan_of, with_servers
 from model_check.plan.verdict import PlanResult
 from model_check.raft.bounds import Bounds
@@ -69,7 +69,7 @@ def test_a_pass_names_what_the_adapter_leaves_out(answer, monkeypatch):
 
 @pytest.mark.expensive
 def test_no_search_leaves_a_fixed_size(answer, started, monkeypatch):
-    monkeypatch.setattr(foreign, "self_test", self_test)
+    monkeypatch.setattr(adapter_subject, "self_test", self_test)
     monkeypatch.setattr("model_check.plan.costs.STEPS", {"quick": 300})
     assert "only 3 servers" in answer(1, f"{TWO_VOTES} --servers 3", *TOY)
     assert started == {3}
@@ -77,7 +77,7 @@ def test_no_search_leaves_a_fixed_size(answer, started, monkeypatch):
 
 @pytest.mark.expensive
 def test_the_self_test_has_the_fixed_size_too(started, monkeypatch):
-    monkeypatch.setattr(foreign, "self_test", self_test)
+    monkeypatch.setattr(adapter_subject, "self_test", self_test)
     assert run([*QUICK.split(), "--servers=2", *map(str, TOY)]) == 0
     assert started == {2}
 
@@ -95,7 +95,7 @@ def test_a_plan_of_one_size_keeps_its_random_runs(servers):
 @pytest.mark.expensive
 def test_nothing_is_searched_if_no_server_sends_a_message(answer, monkeypatch, tmp_path):
     monkeypatch.setattr("model_check.stepped.self_test.checks.SelfTest.kinds", {})
-    monkeypatch.setattr(foreign, "self_test", self_test)
+    monkeypatch.setattr(adapter_subject, "self_test", self_test)
     monkeypatch.delattr(AdapterSearches, "search")
     files = [f"--{kind}={tmp_path / kind}" for kind in ("json", "junit", "html")]
     text = flat(answer(4, QUICK, *files, *TOY))
@@ -129,9 +129,9 @@ def test_ci_output_is_inconclusive_beside_tolerated_findings(monkeypatch, capsys
 
 @pytest.mark.expensive
 def test_a_failure_of_the_adapter_is_shown_beside_findings(answer, monkeypatch):
-    test, failure = foreign.self_test, AdapterFailed("a field is unknown")
+    test, failure = adapter_subject.self_test, AdapterFailed("a field is unknown")
     monkeypatch.setattr(
-        foreign, "self_test", lambda *given, **_: replace(test(*given), failure=failure)
+        adapter_subject, "self_test", lambda *given, **_: replace(test(*given), failure=failure)
     )
     assert "adapter has failed, too: a field is unknown" in flat(answer(1, TWO_VOTES, *TOY))
 

@@ -21,10 +21,10 @@ import msgspec
 
 from model_check.findings.cost import DATA_DAMAGE, SAFETY_VIOLATIONS
 from model_check.kernel.deadline import Deadline
+from model_check.plan.adapter.subject import adapter_subject
 from model_check.plan.costs import with_costs
 from model_check.plan.detection import KNOWN_BUGS
 from model_check.plan.execution import run_plan
-from model_check.plan.foreign import foreign_subject
 from model_check.plan.plan import plan_of
 from model_check.plan.search import Depth
 from model_check.plan.verdict import PlanResult
@@ -88,7 +88,7 @@ def setup_of(**options: str) -> ForeignSetup:
 
 
 def first_finding(bug: str) -> PlanResult:
-    with foreign_subject(setup_of(mutant=bug), Deadline()) as subject:
+    with adapter_subject(setup_of(mutant=bug), Deadline()) as subject:
         searches = plan_of("adapter", "standard", subject.features)
         # Explorations need the compiled engine, and every bug is found before them.
         runs = [each for each in searches if not each.is_exploration]

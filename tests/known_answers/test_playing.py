@@ -15,8 +15,8 @@ from model_check.raft.runs.replays import run_of_mutant
 from model_check.raft.runs.stored import recorded_runs
 from model_check.stepped.describe import describe_action
 from model_check.stepped.play.campaign import run_campaign
-from model_check.stepped.play.plan import Plan
 from model_check.stepped.play.player import Player
+from model_check.stepped.play.selection import RunSelection
 from model_check.stepped.schedules.writer import core_schedule_text
 from model_check.stepped.setup import with_features
 from tests.known_answers.answers import digest, listed
@@ -91,7 +91,7 @@ def finding_of(finding):
 )
 def test_a_campaign(words, network, kind, walks, known, conversations):
     setup, phases = replace(setup_of(words, network=network), escalates=False), []
-    plan = Plan(kinds=(kind,), walks=walks, workers=1)
+    plan = RunSelection(kinds=(kind,), walks=walks, workers=1)
     result = run_campaign(setup, plan, deadline=Deadline(on_phase=phases.append))
     known(
         f"{result.verdict}: {listed(result.progress.runs)}",

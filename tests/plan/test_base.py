@@ -11,7 +11,7 @@ import pytest
 
 from model_check.cli import against as command
 from model_check.kernel.deadline import Deadline
-from model_check.plan.foreign import ForeignSubject
+from model_check.plan.adapter.subject import AdapterSubject
 from model_check.plan.guided import GuidedSearchRunner
 from model_check.plan.results import SearchResult
 from model_check.raft.age import ClusterAge
@@ -50,7 +50,7 @@ def subject_of(tmp_path, monkeypatch):
         with closing(AdapterServers(setup := replace(setup, adapter=adapter))) as servers:
             tested = Fake(hidden=servers.reader.hidden, shortfalls=["a crash"], failed_step=None)
         tested.failure = None
-        return ForeignSubject(replace(setup, base=base), servers.reader.init, tested, None)
+        return AdapterSubject(replace(setup, base=base), servers.reader.init, tested, None)
 
     monkeypatch.setattr(similar, "NEARBY_STEPS", 1)
     monkeypatch.setattr(similar, "FIRST_STEPS", 1)

@@ -56,7 +56,7 @@ def conform(monkeypatch, capsys, known, shared_self_tests):
     monkeypatch.setattr("model_check.plan.costs.STEPS", {"standard": 50})
     bugs = "vote-forgets-voted-for", "vote-not-persisted", "truncate-without-conflict"
     runs = {each: recorded_runs()[each] for each in bugs}
-    monkeypatch.setattr("model_check.stepped.play.plan.recorded_runs", lambda: runs)
+    monkeypatch.setattr("model_check.stepped.play.selection.recorded_runs", lambda: runs)
 
     def check(bug, *options):
         words = ["--workers=1", f"--baseline={known}", *options]

@@ -6,9 +6,9 @@ from dataclasses import replace
 import pytest
 
 from model_check.kernel.deadline import Deadline
+from model_check.plan.adapter.subject import adapter_subject
 from model_check.plan.costs import with_costs
 from model_check.plan.execution import run_plan
-from model_check.plan.foreign import foreign_subject
 from model_check.plan.guided import GuidedSearchRunner
 from model_check.plan.variants import with_further_causes
 from model_check.raft.bounds import Bounds
@@ -31,7 +31,7 @@ def test_the_signal_may_come_in_any_phase(calls, monkeypatch):
     setup = ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
     search = replace(search_named("adapter", "random-1"), steps=300)
     with (
-        foreign_subject(setup, Deadline()) as subject,
+        adapter_subject(setup, Deadline()) as subject,
         alarm_at_call(monkeypatch, GuidedSearchRunner._add_findings, calls) as deadline,
     ):
         result = run_plan(subject, [search], deadline)

@@ -10,9 +10,9 @@ import pytest
 
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.explore import without_garbage_collection
+from model_check.plan.adapter.subject import adapter_subject
 from model_check.plan.costs import with_costs
 from model_check.plan.execution import run_plan
-from model_check.plan.foreign import foreign_subject
 from model_check.plan.garbage import MOST_GROWTH
 from model_check.plan.plan import SEARCHES, WITH_SIMULATIONS, estimated_seconds
 from model_check.raft.bounds import Bounds
@@ -42,7 +42,7 @@ def test_shortcuts_that_lead_elsewhere_change_no_result(options, monkeypatch):
     adapter = Adapter(command=command, servers=3, options=options, step_timeout=60)
     setup = ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
     search = replace(search_named("adapter", "random-1"), steps=300)
-    with foreign_subject(setup, Deadline()) as subject:
+    with adapter_subject(setup, Deadline()) as subject:
         expected, to, taken = result(), Shortcuts.to, []
         monkeypatch.setattr(Shortcuts, "to", lambda *key: taken.append(key) or to(*key)[:-1])
         assert (result(), subject.failure) == (expected, None)
@@ -67,7 +67,7 @@ def test_a_failure_that_shortcuts_do_not_explain_is_reported(failing, monkeypatc
     adapter = Adapter(command=command, servers=3, step_timeout=60)
     setup = ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
     search = replace(search_named("adapter", "random-1"), steps=50)
-    with foreign_subject(setup, Deadline()) as subject:
+    with adapter_subject(setup, Deadline()) as subject:
         assert (
             subject.search(search, frozenset(), Deadline()).incomplete == "the adapter has failed"
         )
@@ -82,7 +82,7 @@ def test_beyond_quick_three_servers_take_no_shortcuts(monkeypatch):
     adapter = Adapter(command=command, servers=3, step_timeout=60)
     setup = ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
     search = replace(search_named("adapter", "random-8"), steps=200)
-    with foreign_subject(setup, Deadline()) as subject:
+    with adapter_subject(setup, Deadline()) as subject:
         assert subject.search(search, frozenset(), Deadline()).size == 200
 
 
@@ -92,7 +92,7 @@ def toy(monkeypatch, shared_self_tests):
     command = sys.executable, str(PEERS / "toy/adapter.py")
     adapter = Adapter(command=command, servers=3, step_timeout=60)
     setup = ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
-    with foreign_subject(setup, Deadline()) as subject:
+    with adapter_subject(setup, Deadline()) as subject:
         yield subject
 
 
@@ -146,7 +146,7 @@ def test_quick_brings_a_leader_a_reply_of_its_earlier_term(has_bug):
     command = sys.executable, str(PEERS / "asyncio_raft/adapter.py"), "Calls", *bug
     adapter = Adapter(command=command, servers=search.bounds.servers, step_timeout=120)
     setup = ForeignSetup(adapter=adapter, space=Setup(bounds=search.bounds, rules=True))
-    with foreign_subject(setup, Deadline()) as subject:
+    with adapter_subject(setup, Deadline()) as subject:
         result = subject.search(replace(search, steps=200), frozenset(), Deadline())
     found = {name for finding in result.findings for name in finding.names}
     assert "COMMIT-QUORUM" in found if has_bug else not found
@@ -159,7 +159,7 @@ def test_a_check_that_stops_at_first_allows_what_a_whole_check_allows():
     adapter = Adapter(command=command, servers=3, options=options, step_timeout=120)
     setup = ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
     search = replace(search_named("adapter", "random-1"), steps=100)
-    with foreign_subject(setup, Deadline()) as subject:
+    with adapter_subject(setup, Deadline()) as subject:
         found = replace(run_plan(subject, [search], Deadline(), stop_at_first=True), depth="quick")
         assert subject.profile == PAPER  # only the search for consequences meets the deviation
         costs = with_costs(found, Deadline(), stop_at_first=True).costs

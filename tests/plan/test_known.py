@@ -7,8 +7,8 @@ from types import SimpleNamespace as Fake
 import pytest
 
 from model_check.kernel.deadline import Deadline
+from model_check.plan.adapter.subject import adapter_subject
 from model_check.plan.execution import run_plan
-from model_check.plan.foreign import foreign_subject
 from model_check.plan.known import BugsOfRelease
 from model_check.plan.notes import plan_notes
 from model_check.raft.bounds import Bounds
@@ -87,7 +87,7 @@ def test_a_stored_run_stands_in_only_if_its_age_would_be_saved(tmp_path, term, s
         command=COMMAND, servers=3, step_timeout=120, options=(("mutant", "vote-not-persisted"),)
     )
     setup = ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
-    with foreign_subject(setup, Deadline()) as subject, closing(AdapterServers(setup)) as servers:
+    with adapter_subject(setup, Deadline()) as subject, closing(AdapterServers(setup)) as servers:
         run = Run(servers)
         run.checker = ContinuingChecker(servers, set(), RunMonitor)
         for event in ElectionTimeout(), Restart():

@@ -326,7 +326,7 @@ def only(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Callable[..., None]
 @pytest.fixture
 def _few_runs_in_process(monkeypatch: pytest.MonkeyPatch) -> None:
     runs = {each: recorded_runs()[each] for each in ("entries-not-stored", "conflict-leaves-tail")}
-    monkeypatch.setattr("model_check.stepped.play.plan.recorded_runs", lambda: runs)
+    monkeypatch.setattr("model_check.stepped.play.selection.recorded_runs", lambda: runs)
     monkeypatch.setattr("model_check.stepped.self_test.checks.REPETITIONS", 2)
     monkeypatch.setattr(Adapter, "start", in_process.start)
 

@@ -9,10 +9,10 @@ from dataclasses import replace
 import pytest
 
 from model_check.kernel.deadline import Deadline, OutOfTime
+from model_check.plan.adapter.subject import adapter_subject
 from model_check.plan.core import CoreSubject
 from model_check.plan.costs import with_costs
 from model_check.plan.execution import Workers, run_plan
-from model_check.plan.foreign import foreign_subject
 from model_check.plan.guided import GuidedSearchRunner
 from model_check.plan.search import DEPTHS
 from model_check.raft import own_core
@@ -137,11 +137,11 @@ def test_the_witnesses_so_far_are_reported_after_an_interrupt(monkeypatch):
 def toy(monkeypatch, *options):
     monkeypatch.setattr(Adapter, "start", in_process.start)
     runs = {each: recorded_runs()[each] for each in ("vote-not-persisted", "commit-on-append")}
-    monkeypatch.setattr("model_check.stepped.play.plan.recorded_runs", lambda: runs)
+    monkeypatch.setattr("model_check.stepped.play.selection.recorded_runs", lambda: runs)
     command = sys.executable, str(TOY)
     adapter = Adapter(command=command, servers=3, options=options, step_timeout=60)
     setup = ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
-    with foreign_subject(setup, Deadline()) as subject:
+    with adapter_subject(setup, Deadline()) as subject:
         yield subject
 
 

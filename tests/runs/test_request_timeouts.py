@@ -23,7 +23,7 @@ from model_check.runs.stabilize import Stabilized, retrying, stabilize, take_mov
 from model_check.stepped.exploring.foreign_node import ForeignNode
 from model_check.stepped.exploring.learner import Learner
 from model_check.stepped.play.campaign import run_campaign
-from model_check.stepped.play.plan import Plan
+from model_check.stepped.play.selection import RunSelection
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.schedules.interpreter import play_once
 from model_check.stepped.schedules.parser import parse_text_schedule
@@ -93,7 +93,7 @@ def test_the_self_test_commits_if_followers_fetch_only_on_their_timer():
 @pytest.mark.expensive
 def test_scripted_deliveries_match_without_an_announcement():
     setup = setup_with("unannounced", "asks-around,no-noop")
-    result = run_campaign(setup, Plan(kinds=("mutants",), workers=1))
+    result = run_campaign(setup, RunSelection(kinds=("mutants",), workers=1))
     assert result.verdict == "conforms"
     assert result.progress.deliveries_left_out < result.progress.deliveries / 10
 

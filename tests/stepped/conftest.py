@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from model_check.raft.runs.stored import recorded_runs
-from model_check.stepped.play import plan
+from model_check.stepped.play import selection
 from model_check.stepped.protocol.cluster import Adapter, Cluster
 from tests.stepped.small import small_oracle
 from tests.support.conversations import conversations  # noqa: F401
@@ -24,4 +24,4 @@ def real_processes(monkeypatch):
 
 @pytest.fixture
 def all_recorded_runs(monkeypatch):
-    monkeypatch.setattr(plan, "recorded_runs", recorded_runs)
+    monkeypatch.setattr(selection, "recorded_runs", recorded_runs)

@@ -8,7 +8,7 @@ import pytest
 
 from model_check.raft.runs.stored import recorded_runs
 from model_check.stepped.exploring import escalation, exploration
-from model_check.stepped.play import campaign, plan
+from model_check.stepped.play import campaign, selection
 from model_check.stepped.protocol.cluster import Adapter
 from tests.support import in_process
 from tests.support.small_checks import shorten_checks
@@ -31,7 +31,7 @@ def small_oracle():
     """
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(Adapter, "start", in_process.start)
-        patch.setattr(plan, "recorded_runs", lambda: {n: recorded_runs()[n] for n in SAMPLE})
+        patch.setattr(selection, "recorded_runs", lambda: {n: recorded_runs()[n] for n in SAMPLE})
         shorten_checks(patch)
         for module in (campaign, exploration):
             patch.setattr(module, "escalation", lambda *_: None)

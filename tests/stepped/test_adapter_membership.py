@@ -20,7 +20,7 @@ from model_check.stepped.exploring.exploration import conform
 from model_check.stepped.exploring.replay import replay_schedule
 from model_check.stepped.exploring.table import Table
 from model_check.stepped.play.campaign import run_campaign
-from model_check.stepped.play.plan import Plan
+from model_check.stepped.play.selection import RunSelection
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.configurations import require_initial_voters
 from model_check.stepped.protocol.process import AdapterFailed
@@ -184,7 +184,7 @@ def test_the_self_test_names_a_mistake(mistake: str, complaint: str) -> None:
 @pytest.mark.expensive
 def test_random_runs_change_the_members() -> None:
     result = run_campaign(
-        setup_of(REFERENCE, JOINT), Plan(kinds=("membership",), walks=2, workers=1)
+        setup_of(REFERENCE, JOINT), RunSelection(kinds=("membership",), walks=2, workers=1)
     )
     assert (result.findings, "joint_left" in result.progress.reached) == ((), True)
 

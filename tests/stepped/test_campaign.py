@@ -31,8 +31,8 @@ from model_check.raft.system import RaftAction, RaftNode
 from model_check.runs.choosers.phases.walks import WalkChooser
 from model_check.stepped.confirming.finding import Finding
 from model_check.stepped.play.campaign import Campaign, run_campaign
-from model_check.stepped.play.plan import JOB, Plan, ScheduleKind, named_runs
 from model_check.stepped.play.player import Player
+from model_check.stepped.play.selection import JOB, RunSelection, ScheduleKind, named_runs
 from model_check.stepped.play.shortening import confirmed_finding
 from model_check.stepped.play.similarity import most_similar
 from model_check.stepped.protocol.cluster import Adapter
@@ -72,7 +72,7 @@ def play_runs(
     network: NetworkName = "replayable",
     **options: str,
 ) -> Campaign:
-    plan = Plan(kinds=kinds, walks=walks, workers=1)
+    plan = RunSelection(kinds=kinds, walks=walks, workers=1)
     campaign = run_campaign(setup(command, network, **options), plan)
     assert valid(campaign_report(campaign))
     return campaign
@@ -113,7 +113,7 @@ def test_walks_are_the_same_for_the_same_seed() -> None:
 
 @pytest.mark.usefixtures("all_recorded_runs")
 def test_the_runs_of_all_mutants_with_as_many_servers_are_played() -> None:
-    assert len(dict(named_runs(Plan(kinds=("mutants",)), 3))) == RUNS > 60
+    assert len(dict(named_runs(RunSelection(kinds=("mutants",)), 3))) == RUNS > 60
 
 
 def test_every_bug_of_the_catalogue_has_a_recorded_run() -> None:
@@ -270,7 +270,7 @@ def test_the_findings_do_not_depend_on_the_workers(tmp_path: Path) -> None:
         toy = setup(
             ("sh", "-c", 'echo $PPID >> "$0"; exec "$@"', str(parents), *TOY), bug="truncates"
         )
-        results.append(run_campaign(toy, Plan(kinds=("mutants",), workers=workers)))
+        results.append(run_campaign(toy, RunSelection(kinds=("mutants",), workers=workers)))
         others = set(parents.read_text().split()) - {str(os.getpid())}
         assert bool(others) == (workers > 1), "workers start adapters of their own"
     one, other = results
@@ -344,7 +344,7 @@ def test_a_violation_of_one_process_alone_is_the_adapters_fault(tmp_path: Path) 
 
 
 def test_a_budget_that_runs_out_is_inconclusive() -> None:
-    plan = Plan(kinds=("mutants", "random"), walks=10_000, workers=1)
+    plan = RunSelection(kinds=("mutants", "random"), walks=10_000, workers=1)
     result = run_campaign(setup(TOY), plan, deadline=out_of_time_when("playing runs"))
     reason = "the budget of 1 seconds, while playing runs"
     assert (result.verdict, result.stopped_by) == ("inconclusive", reason)

@@ -11,8 +11,8 @@ from model_check.kernel.actions import Occur
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.stepped.play.campaign import run_campaign
-from model_check.stepped.play.plan import Plan
 from model_check.stepped.play.player import Player
+from model_check.stepped.play.selection import RunSelection
 from model_check.stepped.play.shortening import confirmed_finding
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.process import AdapterFailed
@@ -45,7 +45,7 @@ def by_a_schedule(setup):
 
 
 def by_a_random_run(setup):
-    return run_campaign(setup, Plan(kinds=("partitions",), walks=3, workers=1)).findings[0]
+    return run_campaign(setup, RunSelection(kinds=("partitions",), walks=3, workers=1)).findings[0]
 
 
 @pytest.mark.expensive

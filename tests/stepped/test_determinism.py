@@ -16,10 +16,10 @@ import pytest
 from model_check.cli.main import run
 from model_check.kernel.actions import Occur
 from model_check.kernel.deadline import Deadline
-from model_check.plan import foreign_searches
+from model_check.plan.adapter import searches as adapter_searches
+from model_check.plan.adapter.subject import adapter_subject
 from model_check.plan.costs import with_costs
 from model_check.plan.execution import Workers, run_plan
-from model_check.plan.foreign import foreign_subject
 from model_check.plan.text import text_of_foreign_plan
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Means
@@ -36,7 +36,7 @@ from model_check.stepped.confirming.determinism import (
 from model_check.stepped.exploring import exploration
 from model_check.stepped.exploring.learner import Learner
 from model_check.stepped.play import campaign
-from model_check.stepped.play.plan import Plan
+from model_check.stepped.play.selection import RunSelection
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.servers.adapter import AdapterServers, MemoizedServers
 from model_check.stepped.servers.confirmation import confirmed
@@ -61,7 +61,7 @@ def meet_nondeterminism(*_):
 
 
 def checked(words, searches, workers=None):
-    with foreign_subject(setup_of(words, Bounds()), Deadline()) as subject:
+    with adapter_subject(setup_of(words, Bounds()), Deadline()) as subject:
         return run_plan(subject, searches, Deadline(600), workers=workers)
 
 
@@ -131,10 +131,10 @@ def test_a_learnt_step_that_differs_has_its_history():
 @pytest.mark.expensive
 def test_a_finding_that_the_same_search_has_confirmed_is_kept(monkeypatch):
     def once(*arguments):
-        monkeypatch.setattr(foreign_searches, "confirmed", meet_nondeterminism)
+        monkeypatch.setattr(adapter_searches, "confirmed", meet_nondeterminism)
         return confirmed(*arguments)
 
-    monkeypatch.setattr(foreign_searches, "confirmed", once)
+    monkeypatch.setattr(adapter_searches, "confirmed", once)
     result = checked("toy bug=forgets-vote", [THREE, THREE])
     assert (result.stopped_by, len(result.results), len(result.findings)) == (
         "nondeterminism",
@@ -158,7 +158,7 @@ def test_a_single_search_keeps_its_confirmed_finding(module, monkeypatch):
     setup = setup_of("toy bug=forgets-vote", Bounds() if module is campaign else bounds)
     setup = replace(setup, space=replace(setup.space, properties=("ElectionSafety",)))
     if module is campaign:
-        result = campaign.run_campaign(setup, Plan(kinds=("mutants",), workers=1))
+        result = campaign.run_campaign(setup, RunSelection(kinds=("mutants",), workers=1))
     else:
         result = exploration.conform(setup, means=Means(engine="reference", workers=1))
     assert (result.verdict, type(result.nondeterminism)) == ("violates", NotDeterministic)

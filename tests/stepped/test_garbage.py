@@ -11,7 +11,7 @@ from model_check.raft.bounds import Bounds, following
 from model_check.raft.check import Means, Setup
 from model_check.stepped.exploring.exploration import conform
 from model_check.stepped.play.campaign import run_campaign
-from model_check.stepped.play.plan import Plan
+from model_check.stepped.play.selection import RunSelection
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.setup import ConformanceVerdict, ForeignSetup
@@ -44,7 +44,7 @@ def explored(kind: str, seed: int, share: float, bounds: Bounds = BOUNDS) -> Con
 
 def played(kind: str, seed: int, share: float) -> ConformanceVerdict:
     try:
-        plan = Plan(kinds=("mutants",), workers=1)
+        plan = RunSelection(kinds=("mutants",), workers=1)
         return run_campaign(setup(kind, seed, share), plan).verdict
     except AdapterFailed:
         return "adapter-failed"

@@ -25,7 +25,7 @@ from model_check.stepped.exploring import exploration, learner
 from model_check.stepped.exploring.learner import Learner
 from model_check.stepped.exploring.table_file import TableError
 from model_check.stepped.play import campaign
-from model_check.stepped.play.plan import Plan
+from model_check.stepped.play.selection import RunSelection
 from model_check.stepped.protocol.cluster import Cluster
 from model_check.stepped.protocol.observed import ForeignMessage, ObservedState
 from model_check.stepped.protocol.process import AdapterFailed
@@ -182,7 +182,7 @@ def test_an_adapter_on_actors_gives_the_results_that_it_gives_here(ray, monkeypa
 
 def test_a_campaign_on_actors_gives_the_results_that_it_gives_here(ray, monkeypatch):
     def figures(engine):
-        plan = Plan(kinds=("partitions", "elections"), walks=1, workers=1, engine=engine)
+        plan = RunSelection(kinds=("partitions", "elections"), walks=1, workers=1, engine=engine)
         return replace(campaign.run_campaign(setup_of("toy"), plan).progress, seconds=0)
 
     for name in ("_PLAYER", "_SETUP"):

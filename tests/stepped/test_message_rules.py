@@ -14,14 +14,14 @@ from model_check.raft.check import Setup
 from model_check.stepped.coverage import UNCONTESTED
 from model_check.stepped.message_rules import rules_without_messages
 from model_check.stepped.play.campaign import player_for, run_campaign
-from model_check.stepped.play.plan import Plan
+from model_check.stepped.play.selection import RunSelection
 from raft_ref import ElectionTimeout
 from tests.support.conversations import setup_of
 
 
 def played(mistake):
     setup = setup_of(f"careless mistake={mistake}", Bounds())
-    return run_campaign(setup, Plan(kinds=("mutants",), workers=1))
+    return run_campaign(setup, RunSelection(kinds=("mutants",), workers=1))
 
 
 @pytest.fixture(scope="module")

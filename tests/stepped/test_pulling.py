@@ -11,7 +11,7 @@ from model_check.present.text.clauses import send_clause
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.stepped.describe import describe_message
-from model_check.stepped.play import plan
+from model_check.stepped.play import selection
 from model_check.stepped.play.campaign import run_campaign
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.observed import Arrival, ObservedState, observed_event
@@ -28,7 +28,7 @@ POSITION = {"term": 2, "last_log_index": 3, "last_log_term": 1}
 def campaign(kinds=("mutants",), **options):
     adapter = Adapter(command=COMMAND, servers=3, options=(*options.items(),), step_timeout=30)
     setup = ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True), escalates=False)
-    return run_campaign(setup, plan.Plan(kinds=kinds, walks=50, workers=1))
+    return run_campaign(setup, selection.RunSelection(kinds=kinds, walks=50, workers=1))
 
 
 def message(kind, **fields):

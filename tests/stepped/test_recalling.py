@@ -8,10 +8,10 @@ import pytest
 
 from model_check.kernel.actions import Occur
 from model_check.raft.runs.stored import recorded_runs
-from model_check.stepped.play.caching import CachingServers
 from model_check.stepped.play.campaign import player_for
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.servers.adapter import AdapterServers
+from model_check.stepped.servers.caching import CachingServers
 from raft_ref import ElectionTimeout, Restart
 from tests.stepped.small import SAMPLE
 from tests.support.conversations import setup_of

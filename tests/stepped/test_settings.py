@@ -14,15 +14,14 @@ import pytest
 from model_check.cli.main import run as raft_ref
 from model_check.findings.settings import SettingValue, settings_phrase
 from model_check.kernel.deadline import Deadline
-from model_check.plan.foreign import foreign_subject
-from model_check.plan.foreign_results import search_finding
+from model_check.plan.adapter.results import search_finding
+from model_check.plan.adapter.subject import adapter_subject
 from model_check.present.text.answer import AnswerCause, ShortAnswer
 from model_check.present.text.layout import FAILURE_LINES, fitted_answer
 from model_check.runs.guided.search import GuidedSearch
 from model_check.runs.run import Run
 from model_check.runs.shorten import shortened_within
 from model_check.runs.stabilize import stabilize, take_moves
-from model_check.stepped.play.caching import CachingServers
 from model_check.stepped.protocol.observed import settings_of
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.protocol.schedule import write_schedule
@@ -30,6 +29,7 @@ from model_check.stepped.protocol.settings import SettingPart, check_settings
 from model_check.stepped.schedules.writer import schedule_text
 from model_check.stepped.self_test.checks import self_test
 from model_check.stepped.servers.adapter import AdapterServers
+from model_check.stepped.servers.caching import CachingServers
 from model_check.stepped.servers.confirmation import confirmed
 from model_check.stepped.setup import schedule_of
 from raft_ref import ClientRequest, ElectionTimeout, HeartbeatTimeout
@@ -176,7 +176,7 @@ def test_the_plan_simplifies_fixed_settings_and_judges_each_run_by_its_own_rules
         fixed = confirmed(setup, after(Run(servers), TIMEOUT))
         drawn = confirmed(setup, after(Run(configured(servers, **UNUSUAL)), TIMEOUT))
     assert phrase(fixed.run) == "with FastPath=true at S2"
-    with foreign_subject(setup, Deadline()) as subject:
+    with adapter_subject(setup, Deadline()) as subject:
         simpler = subject.shortest(search_finding(fixed), Deadline()).counterexample
         assert phrase(simpler.run) == "with FastPath=true"
         of_worker = pickle.loads(pickle.dumps(drawn))  # noqa: S301 - our own

@@ -11,7 +11,7 @@ import pytest
 from msgspec import Raw, structs
 
 from model_check.kernel.deadline import Deadline
-from model_check.plan.foreign import foreign_subject
+from model_check.plan.adapter.subject import adapter_subject
 from model_check.plan.runs import simulations
 from model_check.raft.bounds import Bounds
 from model_check.runs.failures import HANG_COST, RESTART_COST
@@ -140,7 +140,7 @@ def test_a_search_is_inconclusive_only_if_suspect_runs_are_left(adapter):
         return result.inconclusive_reason
 
     search = replace(next(simulations()), bounds=Bounds(), steps=2, simulation_seconds=1)
-    with foreign_subject(setup_of("toy"), Deadline()) as subject:
+    with adapter_subject(setup_of("toy"), Deadline()) as subject:
         assert (reason(1), reason(22)) == (None, "too many suspect runs to replay")
 
 

@@ -26,8 +26,8 @@ from model_check.raft.system import RaftAction
 from model_check.stepped.coverage import Coverage, Shortfall, shortfalls
 from model_check.stepped.play import campaign
 from model_check.stepped.play.campaign import run_campaign
-from model_check.stepped.play.plan import Plan, named_runs
 from model_check.stepped.play.player import Player
+from model_check.stepped.play.selection import RunSelection, named_runs
 from model_check.stepped.play.translation import MOST_UNKNOWN
 from raft_ref import AppendEntries, ClientRequest, ElectionTimeout, RequestVote, RequestVoteReply
 from spec.milestones import DESCRIPTIONS
@@ -138,7 +138,9 @@ def test_one_or_two_servers_can_elect_and_commit(servers: int) -> None:
         adapter=replace(one.adapter, servers=servers),
         space=replace(one.space, bounds=replace(one.space.bounds, servers=servers)),
     )
-    result = run_campaign(small, Plan(kinds=("random",), walks=6 if servers == 2 else 1, workers=1))
+    result = run_campaign(
+        small, RunSelection(kinds=("random",), walks=6 if servers == 2 else 1, workers=1)
+    )
     assert (result.verdict, result.shortfalls) == ("conforms", ())
 
 
@@ -215,12 +217,12 @@ def test_a_shortfall_is_in_the_text_the_report_and_the_page(
 @pytest.mark.expensive
 def test_the_coverage_does_not_depend_on_the_workers(monkeypatch: pytest.MonkeyPatch) -> None:
     """A thread stands for the worker processes, and gets one run at a time."""
-    results = [run_campaign(setup(TOY), Plan(kinds=("mutants",), workers=1))]
-    monkeypatch.setattr("model_check.stepped.play.plan.JOB", 1)
+    results = [run_campaign(setup(TOY), RunSelection(kinds=("mutants",), workers=1))]
+    monkeypatch.setattr("model_check.stepped.play.selection.JOB", 1)
     monkeypatch.setattr(campaign, "workers", lambda _, set_up: ThreadPoolExecutor(1, "", set_up))
     monkeypatch.setattr(campaign, "_SETUP", [])
     monkeypatch.setattr(campaign, "_PLAYER", [])
-    results.append(run_campaign(setup(TOY), Plan(kinds=("mutants",), workers=2)))
+    results.append(run_campaign(setup(TOY), RunSelection(kinds=("mutants",), workers=2)))
     campaign._PLAYER[0].close()
     one, other = (replace(result.progress, seconds=0.0) for result in results)
     assert one == other
@@ -346,7 +348,7 @@ def test_elections_with_pre_votes_complete(network: NetworkName) -> None:
 )
 def test_bugs_are_found_behind_pre_votes(bug: str, found: str | None) -> None:
     with playing(PREVOTE, bug=bug) as player:
-        runs = named_runs(Plan(kinds=("mutants",)), 3)
+        runs = named_runs(RunSelection(kinds=("mutants",)), 3)
         finding = next(filter(None, (player.play(run).finding for _, run in runs)))
     assert finding.is_failure == (found is None)
     assert (finding.breach and finding.breach.rule.id) == found

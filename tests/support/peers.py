@@ -15,8 +15,8 @@ from model_check.raft.check import Means, Setup
 from model_check.raft.setup import NetworkName
 from model_check.stepped.exploring.exploration import Conformance, conform
 from model_check.stepped.play.campaign import Campaign, run_campaign
-from model_check.stepped.play.plan import Plan, ScheduleKind, named_runs
 from model_check.stepped.play.player import Player
+from model_check.stepped.play.selection import RunSelection, ScheduleKind, named_runs
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.observed import ForeignReplay
 from model_check.stepped.setup import ForeignSetup
@@ -109,7 +109,7 @@ def play(
         adapter=adapter, space=space, profile=PROFILES[profile], escalates=escalates
     )
     workers = 1 if walks <= 100 else None  # they take longer to start than a few runs to play
-    return run_campaign(setup, Plan(kinds=kinds, walks=walks, workers=workers))
+    return run_campaign(setup, RunSelection(kinds=kinds, walks=walks, workers=workers))
 
 
 def diagnoses(result: Campaign | Conformance) -> set[str]:
@@ -132,7 +132,9 @@ def situations(
     adapter = Adapter(command=command, servers=3, options=options_in(options), step_timeout=30)
     found = Counter[str]()
     with closing(Player(adapter, Setup(bounds=Bounds(), rules=True), PROFILES[profile])) as player:
-        plan = Plan(kinds=(kind,), walks=walks, features=frozenset(player.reader.init.features))
+        plan = RunSelection(
+            kinds=(kind,), walks=walks, features=frozenset(player.reader.init.features)
+        )
         for _, run in named_runs(plan, 3):
             played = player.play(run)
             assert played.finding is None

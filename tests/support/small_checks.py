@@ -42,4 +42,4 @@ def shared_self_tests(monkeypatch):
             return _self_test(adapter)
         return checks.self_test(adapter, *others, **options)
 
-    monkeypatch.setattr("model_check.plan.foreign.self_test", self_test)
+    monkeypatch.setattr("model_check.plan.adapter.subject.self_test", self_test)

@@ -54,7 +54,7 @@ from model_check.stepped.confirming.result import ReplayResult
 from model_check.stepped.coverage import Shortfall
 from model_check.stepped.exploring.exploration import Conformance
 from model_check.stepped.play.campaign import Campaign
-from model_check.stepped.play.plan import ScheduleKind
+from model_check.stepped.play.selection import ScheduleKind
 from model_check.stepped.protocol.observed import settings_of
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.protocol.schedule import (
@@ -328,16 +328,16 @@ def conform_report(result: Conformance) -> ExploredReport:
 
 def campaign_report(campaign: Campaign) -> CampaignReport:
     """Return the report of ``conform play``."""
-    plan, progress = campaign.plan, campaign.progress
+    selection, progress = campaign.selection, campaign.progress
     return part_from(
         CampaignReport,
         progress,
         **_shared_fields(campaign),
         servers=campaign.setup.adapter.servers,
         voters=len(campaign.setup.adapter.initial_voters),
-        schedules=plan.kinds,
-        walks=plan.walks,
-        seed=plan.seed,
+        schedules=selection.kinds,
+        walks=selection.walks,
+        seed=selection.seed,
         unknown_kinds={kind: progress.sent[kind] for kind in progress.unknown},
         undelivered={str(to): count for to, count in sorted(progress.undelivered.items())},
         steps_judged=progress.steps,

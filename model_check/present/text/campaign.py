@@ -95,7 +95,7 @@ def _notes(campaign: Campaign) -> Iterator[Note]:
 
 def _describe_runs(campaign: Campaign) -> str:
     runs = ", ".join(f"{number:,} {kind}" for kind, number in campaign.progress.runs.items())
-    return f"{runs} ({campaign.progress.actions:,} actions); seed {campaign.plan.seed}"
+    return f"{runs} ({campaign.progress.actions:,} actions); seed {campaign.selection.seed}"
 
 
 def coverage_rows(coverage: Coverage) -> Iterator[tuple[str, str]]:

@@ -27,9 +27,9 @@ from model_check.stepped.confirming.reader import StepReader
 from model_check.stepped.confirming.result import ForeignResult
 from model_check.stepped.coverage import UNCONTESTED, Coverage, Shortfall, shortfalls
 from model_check.stepped.exploring.escalation import escalation
-from model_check.stepped.play.plan import Job, Plan, ScheduleKind, jobs
 from model_check.stepped.play.player import Player
 from model_check.stepped.play.recording import RecordingDriver
+from model_check.stepped.play.selection import Job, RunSelection, ScheduleKind, jobs
 from model_check.stepped.play.shortening import confirmed_finding
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.servers.adapter import AdapterServers
@@ -65,7 +65,7 @@ class Campaign(ForeignResult):
     rule, a run that also violates a property comes before it, if one was found.
     """
 
-    plan: Plan
+    selection: RunSelection
     progress: CampaignProgress
     stopped_by: str | None = None
     """The reason why the campaign ended early."""
@@ -75,7 +75,7 @@ class Campaign(ForeignResult):
         """Events that did not happen, so that finding no violation means little."""
         if self.findings or self.unconfirmed is not None:
             return ()
-        is_untested = _lacks_contest(self.setup, self.plan, self.progress)
+        is_untested = _lacks_contest(self.setup, self.selection, self.progress)
         return shortfalls(self.progress, self.hidden) or ((UNCONTESTED,) if is_untested else ())
 
     @property
@@ -93,11 +93,13 @@ class Campaign(ForeignResult):
         return verdict_on(self.findings, conforms=is_complete)
 
 
-def _lacks_contest(setup: ForeignSetup, plan: Plan, coverage: Coverage) -> bool:
+def _lacks_contest(setup: ForeignSetup, selection: RunSelection, coverage: Coverage) -> bool:
     """Whether the played runs should have had two candidates in one term, but never did. Other runs
     only get a warning."""
     has_three = setup.adapter.servers == len(setup.adapter.initial_voters) == 3
-    is_wanted = has_three and "mutants" in plan.kinds and "ElectionSafety" in setup.space.properties
+    is_wanted = (
+        has_three and "mutants" in selection.kinds and "ElectionSafety" in setup.space.properties
+    )
     return is_wanted and not coverage.contests and "contested_election" not in coverage.reached
 
 
@@ -117,12 +119,12 @@ def _contest(driver: RecordingDriver) -> None:
 
 def run_campaign(
     setup: ForeignSetup,
-    plan: Plan,
+    selection: RunSelection,
     on_progress: Callable[[CampaignProgress], None] = lambda _: None,
     deadline: Deadline | None = None,
     kind: type[AdapterServers] = AdapterServers,
 ) -> Campaign:
-    """Play the runs of ``plan`` up to the first violation, and confirm that on a new process.
+    """Play the runs of ``selection`` up to the first violation, and confirm that on a new process.
 
     When the deadline passes, or on an interrupt, the campaign ends with what was done by then. A
     finding may then have actions that it does not need. ``kind`` is as in `player_for`.
@@ -137,9 +139,9 @@ def run_campaign(
         first = player_for(setup, kind)
     with closing(first) as player:
         setup = setup.declaring(player.reader.init.features)
-        plan = replace(plan.for_features(setup.features), voters=setup.adapter.voters)
+        selection = replace(selection.for_features(setup.features), voters=setup.adapter.voters)
         try:
-            for done in _in_order(setup, plan, player, deadline):
+            for done in _in_order(setup, selection, player, deadline):
                 progress.runs[done.kind] += done.runs
                 progress.add(done.coverage)
                 progress.seconds = time.monotonic() - started
@@ -149,7 +151,7 @@ def run_campaign(
                     break
                 with deadline.phase(PLAYING):
                     pass
-            if violating is None and _lacks_contest(setup, plan, progress):
+            if violating is None and _lacks_contest(setup, selection, progress):
                 played = player.drive(_contest, deadline.check)
                 progress.add(played.coverage)
                 violating = played.finding
@@ -159,7 +161,7 @@ def run_campaign(
             ((), None) if violating is None else _findings(setup, player, violating, deadline)
         )
     return replace(
-        campaign_of(setup, plan, player.reader, progress),
+        campaign_of(setup, selection, player.reader, progress),
         findings=findings,
         nondeterminism=nondeterminism,
         unconfirmed=None if findings else violating,
@@ -168,7 +170,7 @@ def run_campaign(
 
 
 def campaign_of(
-    setup: ForeignSetup, plan: Plan, reader: StepReader, progress: CampaignProgress
+    setup: ForeignSetup, selection: RunSelection, reader: StepReader, progress: CampaignProgress
 ) -> Campaign:
     """The result of runs that have found nothing."""
     not_observable = unjudged(setup.space, reader.hidden)
@@ -176,7 +178,7 @@ def campaign_of(
     not_judged = not_observable | progress.undecided | not_observable
     return Campaign(
         setup=setup,
-        plan=plan,
+        selection=selection,
         name=reader.init.name,
         progress=progress,
         judged=tuple(each for each in setup.space.applicable_properties if each not in not_judged),
@@ -202,29 +204,29 @@ class _JobDone:
 
 
 def _in_order(
-    setup: ForeignSetup, plan: Plan, player: Player, deadline: Deadline
+    setup: ForeignSetup, selection: RunSelection, player: Player, deadline: Deadline
 ) -> Iterator[_JobDone]:
     """The results of all jobs in their order, whichever worker finishes first."""
-    count = plan.workers or os.cpu_count() or 1
-    if count == 1 and plan.engine == "local":
-        for job in jobs(plan, setup.adapter.servers, deadline):
+    count = selection.workers or os.cpu_count() or 1
+    if count == 1 and selection.engine == "local":
+        for job in jobs(selection, setup.adapter.servers, deadline):
             with deadline.phase(PLAYING):
                 done = _play(job, player, deadline.check)
             yield done
         return
     with ExitStack() as stack:
         pool: Executor
-        if plan.engine == "ray":
+        if selection.engine == "ray":
             from model_check.kernel.distributed.pool import actor_pool
 
             actors = stack.enter_context(
-                actor_pool(plan.address, plan.workers, partial(_set_up, setup), deadline)
+                actor_pool(selection.address, selection.workers, partial(_set_up, setup), deadline)
             )
             pool, count = actors, actors.count
         else:
             pool = stack.enter_context(workers(count, partial(_set_up, setup)))
         pending: deque[Future[_JobDone | AdapterFailed]] = deque()
-        for job in jobs(plan, setup.adapter.servers, deadline):
+        for job in jobs(selection, setup.adapter.servers, deadline):
             with leaving_interrupts_to_the_parent():
                 pending.append(pool.submit(_do, job))
             # The runs of the next kind may take long to generate: the results come first.

@@ -31,9 +31,9 @@ from model_check.stepped.confirming.promises import promise_finding
 from model_check.stepped.confirming.recheck import Rechecked, recheck
 from model_check.stepped.confirming.step import can_occur
 from model_check.stepped.coverage import Coverage
-from model_check.stepped.play.plan import PlannedRun
 from model_check.stepped.play.pulling import cause_divergence, has_pulled
 from model_check.stepped.play.recording import RecordingDriver
+from model_check.stepped.play.selection import SelectedRun
 from model_check.stepped.play.translation import Translation, may_wait
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.observed import ForeignMoment, ForeignReplay
@@ -179,7 +179,7 @@ class Player:
 
     def play(
         self,
-        run: PlannedRun,
+        run: SelectedRun,
         before_each: Callable[[], None] = lambda: None,
         *,
         is_known: bool = False,
@@ -196,7 +196,7 @@ class Player:
             coverage.add(played.coverage)
         return replace(played, coverage=coverage)
 
-    def scripts(self, run: PlannedRun, *, is_known: bool) -> Iterator[Script]:
+    def scripts(self, run: SelectedRun, *, is_known: bool) -> Iterator[Script]:
         """The ways to play a run; first, as closely as the implementation allows.
 
         Servers with asynchronous disks, or a thread that applies, play it twice: with fast ones,

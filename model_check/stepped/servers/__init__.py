@@ -1,6 +1,6 @@
 """The servers behind an `adapter`, for the runs of `model_check.runs`.
 
-`shortcuts` return them to an earlier state. `settings` draws the settings of a run, and `simplest`
-reduces those of a saved run. `confirmation` repeats a violation, and `against` tries it on another
-build.
+`shortcuts` return them to an earlier state, and `caching` saves the steps that runs share.
+`settings` draws the settings of a run, and `simplest` reduces those of a saved run. `confirmation`
+repeats a violation, and `against` tries it on another build.
 """

@@ -13,7 +13,7 @@ import pytest
 
 from model_check.cli.main import run
 from model_check.kernel.deadline import Deadline
-from model_check.plan.foreign import foreign_subject
+from model_check.plan.adapter.subject import adapter_subject
 from model_check.plan.results import SearchResult
 from model_check.plan.runs import simulations
 from model_check.plan.text import (
@@ -114,7 +114,7 @@ def test_the_skeleton_works_without_the_simulation_files(capsys):
     require_tools("etcd-raft")
     write_skeleton("go", Path.cwd())
     succeed("go build -trimpath -o adapter adapter.go protocol.go", Path.cwd())
-    with foreign_subject(setup_of("./adapter"), Deadline()) as subject:
+    with adapter_subject(setup_of("./adapter"), Deadline()) as subject:
         assert (subject.tested.verdict, subject.simulates) == ("passed", False)
     assert run(["adapter", "test", "--", "./adapter"]) == 0
     assert re.search("simulation +not declared", capsys.readouterr().out)
@@ -133,7 +133,7 @@ def test_conform_tells_of_a_slow_simulation(faulty, steps, is_slow):
     coverage = searched(setup_of(faulty), simulated=0).coverage
     coverage.simulated_steps = steps
     results = (SearchResult(search=SEARCH, seconds=60, coverage=coverage),)
-    with foreign_subject(setup_of(faulty), Deadline()) as subject:
+    with adapter_subject(setup_of(faulty), Deadline()) as subject:
         result = PlanResult(
             subject=subject, planned=(SEARCH,), results=results, stopped_by="a limit"
         )
@@ -149,7 +149,7 @@ def test_the_time_left_is_estimated_from_searches_of_the_same_kind(faulty):
         SearchResult(search=SEARCH, seconds=1),
         SearchResult(search=other, size=400, seconds=50),
     )
-    with foreign_subject(setup_of(faulty), Deadline()) as subject:
+    with adapter_subject(setup_of(faulty), Deadline()) as subject:
         for like in results:
             so_far = PlanResult(
                 subject=subject, planned=(SEARCH, other, like.search), results=results
@@ -180,7 +180,7 @@ def test_runs_keep_to_what_is_declared(faulty, options):
     ],
 )
 def test_the_plan_has_simulations_if_they_can_be_verified(faulty, declared, simulates):
-    with foreign_subject(setup_of(faulty, declare=declared), Deadline()) as subject:
+    with adapter_subject(setup_of(faulty, declare=declared), Deadline()) as subject:
         assert any(search.simulation_seconds for search in subject.plan("quick")) == simulates
 
 
@@ -195,7 +195,7 @@ def test_settings_get_steps_by_their_speed(faulty, exchanges):
 
 
 def test_a_cluster_that_does_not_simulate_gets_guided_runs(faulty):
-    with foreign_subject(setup_of(faulty, speeds="by size"), Deadline()) as subject:
+    with adapter_subject(setup_of(faulty, speeds="by size"), Deadline()) as subject:
         result = subject.search(
             replace(SEARCH, bounds=Bounds(servers=2), steps=50), frozenset(), Deadline()
         )

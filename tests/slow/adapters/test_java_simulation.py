@@ -7,7 +7,7 @@ import pytest
 from model_check.adapters.skeletons import SKELETONS
 from model_check.cli.main import run
 from model_check.kernel.deadline import Deadline
-from model_check.plan.foreign import foreign_subject
+from model_check.plan.adapter.subject import adapter_subject
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.stepped.protocol.cluster import Adapter
@@ -67,7 +67,7 @@ def searched(setup, simulated=8000, until=any):
 def test_the_skeleton_works_without_the_simulation_files(tmp_path):
     assert run(["adapter", "new", "--lang=java", str(tmp_path)]) == 0
     succeed(JAVA.build.removesuffix(" Simulation*.java"), tmp_path)
-    with foreign_subject(setup_of(tmp_path), Deadline()) as subject:
+    with adapter_subject(setup_of(tmp_path), Deadline()) as subject:
         assert (subject.tested.verdict, subject.simulates) == ("passed", False)
 
 

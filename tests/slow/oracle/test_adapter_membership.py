@@ -8,8 +8,8 @@ import pytest
 
 from model_check.raft.bounds import Bounds
 from model_check.raft.mutants import MUTANTS
-from model_check.stepped.play.plan import Plan, named_runs
 from model_check.stepped.play.player import Player
+from model_check.stepped.play.selection import RunSelection, named_runs
 from model_check.stepped.protocol.core import COMMAND
 from tests.stepped import test_adapter_membership as small
 from tests.stepped.test_adapter_membership import CHANGING, JOINT, ON_APPLY, SINGLE, setup_of
@@ -55,7 +55,7 @@ def test_random_runs_change_the_members_if_that_is_declared() -> None:
 def test_a_known_bug_is_found_behind_the_adapter(bug: str) -> None:
     bounds = MUTANTS[bug].bounds
     setup = setup_of(COMMAND, f"mutant={bug}", Bounds(servers=bounds.servers, voters=bounds.voters))
-    plan = Plan(kinds=("mutants",), features=bounds.features, voters=bounds.voters)
+    plan = RunSelection(kinds=("mutants",), features=bounds.features, voters=bounds.voters)
     with closing(Player(setup.adapter, setup.space, setup.profile)) as player:
         breach = player.play(dict(named_runs(plan, bounds.servers))[f"mutants[{bug}]"]).breach
     # Wrong members are reported before a quorum is counted by them.

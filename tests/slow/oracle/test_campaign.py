@@ -15,7 +15,7 @@ from model_check.raft.bounds import Bounds
 from model_check.raft.cover import cover
 from model_check.raft.system import RaftNode, raft_system
 from model_check.stepped.play.campaign import run_campaign
-from model_check.stepped.play.plan import Plan
+from model_check.stepped.play.selection import RunSelection
 from raft_ref import (
     Event,
     Message,
@@ -76,7 +76,9 @@ def test_correct_implementations_conform_in_the_runs_of_all_mutants(command):
 @pytest.mark.parametrize("bug", ["ignores-logs", "commits-alone", "truncates"])
 def test_a_broken_rule_is_escalated_whatever_the_workers(bug):
     toy = small.setup(small.TOY, bug=bug)
-    one, other = (run_campaign(toy, Plan(kinds=("mutants",), workers=count)) for count in (1, 3))
+    one, other = (
+        run_campaign(toy, RunSelection(kinds=("mutants",), workers=count)) for count in (1, 3)
+    )
     assert (one.findings[-1], one.progress.runs) == (other.findings[-1], other.progress.runs)
     first, second = one.findings[0], other.findings[0]
     assert first.violation.property == second.violation.property == "LeaderCompleteness"

@@ -13,8 +13,8 @@ import pytest
 from model_check.cli.main import run as run_command
 from model_check.raft.bounds import Bounds, following
 from model_check.raft.check import Setup
-from model_check.stepped.play.plan import Plan, named_runs
 from model_check.stepped.play.player import Played, Player
+from model_check.stepped.play.selection import RunSelection, named_runs
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.schedules.interpreter import PlayedSchedule
 from model_check.stepped.self_test.checks import self_test
@@ -44,7 +44,9 @@ def random_runs(behind: Adapter, walks: int) -> Iterator[tuple[Played, Iterable[
     """Played runs with changes, each with its trace."""
     with closing(Player(behind, Setup(bounds=Bounds(servers=4), rules=True), ETCD)) as player:
         features = frozenset(player.reader.init.features)
-        plan = Plan(kinds=("membership",), walks=walks, features=features, voters=behind.voters)
+        plan = RunSelection(
+            kinds=("membership",), walks=walks, features=features, voters=behind.voters
+        )
         for _, actions in named_runs(plan, behind.servers):
             result = player.play(actions)
             yield result, trace_of(result.run, player.reader.hidden, features)

@@ -6,7 +6,7 @@ import pytest
 
 from model_check.raft.bounds import Bounds
 from model_check.stepped.play.campaign import Campaign
-from model_check.stepped.play.plan import ScheduleKind
+from model_check.stepped.play.selection import ScheduleKind
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.self_test.checks import self_test
 from spec.monitor.profiles import PROFILES

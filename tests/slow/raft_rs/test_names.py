@@ -10,7 +10,7 @@ from model_check.cli.schedule import play_schedule, read_schedule
 from model_check.findings.cost import Cost
 from model_check.findings.harm import lesser_harm
 from model_check.kernel.deadline import Deadline
-from model_check.plan.foreign import search_finding
+from model_check.plan.adapter.subject import search_finding
 from model_check.plan.verdict import PlanResult
 from model_check.stepped.confirming.finding import monitored_steps
 from model_check.stepped.confirming.signatures import signatures_of

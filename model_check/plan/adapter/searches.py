@@ -24,14 +24,14 @@ from model_check.kernel.deadline import Deadline
 from model_check.kernel.explore import Budget
 from model_check.kernel.means import Means
 from model_check.kernel.stop_reason import limit_of
-from model_check.plan.foreign_results import played_result, search_finding, search_result
+from model_check.plan.adapter.lasting import lasting_fault_result
+from model_check.plan.adapter.played import PlayedSearch
+from model_check.plan.adapter.results import played_result, search_finding, search_result
+from model_check.plan.adapter.shortcuts import repeats_whole_runs, with_shortcuts
 from model_check.plan.guided import GuidedSearchRunner
 from model_check.plan.large import smaller
-from model_check.plan.lasting import lasting_fault_result
-from model_check.plan.played import PlayedSearch
 from model_check.plan.results import SearchFinding, SearchResult
 from model_check.plan.search import PlannedSearch, SchedulesToPlay
-from model_check.plan.shortcuts import repeats_whole_runs, with_shortcuts
 from model_check.plan.subject import Subject
 from model_check.raft.bounds import ASYNC_DISK, Bounds
 from model_check.runs.guided.continuing import ContinuingSearch
@@ -40,9 +40,8 @@ from model_check.runs.run import Run
 from model_check.stepped.confirming.finding import Finding
 from model_check.stepped.confirming.reader import StepReader
 from model_check.stepped.exploring.exploration import NEEDED, conform
-from model_check.stepped.play.caching import CachingServers
 from model_check.stepped.play.campaign import player_for, run_campaign
-from model_check.stepped.play.plan import Plan
+from model_check.stepped.play.selection import RunSelection
 from model_check.stepped.protocol.declarations import (
     PARTIAL_FINGERPRINTS,
     SOLE_VOTER_WAITS,
@@ -54,6 +53,7 @@ from model_check.stepped.protocol.reuse import start_or_reuse
 from model_check.stepped.self_test.checks import SelfTest
 from model_check.stepped.self_test.recording import RecordedStep
 from model_check.stepped.servers.adapter import AdapterServers
+from model_check.stepped.servers.caching import CachingServers
 from model_check.stepped.servers.confirmation import confirmed
 from model_check.stepped.setup import ForeignSetup, unjudged, with_features
 from model_check.stepped.simulation.search import SimulationSearch, can_simulate
@@ -216,7 +216,7 @@ class AdapterSearches:
         goes_on: bool,
     ) -> SearchResult[Finding]:
         """Play the schedules of ``search``: up to the first violation, or all if it ``goes_on``."""
-        plan = Plan(
+        plan = RunSelection(
             kinds=runs.kinds, walks=runs.walks, workers=1, seed=runs.seed + self.subject.seed
         )
         past_violations = partial(self._play_past_violations, goes_on=goes_on)
@@ -228,7 +228,7 @@ class AdapterSearches:
     def _play_past_violations(
         self,
         planned: PlannedSearch,
-        plan: Plan,
+        plan: RunSelection,
         setup: ForeignSetup,
         deadline: Deadline,
         *,
@@ -315,7 +315,12 @@ class AdapterSearches:
 
 
 def _play_to_violation(
-    search: PlannedSearch, plan: Plan, setup: ForeignSetup, deadline: Deadline, *, shortcuts: bool
+    search: PlannedSearch,
+    plan: RunSelection,
+    setup: ForeignSetup,
+    deadline: Deadline,
+    *,
+    shortcuts: bool,
 ) -> SearchResult[Finding]:
     """Play the schedules up to the first violation. With ``shortcuts``, steps are cached."""
     kind = CachingServers if shortcuts else AdapterServers

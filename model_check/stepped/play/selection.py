@@ -25,7 +25,7 @@ from model_check.raft.system import RaftAction
 from model_check.runs.choosers.phases.kinds import RandomKind, SeededRun
 from raft_ref.features import FEATURES
 
-PlannedRun: TypeAlias = Sequence[RaftAction] | SeededRun
+SelectedRun: TypeAlias = Sequence[RaftAction] | SeededRun
 """A run of the core, or one whose moves are chosen as it goes."""
 ScheduleKind: TypeAlias = Literal["mutants", "cover", RandomKind]
 SCHEDULE_KINDS: tuple[ScheduleKind, ...] = get_args(ScheduleKind)
@@ -43,8 +43,8 @@ WALKS = 1000
 
 
 @dataclass(frozen=True, kw_only=True)
-class Plan:
-    """The runs of a campaign."""
+class RunSelection:
+    """The runs that a campaign plays, and the workers that play them."""
 
     kinds: tuple[ScheduleKind, ...] = DEFAULT_KINDS
     walks: int = option(WALKS, least=1, help="Number of runs of each random kind.")
@@ -71,8 +71,8 @@ class Plan:
     voters: int | None = None
     """The number of voters at the start; by default, all servers."""
 
-    def for_features(self, features: frozenset[str]) -> Plan:
-        """The plan for an implementation with these features: random runs also use them."""
+    def for_features(self, features: frozenset[str]) -> RunSelection:
+        """Return the selection for an implementation with ``features``: random runs use them."""
         is_random = not {"random", "partitions"}.isdisjoint(self.kinds)
         added = (kind for kind, names in _FOR_FEATURES.items() if is_random and names & features)
         return replace(self, kinds=(*dict.fromkeys((*self.kinds, *added)),), features=features)
@@ -87,53 +87,60 @@ class Job:
     """Some runs to play."""
 
     kind: ScheduleKind
-    runs: tuple[PlannedRun, ...]
+    runs: tuple[SelectedRun, ...]
     is_last: bool = False
     """Whether it is the last of its kind."""
 
 
-def named_runs(plan: Plan, servers: int) -> Iterator[tuple[str, PlannedRun]]:
-    """All runs of a plan, with unique names."""
-    mutants, numbers = iter(_exposing(plan, servers)), {kind: count() for kind in plan.kinds}
-    for job in jobs(plan, servers):
+def named_runs(selection: RunSelection, servers: int) -> Iterator[tuple[str, SelectedRun]]:
+    """All runs of a selection, with unique names."""
+    mutants, numbers = (
+        iter(_exposing(selection, servers)),
+        {kind: count() for kind in selection.kinds},
+    )
+    for job in jobs(selection, servers):
         for run in job.runs:
             name = next(mutants) if job.kind == "mutants" else next(numbers[job.kind])
             yield f"{job.kind}[{name}]", run
 
 
-def _exposing(plan: Plan, servers: int) -> dict[str, tuple[RaftAction, ...]]:
+def _exposing(selection: RunSelection, servers: int) -> dict[str, tuple[RaftAction, ...]]:
     """The runs that expose the mutants with these members and no other features, by mutant."""
     return {
         name: run
         for name, run in recorded_runs().items()
         if MUTANTS[name].bounds.servers <= servers
-        and len(MUTANTS[name].bounds.initial_voters) == (plan.voters or servers)
-        and MUTANTS[name].bounds.needed_features <= plan.features
+        and len(MUTANTS[name].bounds.initial_voters) == (selection.voters or servers)
+        and MUTANTS[name].bounds.needed_features <= selection.features
     }
 
 
-def jobs(plan: Plan, servers: int, deadline: Deadline | None = None) -> Iterator[Job]:
-    """The runs of a plan in jobs, in order.
+def jobs(selection: RunSelection, servers: int, deadline: Deadline | None = None) -> Iterator[Job]:
+    """The runs of a selection in jobs, in order.
 
     Raises:
         OutOfTime: if the deadline passes while runs are generated.
     """
     deadline = deadline or Deadline()
-    for kind in plan.kinds:
+    for kind in selection.kinds:
         match kind:
             case "mutants":
-                yield from _in_jobs(kind, list(_exposing(plan, servers).values()))
+                yield from _in_jobs(kind, list(_exposing(selection, servers).values()))
             case "cover":
                 # Imported here, since the import takes a second and other plans do not need it.
                 from model_check.raft.cover import cover
 
                 with deadline.phase("generating the covering runs"):
-                    covering = cover(plan.cover_bounds(plan.voters or servers), deadline=deadline)
+                    covering = cover(
+                        selection.cover_bounds(selection.voters or servers), deadline=deadline
+                    )
                 yield from _in_jobs(kind, covering.runs)
             case _:
-                for first in range(0, plan.walks, JOB):
-                    numbers = range(first, min(first + JOB, plan.walks))
-                    yield Job(kind, tuple(SeededRun(kind, plan.seed, each) for each in numbers))
+                for first in range(0, selection.walks, JOB):
+                    numbers = range(first, min(first + JOB, selection.walks))
+                    yield Job(
+                        kind, tuple(SeededRun(kind, selection.seed, each) for each in numbers)
+                    )
 
 
 def _in_jobs(kind: ScheduleKind, runs: Sequence[tuple[RaftAction, ...]]) -> Iterator[Job]:

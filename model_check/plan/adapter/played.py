@@ -21,34 +21,40 @@ from model_check.runs.guided.large import Stratum
 from model_check.runs.run import Run
 from model_check.stepped.confirming.memoized_monitor import MemoizedMonitor
 from model_check.stepped.play.campaign import PLAYING, Campaign, CampaignProgress, campaign_of
-from model_check.stepped.play.plan import Plan, PlannedRun, jobs
 from model_check.stepped.play.player import Player, Script
 from model_check.stepped.play.recording import RecordingDriver
+from model_check.stepped.play.selection import RunSelection, SelectedRun, jobs
 
 
 class PlayedSearch(ContinuingSearch[ForeignMessage]):
-    """A search whose runs are the schedules of ``plan``, which ``player`` adapts to its servers."""
+    """A search whose runs are those of ``selection``, which ``player`` adapts to its servers."""
 
     monitor = MemoizedMonitor
     """The class that checks the rules. It caches verdicts, since the schedules share many steps."""
 
     def __init__(
-        self, player: Player, plan: Plan, deadline: Deadline, before_each: Callable[[], None]
+        self,
+        player: Player,
+        selection: RunSelection,
+        deadline: Deadline,
+        before_each: Callable[[], None],
     ) -> None:
-        super().__init__(player.servers, str(plan.seed), before_each)
+        super().__init__(player.servers, str(selection.seed), before_each)
         setup = player.setup
-        self._plan = replace(plan.for_features(setup.features), voters=setup.adapter.voters)
+        self._selection = replace(
+            selection.for_features(setup.features), voters=setup.adapter.voters
+        )
         self._player, self._deadline, self._progress = player, deadline, CampaignProgress()
         self._start = self._begin(player.servers)
 
     def campaign(self) -> Campaign:
         """Return the statistics and the coverage of the runs so far, without the findings."""
-        return campaign_of(self._player.setup, self._plan, self._player.reader, self._progress)
+        return campaign_of(self._player.setup, self._selection, self._player.reader, self._progress)
 
     def _runs(self, steps: int, strata: Sequence[Stratum] = ()) -> Iterator[Run[ForeignMessage]]:
         """Play each distinct schedule, and yield its runs. ``steps`` and ``strata`` are unused."""
-        played = set[PlannedRun]()
-        for job in jobs(self._plan, len(self._servers.initial), self._deadline):
+        played = set[SelectedRun]()
+        for job in jobs(self._selection, len(self._servers.initial), self._deadline):
             for run in job.runs:
                 self._progress.runs[job.kind] += 1
                 if run in played:  # one run may expose several bugs

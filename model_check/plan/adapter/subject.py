@@ -1,7 +1,7 @@
 """An external Raft implementation as the system under test of ``raft-ref conform``.
 
 The implementation is driven step by step through an *adapter* process. `foreign_searches` runs each
-search of the fixed plan. `ForeignSubject` decides which of their violations to report.
+search of the fixed plan. `AdapterSubject` decides which of their violations to report.
 
 Three kinds are not reported: the harmless deviations from the paper's rules that the *profile*
 allows, the known bugs in the user's *baseline*, and *old* violations, which the *base* (the build
@@ -25,8 +25,8 @@ from model_check.findings.stall import Stall
 from model_check.kernel.deadline import Deadline, OutOfTime, enforced
 from model_check.kernel.monitor import TOTALITY
 from model_check.kernel.node import ExternalFailure
-from model_check.plan.foreign_results import search_finding
-from model_check.plan.foreign_searches import AdapterSearches
+from model_check.plan.adapter.results import search_finding
+from model_check.plan.adapter.searches import AdapterSearches
 from model_check.plan.plan import for_library
 from model_check.plan.results import SearchFinding, SearchResult
 from model_check.plan.search import Depth, PlannedSearch
@@ -71,19 +71,19 @@ class KnownBugs(Protocol):
     """The documented bugs of an implementation; see `model_check.plan.known`."""
 
     def includes(
-        self, finding: SearchFinding[Finding], subject: ForeignSubject, deadline: Deadline
+        self, finding: SearchFinding[Finding], subject: AdapterSubject, deadline: Deadline
     ) -> bool:
         """Return whether a shortened ``finding`` is confirmed as known."""
 
     def stored_finding(
-        self, run: Run[ForeignMessage], subject: ForeignSubject, deadline: Deadline
+        self, run: Run[ForeignMessage], subject: AdapterSubject, deadline: Deadline
     ) -> SearchFinding[Finding] | None:
         """Return the finding of a stored run that stands in for ``run``, if there is such a run."""
 
 
 @dataclass
-class ForeignSubject(Subject[Finding]):
-    """An external implementation as the system under test; `foreign_subject` creates it."""
+class AdapterSubject(Subject[Finding]):
+    """An external implementation as the system under test; `adapter_subject` creates it."""
 
     given: ForeignSetup
     init: InitOk
@@ -476,9 +476,9 @@ def _has_new_breach(finding: SearchFinding[Finding]) -> bool:
 
 
 @contextmanager
-def foreign_subject(
+def adapter_subject(
     setup: ForeignSetup, deadline: Deadline, seed: int = 0
-) -> Iterator[ForeignSubject]:
+) -> Iterator[AdapterSubject]:
     """Self-test the adapter of ``setup``, and give its implementation as a system under test.
 
     Raises:
@@ -495,4 +495,4 @@ def foreign_subject(
     setup = setup.declaring(tested.init.features)
     if setup.base:
         setup.base.begin(deadline)
-    yield ForeignSubject(setup, tested.init, tested, tested.failure, seed)
+    yield AdapterSubject(setup, tested.init, tested, tested.failure, seed)

@@ -12,7 +12,7 @@ from model_check.findings.lasting_fault import SURVIVES
 from model_check.findings.stall import PROGRESS
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.explore import without_garbage_collection
-from model_check.plan.foreign_results import search_finding
+from model_check.plan.adapter.results import search_finding
 from model_check.plan.results import SearchFinding, SearchResult
 from model_check.plan.search import PlannedSearch
 from model_check.plan.subject import Subject
