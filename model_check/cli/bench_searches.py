@@ -27,6 +27,7 @@ from model_check.cli.options.library import first_profile, library_adapter, libr
 from model_check.cli.output import STARTING, live_status, write_json
 from model_check.kernel.deadline import Deadline
 from model_check.plan.adapter.subject import AdapterSubject, adapter_subject
+from model_check.plan.search import GuidedRuns, LargeRuns, RivalRuns, SimulatedRuns
 from model_check.present.text.paragraph import WIDTH
 from model_check.present.text.tables import show_table
 from model_check.raft.bounds import Bounds
@@ -140,7 +141,7 @@ def _trial(
         for search in subject.plan("deep"):
             if trial.is_over:
                 break
-            # These two kinds follow stored runs and fixed scenarios.
-            if search.steps and not (search.is_aged or search.has_lasting_faults):
+            # The other kinds explore, or follow stored runs and fixed scenarios.
+            if isinstance(search, GuidedRuns | LargeRuns | RivalRuns | SimulatedRuns):
                 trial.take(subject.searches.random_search(search, trial.check))
         return trial.result(subject.seed, simulates=simulates)

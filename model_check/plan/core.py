@@ -34,7 +34,7 @@ from model_check.kernel.monitor import TOTALITY
 from model_check.plan.features import ALL_FEATURES, features_in
 from model_check.plan.guided import GuidedSearchRunner
 from model_check.plan.results import SearchFinding, SearchResult
-from model_check.plan.search import PlannedSearch
+from model_check.plan.search import ExhaustiveSearch, PlannedSearch, RandomRuns
 from model_check.plan.subject import ObservedRun, Subject
 from model_check.plan.watchdog import watchdog
 from model_check.raft.bounds import ASYNC_DISK, Bounds
@@ -180,7 +180,7 @@ class CoreSubject(Subject[CheckResult]):
         does not need. If there was no time for that, the search counts as incomplete instead.
         """
         result = super().run(search, ignored, deadline, goes_on=goes_on)
-        if not search.steps:
+        if not isinstance(search, RandomRuns):
             return result
         for finding in result.findings:
             if not finding.is_shortened and self._may_be_allowed_with_fewer_features(finding):
@@ -215,12 +215,11 @@ class CoreSubject(Subject[CheckResult]):
         setup = self._setup_for(search.bounds, ignored)
         CALLED.discard(self.mutant or "")
         try:
-            if search.steps:
-                servers = CoreServers(setup, self._swarm)
-                return GuidedSearchRunner(self, search, servers, _confirmed, deadline).result(
-                    goes_on=goes_on
-                )
-            return self._explore(search, setup, deadline)
+            if isinstance(search, ExhaustiveSearch):
+                return self._explore(search, setup, deadline)
+            servers = CoreServers(setup, self._swarm)
+            runner = GuidedSearchRunner(self, search, servers, _confirmed, deadline)
+            return runner.result(goes_on=goes_on)
         finally:
             self._was_called |= self.mutant in CALLED
 
@@ -237,7 +236,7 @@ class CoreSubject(Subject[CheckResult]):
         )
 
     def _explore(
-        self, search: PlannedSearch, setup: Setup, deadline: Deadline
+        self, search: ExhaustiveSearch, setup: Setup, deadline: Deadline
     ) -> SearchResult[CheckResult]:
         """Explore all states within the bounds of ``search``, unless its membership variant differs
         from the core's."""
@@ -246,8 +245,7 @@ class CoreSubject(Subject[CheckResult]):
         is_on_append = search.bounds.membership != "none" and search.bounds.effective == "append"
         if is_on_append and ON_APPLY in self._swarm.required:
             return SearchResult.skipped(search, "this core changes members on apply")
-        is_plain = search.stage == "plain"
-        means = Means(engine="reference") if is_plain else Means(workers=1, eager=True)
+        means = Means(workers=1, eager=True) if search.is_compiled else Means(engine="reference")
         result = check(setup, Budget(deadline=deadline), means)
         found, violation = result.exploration, result.exploration.violation
         return SearchResult(

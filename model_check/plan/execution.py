@@ -31,7 +31,13 @@ from model_check.kernel.worker_processes import LOSS, WorkerLost, leaving_interr
 from model_check.plan.claims import FindingClaims
 from model_check.plan.reference import missed_situations
 from model_check.plan.results import CounterexampleT, SearchResult
-from model_check.plan.search import Depth, PlannedSearch
+from model_check.plan.search import (
+    Depth,
+    PlannedSearch,
+    RandomRuns,
+    needs_compiled_engine,
+    simulates_quorums,
+)
 from model_check.plan.subject import NONDETERMINISM, Subject
 from model_check.plan.verdict import PlanResult
 from model_check.runs.failures import is_known
@@ -74,7 +80,7 @@ def run_plan(
     so_far = PlanResult(
         subject=subject, planned=searches, depth=depth, workers=count, budget=deadline.seconds
     )
-    is_needed = any(search.stage == "compiled" for search in searches)
+    is_needed = any(map(needs_compiled_engine, searches))
     claims = TemporaryDirectory(prefix="raft-ref-", ignore_cleanup_errors=True)
     queue = _Queue(subject, deadline, workers, Path(claims.name), stop_at_first=stop_at_first)
     queue.begin(searches)
@@ -116,10 +122,8 @@ def _may_stop_early(so_far: PlanResult[CounterexampleT]) -> bool:
     if so_far.subject.is_unit_test:
         return bool(so_far.search_findings)
     since = itertools.dropwhile(lambda result: not result.findings, so_far.results)
-    searches = [result.search for result in since if result.search.steps]
-    is_searched = len(searches) >= SEARCHES_AFTER_HARMLESS or any(
-        search.simulates_quorums for search in searches
-    )
+    searches = [result.search for result in since if isinstance(result.search, RandomRuns)]
+    is_searched = len(searches) >= SEARCHES_AFTER_HARMLESS or any(map(simulates_quorums, searches))
     return is_searched or not all(finding.may_precede_worse for finding in so_far.search_findings)
 
 
@@ -270,7 +274,7 @@ class _Queue(Generic[CounterexampleT]):
     def _wait_until_possible(self) -> None:
         """Wait for the compiler, if the next search needs the compiled engine."""
         self._deadline.check()
-        if self.compiler and self._waiting[0].stage == "compiled" and self._is_compiling():
+        if self.compiler and needs_compiled_engine(self._waiting[0]) and self._is_compiling():
             with self._deadline.phase(COMPILING):
                 self.compiler.join(self._deadline.left)
                 self._deadline.check()
@@ -282,7 +286,7 @@ class _Queue(Generic[CounterexampleT]):
             not future.done() for _, future in self._begun
         )
         for _ in range(min(idle, len(self._waiting))):
-            if deadline.ended or (is_compiling and self._waiting[0].stage == "compiled"):
+            if deadline.ended or (is_compiling and needs_compiled_engine(self._waiting[0])):
                 return
             search = self._waiting.popleft()
             end = None if deadline.left is None else time.time() + deadline.left

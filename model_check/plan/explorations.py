@@ -1,9 +1,8 @@
-"""The table of the small exhaustive searches in the default check, each aimed at one kind of bug.
+"""The table of the plan's small exhaustive searches, each aimed at one kind of bug.
 
-Each `PlannedSearch` is one search of the fixed plan: its name, what it looks for, its engine (plain
-Python or compiled), and the bounds within which it visits every state. There are three servers
-unless the bounds say otherwise. Every step is checked against Raft's rules for a single server. A
-rule is broken long before a safety property is violated, so two servers are often enough.
+There are three servers unless the bounds say otherwise. Every step is checked against Raft's rules
+for a single server. A rule is broken long before a safety property is violated, so two servers are
+often enough.
 """
 
 from __future__ import annotations
@@ -14,7 +13,7 @@ from functools import partial
 
 from model_check.plan.features import ALL_FEATURES, bounds_for, features_in, pairs
 from model_check.plan.membership import SEARCHES
-from model_check.plan.search import PlannedSearch
+from model_check.plan.search import ExhaustiveSearch
 from model_check.raft.bounds import Bounds, following
 
 _within = partial(Bounds, values=1)
@@ -30,88 +29,77 @@ plural without a server allows that event at any time.
 
 
 EXPLORATIONS = (
-    PlannedSearch(
+    ExhaustiveSearch(
         "restarts",
         "state that a crash loses",
-        "plain",
         _within(servers=2, restarts=True, redirects=True),
+        is_compiled=False,
     ),
-    PlannedSearch(
+    ExhaustiveSearch(
         "votes",
         "two candidates in one term",
-        "plain",
         _within(max_log=0, heartbeats=False, max_election_timeouts=2),
+        is_compiled=False,
     ),
-    PlannedSearch(
+    ExhaustiveSearch(
         "terms",
         "messages of other terms",
-        "plain",
         _within(servers=2, max_term=2, max_election_timeouts=2, heartbeats=False),
+        is_compiled=False,
     ),
-    PlannedSearch(
+    ExhaustiveSearch(
         "one-server",
         "a server that is a majority by itself",
-        "plain",
         _within(servers=1, max_term=3, max_log=3, restarts=True, leader_timeouts=True),
+        is_compiled=False,
     ),
-    PlannedSearch(
-        "order", "entries that arrive late or twice", "compiled", Bounds(servers=2, max_log=2)
-    ),
-    PlannedSearch(
+    ExhaustiveSearch("order", "entries that arrive late or twice", Bounds(servers=2, max_log=2)),
+    ExhaustiveSearch(
         "elections",
         "elections among crashes",
-        "compiled",
         _within(max_term=2, max_log=0, restarts=True, max_election_timeouts=3),
     ),
-    PlannedSearch(
-        "leader-change", "a second leader", "compiled", _within(max_term=2, max_election_timeouts=2)
+    ExhaustiveSearch(
+        "leader-change", "a second leader", _within(max_term=2, max_election_timeouts=2)
     ),
-    PlannedSearch(
+    ExhaustiveSearch(
         "conflicts",
         "logs that conflict",
-        "compiled",
         _scripted("timeout 1, request 1, request 1, timeout 2, request 2, heartbeats"),
     ),
-    PlannedSearch(
+    ExhaustiveSearch(
         "leader-returns",
         "a leader that is elected again",
-        "compiled",
         _scripted("timeout 1, request 1, request 1, timeout 2, request 2, timeout 1, request 1"),
     ),
-    PlannedSearch(
+    ExhaustiveSearch(
         "three-terms",
         "entries of earlier terms",
-        "compiled",
         _within(max_term=3, heartbeats=False, max_election_timeouts=3, only_timeout=(1, 2)),
     ),
-    PlannedSearch(
+    ExhaustiveSearch(
         "four-servers",
         "half taken for a majority",
-        "compiled",
         _within(servers=4, heartbeats=False, only_timeout=(1,)),
     ),
-    PlannedSearch(
+    ExhaustiveSearch(
         "five-servers",
         "votes that are miscounted",
-        "compiled",
         _within(servers=5, max_term=2, max_log=0, heartbeats=False, only_timeout=(1,)),
     ),
-    PlannedSearch(
+    ExhaustiveSearch(
         "two-terms",
         "anything in two terms with one entry",
-        "compiled",
         _within(max_term=2, restarts=True),
     ),
-    PlannedSearch(
+    ExhaustiveSearch(
         "two-entries",
         "anything in two terms with two entries",
-        "compiled",
         _within(max_term=2, max_log=2),
     ),
-    PlannedSearch(
+    ExhaustiveSearch(
         "four-terms",
         "Figure 8, and runs like it",
-        "compiled",
         _within(max_term=4, heartbeats=False, max_election_timeouts=4, only_timeout=(1, 2)),
     ),
 )
@@ -119,57 +107,51 @@ EXPLORATIONS = (
 
 
 OF_FEATURES = (
-    PlannedSearch(
+    ExhaustiveSearch(
         "compaction",
         "code that forgets that a log may be compacted",
-        "compiled",
         _scripted(
             "timeout 1, request 1, request 1, restart 1, timeout 2, heartbeats, compactions",
             servers=2,
             snapshots=True,
         ),
     ),
-    PlannedSearch(
+    ExhaustiveSearch(
         "snapshots",
         "snapshots that arrive late or twice",
-        "compiled",
         _scripted(
             "timeout 1, request 1, compact 1, request 1, heartbeat 1, compact 2",
             snapshots=True,
             max_entries=2,
         ),
     ),
-    PlannedSearch(
+    ExhaustiveSearch(
         "snapshot-conflicts",
         "a snapshot that conflicts with a log",
-        "compiled",
         _scripted(
             "timeout 1, request 1, request 1, timeout 2, request 2, compact 2, request 2",
             snapshots=True,
         ),
     ),
-    PlannedSearch(
+    ExhaustiveSearch(
         "snapshot-terms",
         "a snapshot of an earlier term",
-        "compiled",
         _scripted(
             "timeout 1, request 1, compact 1, restart 1, timeout 1, request 1, compact 1",
             snapshots=True,
         ),
     ),
-    PlannedSearch(
+    ExhaustiveSearch(
         "snapshot-gaps",
         "a follower that lacks the entries before a snapshot",
-        "compiled",
         _scripted(
             "timeout 1, request 1, restart 1, timeout 1, request 1, compact 1, heartbeat 1",
             snapshots=True,
         ),
     ),
-    PlannedSearch(
+    ExhaustiveSearch(
         "reads",
         "reads at new and deposed leaders",
-        "compiled",
         _scripted(
             "timeout 1, request 1, request 1, timeout 2, reads",
             servers=2,
@@ -178,10 +160,9 @@ OF_FEATURES = (
             redirects=True,
         ),
     ),
-    PlannedSearch(
+    ExhaustiveSearch(
         "follower-reads",
         "read indexes that arrive late or twice",
-        "compiled",
         _scripted(
             "timeout 1, request 1, read 2, request 1, restart 2, read 2",
             servers=2,
@@ -190,24 +171,21 @@ OF_FEATURES = (
             max_rounds=2,
         ),
     ),
-    PlannedSearch(
+    ExhaustiveSearch(
         "leases",
         "leases that last too long",
-        "compiled",
         _within(servers=2, max_term=2, max_election_timeouts=2, reads="lease"),
     ),
-    PlannedSearch(
+    ExhaustiveSearch(
         "lease-votes",
         "votes within a lease",
-        "compiled",
         _scripted(
             "timeout 3, timeout 1, heartbeat 1, restart 3, timeout 2", max_term=2, reads="lease"
         ),
     ),
-    PlannedSearch(
+    ExhaustiveSearch(
         "snapshots-reads",
         "reads from a compacted log",
-        "compiled",
         _scripted(
             "timeout 1, request 1, request 1, timeout 2, reads, compactions",
             servers=2,
@@ -215,16 +193,14 @@ OF_FEATURES = (
             reads="index",
         ),
     ),
-    PlannedSearch(
+    ExhaustiveSearch(
         "snapshots-transfer",
         "a transfer among compacted logs",
-        "compiled",
         _scripted("timeout 1, request 1, compactions", max_term=2, snapshots=True, transfer=True),
     ),
-    PlannedSearch(
+    ExhaustiveSearch(
         "leases-transfer",
         "a lease that outlasts a transfer",
-        "compiled",
         _scripted(
             "timeout 1, request 1, heartbeats, reads",
             servers=2,
@@ -238,17 +214,15 @@ OF_FEATURES = (
 
 
 OF_MEMBERSHIP = tuple(
-    PlannedSearch(name, looks_for, "compiled", bounds)
-    for name, (looks_for, bounds) in SEARCHES.items()
+    ExhaustiveSearch(name, looks_for, bounds) for name, (looks_for, bounds) in SEARCHES.items()
 )
 """The searches with membership changes."""
 
 
 OF_THE_CORE = (
-    PlannedSearch(
+    ExhaustiveSearch(
         "snapshots-disks",
         "a snapshot among outstanding writes",
-        "compiled",
         _scripted(
             "timeout 1, request 1, request 1, compactions, writes",
             servers=2,
@@ -257,24 +231,21 @@ OF_THE_CORE = (
             max_writes=2,
         ),
     ),
-    PlannedSearch(
+    ExhaustiveSearch(
         "batches",
         "several entries in one message",
-        "compiled",
         Bounds(servers=2, max_log=2, max_entries=2),
     ),
-    PlannedSearch(
+    ExhaustiveSearch(
         "extensions",
         "pipelining and conflict hints",
-        "compiled",
         _within(
             servers=2, max_term=2, max_log=2, window=2, conflict_hints=True, max_election_timeouts=2
         ),
     ),
-    PlannedSearch(
+    ExhaustiveSearch(
         "disks",
         "promises that leave before they are durable",
-        "compiled",
         _within(
             servers=2,
             max_term=2,
@@ -284,24 +255,21 @@ OF_THE_CORE = (
             restarts=True,
         ),
     ),
-    PlannedSearch(
+    ExhaustiveSearch(
         "disks-of-three",
         "a follower that writes a term and entries at once",
-        "compiled",
         _within(disk="async", max_writes=2, restarts=True, only_timeout=(1,)),
     ),
 )
 """The searches that need settings of the Python core, and do not run on other implementations."""
 
 
-def _search_for_features(features: frozenset[str]) -> PlannedSearch:
+def _search_for_features(features: frozenset[str]) -> ExhaustiveSearch:
     names = sorted(feature.replace("_", "-") for feature in features)
-    return PlannedSearch(
-        f"with-{'+'.join(names)}", " with ".join(names), "compiled", bounds_for(features)
-    )
+    return ExhaustiveSearch(f"with-{'+'.join(names)}", " with ".join(names), bounds_for(features))
 
 
-def covering(searches: Sequence[PlannedSearch]) -> Iterator[PlannedSearch]:
+def covering(searches: Sequence[ExhaustiveSearch]) -> Iterator[ExhaustiveSearch]:
     """Yield generated searches that fill the gaps of ``searches``: for each feature that no search
     below ``--depth deep`` has, and for each pair of features that no search combines."""
     usual = [features_in(search.bounds) for search in searches if search.depth != "deep"]

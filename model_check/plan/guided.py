@@ -21,7 +21,7 @@ from model_check.kernel.deadline import Deadline, OutOfTime
 from model_check.kernel.explore import without_garbage_collection
 from model_check.plan.aged import OldClusterSearch
 from model_check.plan.results import CounterexampleT, SearchFinding, SearchResult
-from model_check.plan.search import PlannedSearch
+from model_check.plan.search import OldClusterRuns, PlannedSearch, RandomRuns, RivalRuns, strata_of
 from model_check.plan.subject import Subject
 from model_check.runs.failures import TOO_MANY, is_known
 from model_check.runs.guided.continuing import ContinuingSearch
@@ -57,6 +57,7 @@ class GuidedSearchRunner(Generic[CounterexampleT, MessageT]):
         self._subject, self._search, self._deadline = subject, search, deadline
         self._servers: Servers[MessageT] = servers
         self._confirmed: Callable[[Run[MessageT]], SearchFinding[CounterexampleT]] = confirmed
+        self._steps = search.steps if isinstance(search, RandomRuns) else 0
         self.seed = search.seed_from(subject.seed)
         reserve = min(RESERVED_SECONDS, RESERVED_SHARE * (deadline.seconds or 0))
         self.before_each = partial(deadline.check, reserve)
@@ -70,10 +71,9 @@ class GuidedSearchRunner(Generic[CounterexampleT, MessageT]):
     def result(self, *, goes_on: bool) -> SearchResult[CounterexampleT]:
         """Run the search, and return all findings if it ``goes_on``, or else the first finding."""
         given = self._servers, self.seed, self.before_each
-        # An aged search follows the runs of known bugs at terms and indexes near an overflow.
-        if self._search.is_aged:
+        if isinstance(self._search, OldClusterRuns):
             return self.result_of(OldClusterSearch(*given, self._subject.features), goes_on=goes_on)
-        if self._search.has_rivals:
+        if isinstance(self._search, RivalRuns):
             return self.result_of(RivalSearch(*given), goes_on=goes_on)
         # Accepted and old violations must not end the search.
         if goes_on or self._subject.baseline or self._subject.base:
@@ -83,7 +83,7 @@ class GuidedSearchRunner(Generic[CounterexampleT, MessageT]):
     def _result_of_first_violation(self) -> SearchResult[CounterexampleT]:
         search = GuidedSearch(self._servers, self.seed, self.before_each, heals=True)
         try:
-            run = search.violating_run(self._search.steps, self._search.strata)
+            run = search.violating_run(self._steps, strata_of(self._search))
         except KeyboardInterrupt as interrupt:
             return self._result(
                 search.coverage, f"stopped by {self._deadline.interrupted(interrupt)}"
@@ -114,7 +114,7 @@ class GuidedSearchRunner(Generic[CounterexampleT, MessageT]):
         deviation that the subject allows from now on, since that changes the rules for all runs."""
         subject, deadline = self._subject, self._deadline
         search.ends_runs_at_witness = not goes_on
-        for labels in search.discoveries(self._search.steps, self._search.strata):
+        for labels in search.discoveries(self._steps, strata_of(self._search)):
             witnesses = (search.witnesses[label] for label in labels if subject.may_clear(label))
             for run in (*witnesses, *self._old_deviations()):
                 # A deviation may be allowed only without some features. On a Python core,

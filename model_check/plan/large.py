@@ -1,10 +1,10 @@
 """The table of the searches that look for bugs at size limits, such as a batch of over 1,024
 entries.
 
-Each search is part of the check's fixed plan, with a cluster and a list of strata. A
-`Stratum` is a load, a size and a budget of steps: ``(loads.ENTRIES, 2_100, 5_900)`` appends 2,100
-entries and then makes the servers use them, in 5,900 steps. Most sizes are a little above a power
-of two, since limits in code tend to be round numbers.
+Each search has a cluster and a list of strata. A `Stratum` is a load, a size and a budget of steps:
+``(loads.ENTRIES, 2_100, 5_900)`` appends 2,100 entries and then makes the servers use them, in
+5,900 steps. Most sizes are a little above a power of two, since limits in code tend to be round
+numbers.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from dataclasses import replace
 from functools import partial
 
 from model_check.plan.features import ALL_FEATURES
-from model_check.plan.search import Depth, PlannedSearch, SubjectKind
+from model_check.plan.search import Depth, LargeRuns, SubjectKind
 from model_check.raft.bounds import ASYNC_DISK, Bounds
 from model_check.runs.choosers import loads
 from model_check.runs.guided.large import Stratum
@@ -116,7 +116,7 @@ SMALLER_SIZE, FEWER_STEPS = 270, 1_200
 """The limits on the size and the steps of a stratum in a `smaller` search."""
 
 
-def smaller(search: PlannedSearch) -> PlannedSearch:
+def smaller(search: LargeRuns) -> LargeRuns:
     """Return ``search`` with capped sizes and steps, for an external implementation whose adapter
     cannot raise the limits on batches and windows to thousands of entries."""
     strata = (
@@ -145,15 +145,14 @@ def _for_adapters(strata: Sequence[Stratum]) -> list[Stratum]:
     ]
 
 
-def large(kind: SubjectKind) -> Iterator[PlannedSearch]:
+def large(kind: SubjectKind) -> Iterator[LargeRuns]:
     """Yield the searches of all depths, for a Python core or for an external implementation."""
     batches = ((depth, *batch) for depth, listed in _BATCHES.items() for batch in listed)
     for number, (depth, bounds, listed) in enumerate(batches, start=1):
         strata = listed if kind == "core" or depth == "quick" else _for_adapters(listed)
-        yield PlannedSearch(
+        yield LargeRuns(
             f"large-{number}",
             "limits on sizes and counts, in large runs",
-            "guided",
             bounds,
             steps=sum(stratum.steps for stratum in strata),
             depth=depth,

@@ -20,7 +20,13 @@ from model_check.plan.adapter.subject import adapter_subject
 from model_check.plan.core import CoreSubject
 from model_check.plan.detection import MatrixCell
 from model_check.plan.features import features_in
-from model_check.plan.search import PlannedSearch, SubjectKind
+from model_check.plan.search import (
+    ExhaustiveSearch,
+    LastingFaultRuns,
+    PlannedSearch,
+    RandomRuns,
+    SubjectKind,
+)
 from model_check.plan.subject import Subject
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import CheckResult, Setup
@@ -104,10 +110,11 @@ def _subject(
 def is_worth_trying(search: PlannedSearch, bug: str) -> bool:
     """Whether the features of ``search`` fit ``bug``. An exhaustive search must need the same
     features as the bug; random and replayed runs use whatever features the mutant declares."""
-    if search.has_lasting_faults:  # it checks no rule, and each known bug breaks one
+    if isinstance(search, LastingFaultRuns):  # it checks no rule, and each mutant breaks a rule
         return False
     bounds = MUTANTS[bug].bounds
-    if search.is_exploration and search.bounds.needed_features != bounds.needed_features:
+    has_other_features = search.bounds.needed_features != bounds.needed_features
+    if isinstance(search, ExhaustiveSearch) and has_other_features:
         return False
     return search.is_for(features_in(bounds) | WAYS_TO_SEND)
 
@@ -126,7 +133,7 @@ def measure_matrix(
     for search in searches:
         tried = (bug for bug in bugs if is_worth_trying(search, bug))
         # The unchanged core is run only for its time, which for guided runs follows from the steps.
-        keys: list[CellKey] = [] if search.steps else [(search, None)]
+        keys: list[CellKey] = [] if isinstance(search, RandomRuns) else [(search, None)]
         keys += [(search, bug) for bug in tried]
         for position, key in enumerate(keys):
             prefetch(keys[position:])

@@ -1,25 +1,12 @@
-"""The fixed plan of a default check: which searches run at each ``--depth``, and in which order.
+"""The plans of ``check`` and ``conform``: which searches run at each depth, and in which order.
 
-There is one plan for a *core*
-(Raft as a Python step function), and one for an external implementation behind an *adapter*. A plan
-does not depend on the clock, so a pass means the same on every machine.
-
-A search takes coverage-guided random runs (if it has ``steps``), *plays* prepared schedules (if it
-has a ``plan``), or explores all states within its bounds. Some adapters can *simulate*: take random
-runs by themselves, which is much faster. In their plan, simulations replace most other random runs.
+There is one plan for a core, one for an adapter, and one for an adapter that simulates, in which
+simulations replace most other random runs. A plan does not depend on the clock, so a pass means the
+same on every machine. ``raft-ref check rungs`` prints the plans.
 
 Each depth adds to the one before. For example, ``quick`` gives a core four small explorations, six
-batches of guided runs and one batch of large runs. An adapter plays the recorded runs of catalogued
-bugs in place of the explorations. The searches come from these tables:
-
-- `EXPLORATIONS` and ``OF_...``: explorations of small clusters, each aimed at one kind of bug.
-- `covering` (cores only): explorations of the features, and pairs of them, that those leave out.
-- `PLAYS` (adapters only): the runs of catalogued bugs, partitions, and random schedules (*walks*).
-- `AGED`: the runs of catalogued bugs, at terms and indexes that are about to overflow.
-- `guided`: random runs on one to seven servers.
-- `RIVALS` (adapters only): scripts in which a leader is replaced, and returns.
-- `large`: runs that pass size limits, such as a batch of over 1,024 entries.
-- `LASTING` (adapters only): progress while links stay cut, or a disk or a clock is faulty.
+batches of guided runs and one batch of large runs. An adapter plays the recorded runs of the
+mutants in place of the explorations.
 """
 
 from __future__ import annotations
@@ -28,7 +15,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from functools import cache
 from math import ceil
-from typing import get_args
+from typing import TypeGuard
 
 from model_check.plan.detection import matrix
 from model_check.plan.explorations import (
@@ -45,17 +32,31 @@ from model_check.plan.runs import (
     PLAYS,
     RIVALS,
     guided,
-    is_plain_guided,
     is_replaced_by_simulations,
     simulations,
 )
-from model_check.plan.search import DEPTHS, Depth, PlannedSearch, Stage, SubjectKind
+from model_check.plan.search import (
+    DEPTHS,
+    Depth,
+    ExhaustiveSearch,
+    GuidedRuns,
+    LargeRuns,
+    LastingFaultRuns,
+    OldClusterRuns,
+    PlannedSearch,
+    PlayedSchedules,
+    RandomRuns,
+    RivalRuns,
+    SimulatedRuns,
+    SubjectKind,
+    simulates_quorums,
+)
 from model_check.raft.bounds import Bounds
 
 
 def _with_depths(
-    depths: Mapping[Depth, str], searches: Iterable[PlannedSearch]
-) -> list[PlannedSearch]:
+    depths: Mapping[Depth, str], searches: Iterable[ExhaustiveSearch]
+) -> list[ExhaustiveSearch]:
     """Return ``searches``, each with the depth under which ``depths`` lists its name, or its
     own."""
     by_name = {name: depth for depth, names in depths.items() for name in names.split()}
@@ -63,13 +64,20 @@ def _with_depths(
 
 
 def _ordered(*searches: PlannedSearch) -> tuple[PlannedSearch, ...]:
-    """Return ``searches`` sorted by depth, and then by the kind of search."""
-    stages = get_args(Stage)
-    return tuple(
-        sorted(
-            searches, key=lambda search: (DEPTHS.index(search.depth), stages.index(search.stage))
-        )
-    )
+    """Return ``searches`` sorted by depth. Within a depth, played schedules come first. The
+    searches of the compiled engine come last, so that it can be compiled meanwhile."""
+
+    def stage(search: PlannedSearch) -> int:
+        match search:
+            case PlayedSchedules():
+                return 0
+            case ExhaustiveSearch(is_compiled=False):
+                return 1
+            case RandomRuns():
+                return 2
+        return 3
+
+    return tuple(sorted(searches, key=lambda search: (DEPTHS.index(search.depth), stage(search))))
 
 
 # The strings list the names of searches. A search that is not listed runs only at `deep`.
@@ -85,16 +93,7 @@ _FOR_CORES = _with_depths(
 
 
 _FOR_ADAPTERS = _with_depths(
-    {
-        "quick": "known-runs known-runs-of-five known-changes-of-four",
-        "standard": "terms votes restarts order",
-    },
-    (
-        *PLAYS,
-        *(replace(search, stage="compiled") for search in EXPLORATIONS),
-        *OF_FEATURES,
-        *OF_MEMBERSHIP,
-    ),
+    {"standard": "terms votes restarts order"}, (*EXPLORATIONS, *OF_FEATURES, *OF_MEMBERSHIP)
 )
 
 
@@ -113,10 +112,8 @@ _GUIDED_SHARE = 0.15
 """The share of its guided steps that ``quick`` takes on a shipped library."""
 
 
-def _limited(search: PlannedSearch) -> PlannedSearch:
-    """Return ``search`` with the limits that an exploration needs behind an adapter."""
-    if not search.is_exploration:
-        return search
+def _limited(search: ExhaustiveSearch) -> ExhaustiveSearch:
+    """Return ``search`` with the engine and the limits that it needs behind an adapter."""
     bounds = search.bounds
     if bounds.servers == 1:
         # Pre-votes do not raise the term, so its bound does not limit timeouts. Each timeout may
@@ -124,16 +121,24 @@ def _limited(search: PlannedSearch) -> PlannedSearch:
         bounds = replace(bounds, max_election_timeouts=2 * bounds.max_term)
     steps = _MOST_ADAPTER_STEPS if search.depth == "deep" else None
     return replace(
-        search, bounds=bounds, max_states=_MOST_STATES[search.depth], max_adapter_steps=steps
+        search,
+        bounds=bounds,
+        is_compiled=True,
+        max_states=_MOST_STATES[search.depth],
+        max_adapter_steps=steps,
     )
+
+
+def _has_step_limit(search: PlannedSearch) -> TypeGuard[ExhaustiveSearch]:
+    """Return whether ``search`` is an exploration of ``deep`` behind an adapter."""
+    return isinstance(search, ExhaustiveSearch) and search.max_adapter_steps is not None
 
 
 def _beside_simulations(search: PlannedSearch) -> PlannedSearch:
     """Return ``search`` with the lower limit that it has if the adapter simulates."""
-    if search.plan is not None:
-        walks = min(search.plan.walks, _MOST_WALKS_BESIDE_SIMULATIONS)
-        return replace(search, plan=replace(search.plan, walks=walks))
-    if search.max_adapter_steps is None:
+    if isinstance(search, PlayedSchedules):
+        return replace(search, walks=min(search.walks, _MOST_WALKS_BESIDE_SIMULATIONS))
+    if not _has_step_limit(search):
         return search
     # One server has few states, so a higher limit may let its exploration finish.
     factor = 3 if search.bounds.servers == 1 else 1
@@ -143,6 +148,7 @@ def _beside_simulations(search: PlannedSearch) -> PlannedSearch:
 SEARCHES: Mapping[SubjectKind, tuple[PlannedSearch, ...]] = {
     "core": _ordered(*_FOR_CORES, *AGED, *guided("core"), *large("core"), *covering(_FOR_CORES)),
     "adapter": _ordered(
+        *PLAYS,
         *map(_limited, _FOR_ADAPTERS),
         *AGED,
         RIVALS,
@@ -194,16 +200,21 @@ def with_servers(searches: Sequence[PlannedSearch], servers: int) -> tuple[Plann
     Explorations and runs in old clusters are made for their size, so the others are dropped.
     """
     played = {
-        search.plan.kinds for search in searches if search.plan and search.bounds.servers == servers
+        search.kinds
+        for search in searches
+        if isinstance(search, PlayedSchedules) and search.bounds.servers == servers
     }
     usual = Bounds().servers
 
     def can_resize(search: PlannedSearch) -> bool:
-        if search.plan:
-            return search.bounds.servers == usual and search.plan.kinds not in played
-        # These runs let a server fall behind while a majority goes on.
-        needs_three = search.strata or search.has_lasting_faults or search.has_rivals
-        return not (search.is_exploration or search.is_aged or (needs_three and servers < usual))
+        match search:
+            case PlayedSchedules():
+                return search.bounds.servers == usual and search.kinds not in played
+            case ExhaustiveSearch() | OldClusterRuns():
+                return False
+            case LargeRuns() | LastingFaultRuns() | RivalRuns():
+                return servers >= usual  # a server must fall behind while a majority goes on
+        return True
 
     def resized(search: PlannedSearch) -> PlannedSearch:
         # If members can change, spare servers stay, and a tiny cluster gives the initial voters.
@@ -230,21 +241,22 @@ def for_library(
     """
 
     def reduced(search: PlannedSearch) -> PlannedSearch:
-        if search.simulation_seconds and search.bounds.servers > 3:
-            # Its runs are long, and so the costliest to replay and to shorten. All servers vote,
-            # since a short search would seldom add the spare ones.
-            bounds = replace(search.bounds, voters=None)
-            return replace(search.simulating(quick_share / 2), bounds=bounds)
-        if search.simulation_seconds:
-            return search.simulating(quick_share)
-        if is_plain_guided(search):
-            return replace(search, steps=ceil(search.steps * _GUIDED_SHARE), is_resized=True)
+        match search:
+            case SimulatedRuns() if search.bounds.servers > 3:
+                # Its runs are long, and so the costliest to replay and to shorten. All servers
+                # vote, since a short search would seldom add the spare servers.
+                bounds = replace(search.bounds, voters=None)
+                return replace(search.scaled(quick_share / 2), bounds=bounds)
+            case SimulatedRuns():
+                return search.scaled(quick_share)
+            case GuidedRuns():
+                return replace(search, steps=ceil(search.steps * _GUIDED_SHARE), is_resized=True)
         return search
 
     if depth == "quick":
         return tuple(map(reduced, searches))
     return tuple(
-        search for search in searches if not search.max_adapter_steps or search.bounds.servers == 1
+        search for search in searches if not _has_step_limit(search) or search.bounds.servers == 1
     )
 
 
@@ -254,7 +266,7 @@ def likeliest_first(searches: Sequence[PlannedSearch]) -> tuple[PlannedSearch, .
     It begins with a simulation of three or more servers, which shows most bugs within seconds. A
     whole check begins with the searches whose runs are the cheapest to shorten.
     """
-    first = next((search for search in searches if search.simulates_quorums), None)
+    first = next(filter(simulates_quorums, searches), None)
     return tuple(sorted(searches, key=lambda search: search is not first))
 
 
@@ -266,12 +278,15 @@ def estimated_seconds(kind: SubjectKind, searches: Iterable[PlannedSearch]) -> f
 
 def _seconds_of(kind: SubjectKind, search: PlannedSearch) -> float:
     """Estimate the time of one search. For example, 10,000 guided steps of an adapter take 4 s."""
-    if search.steps:
-        return search.steps / STEPS_A_SECOND[kind] + search.simulation_seconds
-    if search.max_adapter_steps:
-        return min(search.max_adapter_steps / EXPLORED_STEPS_A_SECOND, MOST_EXPLORATION_SECONDS)
-    if search.plan and search.plan.walks > 1:
-        return search.plan.walks * STEPS_OF_A_WALK / STEPS_A_SECOND[kind]
+    match search:
+        case SimulatedRuns():
+            return search.steps / STEPS_A_SECOND[kind] + search.simulation_seconds
+        case RandomRuns():
+            return search.steps / STEPS_A_SECOND[kind]
+        case ExhaustiveSearch(max_adapter_steps=int(steps)):
+            return min(steps / EXPLORED_STEPS_A_SECOND, MOST_EXPLORATION_SECONDS)
+        case PlayedSchedules() if search.walks > 1:
+            return search.walks * STEPS_OF_A_WALK / STEPS_A_SECOND[kind]
     return _measured_seconds(kind).get(search.name, UNMEASURED_SECONDS)
 
 

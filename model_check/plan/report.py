@@ -31,7 +31,7 @@ from model_check.findings.location import CauseLocation
 from model_check.kernel.explore import Exploration, Verdict
 from model_check.plan.detection import Detection
 from model_check.plan.results import CounterexampleT, SearchResult
-from model_check.plan.search import Depth
+from model_check.plan.search import Depth, ExhaustiveSearch
 from model_check.plan.text import CORE_VERDICTS, milestone_names, notes_on_plan
 from model_check.plan.verdict import PlanResult
 from model_check.present.json.against import AgainstPart
@@ -397,7 +397,7 @@ def _search_part(result: SearchResult[CounterexampleT]) -> SearchPart:
     return SearchPart(
         name=search.name,
         looks_for=search.looks_for,
-        bounds=bounds if search.is_exploration else None,
+        bounds=bounds if isinstance(search, ExhaustiveSearch) else None,
         size=result.size,
         simulated_steps=(result.coverage.simulated_steps if result.coverage else 0) or UNSET,
         seconds=round(result.seconds, 3),

@@ -1,12 +1,7 @@
-"""The table of the searches in the default check that take single runs, and are not exhaustive.
+"""The table of the plan's searches that take single runs, and so are not exhaustive.
 
-Each search is one `PlannedSearch` of the fixed plan, with a name, the bugs that it looks for, its
-kind and its cluster. There are three servers unless the bounds say otherwise. The *catalogue* is
-the list of known bugs, which are mutants of the reference Raft with a recorded run each.
-
-A search *plays* prepared schedules, takes coverage-*guided* random runs, or *simulates*: the
-adapter of an external implementation takes random runs by itself, and the checker replays the
-unusual ones.
+There are three servers unless the bounds say otherwise. The large runs have their own table, in
+`large`.
 """
 
 from __future__ import annotations
@@ -14,67 +9,79 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import cycle
 
-from model_check.plan.search import Depth, PlannedSearch, SchedulesToPlay, SubjectKind
+from model_check.plan.search import (
+    Depth,
+    GuidedRuns,
+    LastingFaultRuns,
+    OldClusterRuns,
+    PlannedSearch,
+    PlayedSchedules,
+    RivalRuns,
+    SimulatedRuns,
+    SubjectKind,
+)
 from model_check.raft.bounds import Bounds
 
 PLAYS = (
-    PlannedSearch(
+    PlayedSchedules(
         "partitions",
         "logs that diverge over several terms",
-        "play",
         Bounds(),
-        SchedulesToPlay(kinds=("partitions",), walks=200),
+        kinds=("partitions",),
+        walks=200,
     ),
-    PlannedSearch(
+    PlayedSchedules(
         "partitions-of-five",
         "majorities that hardly overlap",
-        "play",
         Bounds(servers=5),
-        SchedulesToPlay(kinds=("partitions",), walks=100),
+        kinds=("partitions",),
+        walks=100,
     ),
-    PlannedSearch(
+    PlayedSchedules(
         "known-runs",
         "the bugs of the catalogue",
-        "play",
         Bounds(),
-        SchedulesToPlay(kinds=("mutants",)),
+        kinds=("mutants",),
+        depth="quick",
     ),
-    PlannedSearch(
+    PlayedSchedules(
         "known-runs-of-five",
         "known bugs that need five servers",
-        "play",
         Bounds(servers=5),
-        SchedulesToPlay(kinds=("mutants",)),
+        kinds=("mutants",),
+        depth="quick",
     ),
-    PlannedSearch(
+    PlayedSchedules(
         "known-changes-of-four",
         "the bug of 2015, and others that need four voters",
-        "play",
         Bounds(servers=4, membership="single"),
-        SchedulesToPlay(kinds=("mutants",)),
+        kinds=("mutants",),
+        depth="quick",
     ),
-    PlannedSearch(
+    PlayedSchedules(
         "walks",
         "rare orders of events",
-        "play",
         Bounds(),
-        SchedulesToPlay(kinds=("random",), walks=100),
+        kinds=("random",),
+        walks=100,
     ),
-    PlannedSearch(
+    PlayedSchedules(
         "more-walks",
         "anything in many random runs",
-        "play",
         Bounds(),
-        SchedulesToPlay(kinds=("cover", "random", "partitions"), walks=500, seed=1),
+        kinds=("cover", "random", "partitions"),
+        walks=500,
+        seed=1,
     ),
     # As one search, these runs would keep one worker busy long after the others have ended.
     *(
-        PlannedSearch(
+        PlayedSchedules(
             f"more-walks-{number}",
             "anything in many random runs",
-            "play",
             Bounds(),
-            SchedulesToPlay(kinds=("random", "partitions"), walks=500, seed=1000 * number),
+            kinds=("random", "partitions"),
+            walks=500,
+            seed=1000 * number,
         )
         for number in range(2, 11)
     ),
@@ -84,28 +91,23 @@ PLAYS = (
 of 2015 is that of the dissertation's single-server membership changes."""
 
 AGED = tuple(
-    PlannedSearch(
+    OldClusterRuns(
         name,
         "the bugs of the catalogue, in old clusters",
-        "guided",
         Bounds(servers=servers),
         steps=steps,
         depth="standard",
-        is_aged=True,
     )
     for name, servers, steps in (("old-known-runs", 3, 5_000), ("old-known-runs-of-five", 5, 1_000))
 )
-"""The searches that follow the runs of known bugs at terms and indexes that are about to
-overflow."""
+"""The searches that follow the mutants' runs at terms and indexes that are about to overflow."""
 
-RIVALS = PlannedSearch(
+RIVALS = RivalRuns(
     "rivals-of-five",
     "replies that reach a leader in a later term",
-    "guided",
     Bounds(servers=5),
     steps=800,
     depth="quick",
-    has_rivals=True,
 )
 """The scripted part of the guided searches, on five voters."""
 
@@ -116,14 +118,12 @@ _LASTING: Sequence[tuple[str, Depth, int, int]] = (
     ("lasting-faults-of-four", "deep", 4, 40_000),
 )
 LASTING = tuple(
-    PlannedSearch(
+    LastingFaultRuns(
         name,
         "stalls while a fault lasts",
-        "guided",
         Bounds(servers=servers),
         steps=steps,
         depth=depth,
-        has_lasting_faults=True,
     )
     for name, depth, servers, steps in _LASTING
 )
@@ -149,7 +149,7 @@ _STEPS: Mapping[SubjectKind, Mapping[Depth, int]] = {
 implementation, since its plan spends more time on exhaustive searches."""
 
 
-def guided(kind: SubjectKind) -> Iterator[PlannedSearch]:
+def guided(kind: SubjectKind) -> Iterator[GuidedRuns]:
     """Yield the searches of coverage-guided random runs, which cycle through `_SHAPES`."""
     batches = (
         (depth, _STEPS[kind][depth]) for depth, count in _BATCHES.items() for _ in range(count)
@@ -157,10 +157,9 @@ def guided(kind: SubjectKind) -> Iterator[PlannedSearch]:
     for number, ((depth, steps), (servers, voters)) in enumerate(
         zip(batches, cycle(_SHAPES)), start=1
     ):
-        yield PlannedSearch(
+        yield GuidedRuns(
             f"random-{number}",
             "anything, in guided random runs",
-            "guided",
             Bounds(servers=servers, voters=voters),
             steps=steps // 5 if servers == 1 else steps,
             depth=depth,
@@ -186,28 +185,22 @@ _GUIDED_BESIDE_SIMULATIONS = 1, 3, 5, 7, 8, 9, 10, 12, 16, 17, 18, 20
 bursts of repeated actions, and keep each size of a cluster in the plan."""
 
 
-def is_plain_guided(search: PlannedSearch) -> bool:
-    """Return whether ``search`` is among those of `guided`."""
-    return search.name.startswith("random-")
-
-
 def is_replaced_by_simulations(search: PlannedSearch) -> bool:
     """Return whether ``search`` only adds random steps, which a simulating adapter takes faster."""
-    number = search.name.rpartition("-")[2]
-    is_guided = is_plain_guided(search) and int(number) not in _GUIDED_BESIDE_SIMULATIONS
-    return is_guided or search.name.startswith("more-walks")
+    if isinstance(search, GuidedRuns):
+        return int(search.name.removeprefix("random-")) not in _GUIDED_BESIDE_SIMULATIONS
+    return search.name.startswith("more-walks")
 
 
-def simulations() -> Iterator[PlannedSearch]:
+def simulations() -> Iterator[SimulatedRuns]:
     """Yield the searches in which an adapter takes random runs by itself."""
     sizes = [(depth, *size[1:]) for depth, size in _SIMULATIONS.items() for _ in range(size[0])]
     for number, ((depth, seconds, steps), (servers, voters)) in enumerate(
         (*_FIRST_SIMULATIONS, *zip(sizes, cycle(_SIMULATED_SHAPES))), start=1
     ):
-        yield PlannedSearch(
+        yield SimulatedRuns(
             f"simulated-{number}",
             "rare steps, in the adapter's own random runs",
-            "guided",
             Bounds(servers=servers, voters=voters),
             steps=steps,
             depth=depth,

@@ -34,7 +34,7 @@ from model_check.plan.claims import FindingClaims
 from model_check.plan.garbage import COLLECTOR
 from model_check.plan.plan import plan_of, with_servers
 from model_check.plan.results import CounterexampleT, SearchFinding, SearchResult
-from model_check.plan.search import Depth, PlannedSearch, SubjectKind
+from model_check.plan.search import Depth, PlannedSearch, RandomRuns, SubjectKind, simulates_quorums
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.setup import NetworkName
 from model_check.runs.against.comparison import BaseComparison
@@ -376,12 +376,12 @@ class Subject(ABC, Generic[CounterexampleT]):
                     deadline.check()
                     if (
                         stop_at_first
-                        and search.simulates_quorums
+                        and simulates_quorums(planned)
                         and not all(map(self.accepts, new))
                     ):
-                        search = planned.simulating(SHARE_AFTER_HARMLESS)
+                        search = planned.scaled(SHARE_AFTER_HARMLESS)
                         known |= self.minor_promises  # only a worse finding is wanted
-                if not search.steps:
+                if not isinstance(search, RandomRuns):
                     findings = [self.shortest(finding, deadline) for finding in findings]
         except KeyboardInterrupt as interrupt:
             last = replace(last, incomplete=f"stopped by {deadline.interrupted(interrupt)}")

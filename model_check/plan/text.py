@@ -29,7 +29,13 @@ from model_check.plan.adapter.subject import AdapterSubject
 from model_check.plan.features import ALL_FEATURES
 from model_check.plan.notes import implementation_notes, plan_notes, profile_notes
 from model_check.plan.results import CounterexampleT, SearchResult
-from model_check.plan.search import DEPTHS, PlannedSearch
+from model_check.plan.search import (
+    DEPTHS,
+    ExhaustiveSearch,
+    PlannedSearch,
+    RandomRuns,
+    SimulatedRuns,
+)
 from model_check.plan.verdict import PlanResult, duration_text
 from model_check.present.text.advice import advice_after_stop
 from model_check.present.text.allowed import allowed_by_rule, allowed_caveat
@@ -77,7 +83,7 @@ SLOW_SIMULATION = "slow simulation: see raft-ref adapter test"
 def describe_search(result: SearchResult[CounterexampleT]) -> str:
     """Return a line on one search: its findings, its size, and why it was not completed."""
     names = ", ".join(dict.fromkeys(map(plain_name, result.violated)))
-    unit = "states" if result.search.is_exploration else "steps"
+    unit = "states" if isinstance(result.search, ExhaustiveSearch) else "steps"
     if result.coverage and result.coverage.simulated_steps:
         unit = f"checked steps, {result.coverage.simulated_steps:,} simulated"
     size = f"{result.size:,} {unit}, in {result.seconds:.1f} s" if result.size else ""
@@ -96,7 +102,7 @@ def describe_last_search(so_far: PlanResult[CounterexampleT]) -> str:
         line += f"; with the profile {so_far.subject.profile.name}"
     if last.is_done and len(so_far.results) < len(so_far.planned):
         line += f"; about {duration_text(so_far.seconds_to_go)} left"
-    if last.search.simulation_seconds and _simulates_slowly(so_far):
+    if isinstance(last.search, SimulatedRuns) and _simulates_slowly(so_far):
         line += f"; {SLOW_SIMULATION}"
     return line
 
@@ -118,11 +124,13 @@ def _random_runs(result: PlanResult[CounterexampleT]) -> int:
 def _other_searches(result: PlanResult[CounterexampleT]) -> Iterator[str]:
     """Yield the completed searches other than guided runs, in words: those of a core that explored
     every state within their bounds, and the rest."""
-    searches = [search for search in result.completed if not search.search.steps]
+    searches = [search for search in result.completed if not isinstance(search.search, RandomRuns)]
     sizes = [
         search.size
         for search in searches
-        if result.subject.kind == "core" and search.search.is_exploration and not search.findings
+        if result.subject.kind == "core"
+        and isinstance(search.search, ExhaustiveSearch)
+        and not search.findings
     ]
     if sizes:
         exhaustive = count(len(sizes), "exhaustive search", "exhaustive searches")
@@ -141,7 +149,9 @@ def _verbose_rows(result: PlanResult[CounterexampleT]) -> Iterator[tuple[str, st
     guided = f"{result.steps:,} steps in {runs:,} runs, with the seed {result.subject.seed}"
     yield "guided", guided if runs else ""
     if result.simulated_steps:
-        replayed = sum(search.size for search in result.results if search.search.simulation_seconds)
+        replayed = sum(
+            search.size for search in result.results if isinstance(search.search, SimulatedRuns)
+        )
         inside = f"{result.simulated_steps:,} steps inside the adapter, without the rules"
         yield "simulated", f"{inside}; {replayed:,} of the guided steps replay and check such runs"
     yield "sizes", _describe_sizes(result) if runs else ""
@@ -201,7 +211,11 @@ def _search_names(searches: Iterable[PlannedSearch]) -> str:
         """Return a key that consecutively numbered batches share; None for other searches."""
         index, search = indexed
         kind, _, number = search.name.rpartition("-")
-        return (kind, int(number) - index) if search.steps and number.isdecimal() else None
+        return (
+            (kind, int(number) - index)
+            if isinstance(search, RandomRuns) and number.isdecimal()
+            else None
+        )
 
     parts: list[str] = []
     for series_key, group in groupby(enumerate(searches), series):
@@ -368,7 +382,9 @@ def _simulates_slowly(result: PlanResult[CounterexampleT]) -> bool:
     subject = result.subject
     if not isinstance(subject, AdapterSubject) or choice_of(subject.setup.adapter):
         return False
-    seconds = sum(search.seconds for search in result.results if search.search.simulation_seconds)
+    seconds = sum(
+        search.seconds for search in result.results if isinstance(search.search, SimulatedRuns)
+    )
     # The steps of one more request are added, since a stopped request has counted none.
     expected = (result.simulated_steps + REQUEST_STEPS) / max(subject.init.simulation_speed, 1)
     return not result.search_findings and seconds > MOST_SLOWDOWN * max(expected, 1)

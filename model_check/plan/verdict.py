@@ -30,7 +30,13 @@ from model_check.kernel.stop_reason import limit_of
 from model_check.plan.detection import Detection, detection
 from model_check.plan.plan import estimated_seconds
 from model_check.plan.results import CounterexampleT, SearchFinding, SearchResult
-from model_check.plan.search import DEPTHS, Depth, PlannedSearch
+from model_check.plan.search import (
+    DEPTHS,
+    Depth,
+    PlannedSearch,
+    RandomRuns,
+    SimulatedRuns,
+)
 from model_check.plan.subject import Subject
 from model_check.raft.bounds import ASYNC_DISK
 from model_check.raft.situations import Situation
@@ -200,8 +206,8 @@ class PlanResult(Generic[CounterexampleT]):
 
     def _seconds_for(self, searches: Sequence[PlannedSearch]) -> float:
         """Return the wall-clock time of ``searches`` at the speed seen so far."""
-        simulated = [search for search in searches if search.simulation_seconds]
-        others = [search for search in searches if not search.simulation_seconds]
+        simulated = [search for search in searches if isinstance(search, SimulatedRuns)]
+        others = [search for search in searches if not isinstance(search, SimulatedRuns)]
         return sum(
             estimated_seconds(self.subject.kind, group) * self._pace_of(group[0])
             for group in (simulated, others)
@@ -212,9 +218,9 @@ class PlanResult(Generic[CounterexampleT]):
         """Return the wall-clock time for each of the `estimated_seconds` of ``search``. Simulations
         are timed apart from other searches, since their time depends on the declared speed."""
         timed = [result for result in self.results if self._work_in(result)]
-        simulates = bool(search.simulation_seconds)
+        simulates = isinstance(search, SimulatedRuns)
         timed = [
-            result for result in timed if bool(result.search.simulation_seconds) == simulates
+            result for result in timed if isinstance(result.search, SimulatedRuns) == simulates
         ] or timed
         return (
             _usual_pace([(result.seconds, self._work_in(result)) for result in timed])
@@ -224,9 +230,9 @@ class PlanResult(Generic[CounterexampleT]):
     def _work_in(self, result: SearchResult[CounterexampleT]) -> float:
         """Return the work that a search has done, in `estimated_seconds`."""
         # A simulating search may replay more or fewer steps than planned, and still be complete.
-        if result.search.simulation_seconds:
+        if isinstance(result.search, SimulatedRuns):
             share = min(result.size / result.search.steps, 1) if result.incomplete else 1
-        elif result.search.steps:
+        elif isinstance(result.search, RandomRuns):
             share = result.size / result.search.steps
         else:
             share = 1 if result.incomplete is None else 0

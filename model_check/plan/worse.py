@@ -12,7 +12,7 @@ from dataclasses import replace
 from model_check.findings.cost import CASCADING_VIOLATIONS, DATA_DAMAGE, Cost
 from model_check.kernel.deadline import Deadline
 from model_check.plan.results import CounterexampleT
-from model_check.plan.search import PlannedSearch
+from model_check.plan.search import PlannedSearch, PlayedSchedules, RandomRuns, RivalRuns
 from model_check.plan.verdict import PlanResult
 
 RANDOM_STEPS = 2_000
@@ -70,11 +70,13 @@ def _short_searches(result: PlanResult[CounterexampleT]) -> list[PlannedSearch]:
     prepared = [
         search
         for search in result.planned
-        if search.depth == "quick" and (search.plan or search.has_rivals)
+        if search.depth == "quick" and isinstance(search, PlayedSchedules | RivalRuns)
     ]
     random = [search for search in result.planned if search.name == "random-1"]
     return [
         replace(search, steps=min(search.steps, RANDOM_STEPS))
+        if isinstance(search, RandomRuns)
+        else search
         for search in (*prepared, *random)
         if search not in finished
     ]

@@ -18,6 +18,9 @@ from model_check.cli.main import run
 from model_check.kernel.deadline import COMPILING
 from model_check.kernel.stop_reason import StopReason
 from model_check.plan.plan import SEARCHES
+from model_check.plan.search import (
+    RandomRuns,
+)
 from model_check.plan.verdict import PlanResult
 from model_check.raft.bounds import Bounds
 from model_check.raft.runs.stored import recorded_runs
@@ -92,7 +95,9 @@ def test_the_advice_follows_the_limit_and_not_its_words(
 
 @pytest.mark.expensive
 def test_an_unfinished_plan_gives_its_reason(answer, monkeypatch):
-    first = replace(next(each for each in SEARCHES["core"] if each.steps), steps=20)
+    first = replace(
+        next(each for each in SEARCHES["core"] if isinstance(each, RandomRuns)), steps=20
+    )
     monkeypatch.setattr("model_check.plan.subject.Subject.plan", lambda *_: (first,))
     text = flat(answer(4, "check --workers 1"))
     assert text.startswith("inconclusive: ")
@@ -100,7 +105,9 @@ def test_an_unfinished_plan_gives_its_reason(answer, monkeypatch):
 
 
 def test_a_pass_of_the_plan_begins_with_the_work_that_was_done(answer, monkeypatch):
-    first = replace(next(search for search in SEARCHES["core"] if search.steps), steps=20)
+    first = replace(
+        next(search for search in SEARCHES["core"] if isinstance(search, RandomRuns)), steps=20
+    )
     monkeypatch.setattr("model_check.plan.subject.Subject.plan", lambda *_: (first,))
     monkeypatch.setattr(PlanResult, "inconclusive_reason", None)
     text = answer(0, "check --workers 1")
@@ -109,7 +116,7 @@ def test_a_pass_of_the_plan_begins_with_the_work_that_was_done(answer, monkeypat
 
 
 def test_a_pass_of_the_plan_counts_the_states_of_its_exhaustive_searches(answer, monkeypatch):
-    plain = next(search for search in SEARCHES["core"] if search.stage == "plain")
+    plain = next(search for search in SEARCHES["core"] if search.name == "restarts")
     search = replace(plain, bounds=Bounds(servers=2))
     plan = search, replace(search, name="again")
     monkeypatch.setattr("model_check.plan.subject.Subject.plan", lambda *_: plan)

@@ -26,7 +26,10 @@ from model_check.plan.costs import with_costs
 from model_check.plan.detection import KNOWN_BUGS
 from model_check.plan.execution import run_plan
 from model_check.plan.plan import plan_of
-from model_check.plan.search import Depth
+from model_check.plan.search import (
+    Depth,
+    ExhaustiveSearch,
+)
 from model_check.plan.verdict import PlanResult
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
@@ -91,7 +94,7 @@ def first_finding(bug: str) -> PlanResult:
     with adapter_subject(setup_of(mutant=bug), Deadline()) as subject:
         searches = plan_of("adapter", "standard", subject.features)
         # Explorations need the compiled engine, and every bug is found before them.
-        runs = [each for each in searches if not each.is_exploration]
+        runs = [each for each in searches if not isinstance(each, ExhaustiveSearch)]
         return run_plan(subject, runs, Deadline(), stop_at_first=True)
 
 

@@ -26,7 +26,7 @@ from model_check.plan.costs import with_costs
 from model_check.plan.detection import KNOWN_BUGS
 from model_check.plan.execution import Workers, run_plan
 from model_check.plan.results import SearchFinding, SearchResult
-from model_check.plan.search import DEPTHS
+from model_check.plan.search import DEPTHS, GuidedRuns
 from model_check.plan.verdict import PlanResult
 from model_check.present.text.summary import STATEMENTS
 from model_check.raft.bounds import Bounds
@@ -395,7 +395,9 @@ def test_searches_leave_a_part_of_the_budget_to_the_consequences():
     clock = iter([0, 0])
     deadline = Deadline(0.01, clock=lambda: next(clock, 0.008))
     subject = Prepared({"findings": (SearchFinding(("VOTE-ONCE",), 1, None),)}, {}, {})
-    result = run_plan(subject, [replace(each, steps=10**6) for each in PLAIN], deadline)
+    result = run_plan(
+        subject, [GuidedRuns(each.name, "", each.bounds, steps=10**6) for each in PLAIN], deadline
+    )
     assert (len(result.results), deadline.ended) == (1, None)
     assert "the time for consequences" in result.stopped_by
 

@@ -15,6 +15,11 @@ from model_check.plan.costs import with_costs
 from model_check.plan.execution import run_plan
 from model_check.plan.garbage import MOST_GROWTH
 from model_check.plan.plan import SEARCHES, WITH_SIMULATIONS, estimated_seconds
+from model_check.plan.search import (
+    ExhaustiveSearch,
+    RivalRuns,
+    SimulatedRuns,
+)
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.runs.guided.search import GuidedSearch
@@ -131,8 +136,8 @@ def test_deep_limits_every_exploration_and_mostly_simulates():
     deep = [
         search for search in (*SEARCHES["adapter"], *WITH_SIMULATIONS) if search.depth == "deep"
     ]
-    assert all(search.max_adapter_steps for search in deep if search.is_exploration)
-    simulated = [search for search in WITH_SIMULATIONS if search.simulation_seconds]
+    assert all(search.max_adapter_steps for search in deep if isinstance(search, ExhaustiveSearch))
+    simulated = [search for search in WITH_SIMULATIONS if isinstance(search, SimulatedRuns)]
     whole = estimated_seconds("adapter", WITH_SIMULATIONS)
     assert estimated_seconds("adapter", simulated) > whole * 2 / 3
 
@@ -140,7 +145,7 @@ def test_deep_limits_every_exploration_and_mostly_simulates():
 @pytest.mark.expensive
 @pytest.mark.parametrize("has_bug", [False, True])
 def test_quick_brings_a_leader_a_reply_of_its_earlier_term(has_bug):
-    (search,) = (it for it in WITH_SIMULATIONS if it.has_rivals and it.depth == "quick")
+    (search,) = (it for it in WITH_SIMULATIONS if isinstance(it, RivalRuns) and it.depth == "quick")
     assert search in SEARCHES["adapter"]
     bug = ["bug=old-ack"] * has_bug
     command = sys.executable, str(PEERS / "asyncio_raft/adapter.py"), "Calls", *bug

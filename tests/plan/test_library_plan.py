@@ -9,6 +9,11 @@ from model_check.plan.execution import run_plan
 from model_check.plan.features import ALL_FEATURES
 from model_check.plan.plan import for_library, likeliest_first, plan_of, with_servers
 from model_check.plan.results import SearchFinding
+from model_check.plan.search import (
+    ExhaustiveSearch,
+    GuidedRuns,
+    SimulatedRuns,
+)
 from tests.plan.test_plan import Prepared
 
 
@@ -24,16 +29,13 @@ def test_quick_keeps_every_search_and_claims_no_detection_for_the_shortened():
             whole.seed_from(1),
             whole.bounds.servers,
         )
-        assert (
-            whole.simulation_seconds / 8
-            <= search.simulation_seconds
-            <= whole.simulation_seconds / 4
-        )
-        assert search.is_exploration == whole.is_exploration
-        if search.plan or search.strata or search.has_lasting_faults or search.has_rivals:
-            assert search == whole
-        elif not search.simulation_seconds:
+        assert type(search) is type(whole)
+        if isinstance(search, SimulatedRuns):
+            assert 1 / 8 <= search.simulation_seconds / whole.simulation_seconds <= 1 / 4
+        elif isinstance(search, GuidedRuns):
             assert search.is_resized
+        else:
+            assert search == whole
 
 
 def test_greater_depths_lose_only_explorations_that_cannot_finish():
@@ -41,7 +43,10 @@ def test_greater_depths_lose_only_explorations_that_cannot_finish():
     deep = for_library(usual("deep"), "deep", 0.25)
     dropped = [search for search in usual("deep") if search not in deep]
     assert dropped
-    assert all(it.is_exploration and it.depth == "deep" and it.bounds.servers > 1 for it in dropped)
+    assert all(
+        isinstance(it, ExhaustiveSearch) and it.depth == "deep" and it.bounds.servers > 1
+        for it in dropped
+    )
 
 
 def test_stopping_early_moves_one_simulation_to_the_front():
@@ -63,5 +68,7 @@ def test_only_a_new_finding_shortens_the_simulation(is_old):
 
 
 def test_quick_simulates_five_voters():
-    simulated = (it for it in for_library(usual("quick"), "quick", 0.25) if it.simulation_seconds)
+    simulated = (
+        it for it in for_library(usual("quick"), "quick", 0.25) if isinstance(it, SimulatedRuns)
+    )
     assert 5 in {len(search.bounds.initial_voters) for search in simulated}

@@ -29,7 +29,14 @@ from model_check.plan.measure import measure_matrix
 from model_check.plan.plan import SEARCHES, plan_of
 from model_check.plan.plan_table import searches_table
 from model_check.plan.results import SearchFinding, SearchResult
-from model_check.plan.search import DEPTHS, PlannedSearch, SubjectKind
+from model_check.plan.search import (
+    DEPTHS,
+    ExhaustiveSearch,
+    PlannedSearch,
+    RandomRuns,
+    SubjectKind,
+    needs_compiled_engine,
+)
 from model_check.plan.subject import Subject
 from model_check.plan.verdict import PlanResult
 from model_check.raft.bounds import Bounds
@@ -441,7 +448,7 @@ def test_a_core_gets_the_searches_and_bugs_of_its_features_alone(declared: tuple
 def test_explorations_cover_each_feature_and_at_the_greatest_depth_each_pair() -> None:
     def explored(depth) -> list[frozenset[str]]:
         searches = plan_of("core", depth, CoreSubject().features)
-        return [features_in(each.bounds) for each in searches if each.is_exploration]
+        return [features_in(each.bounds) for each in searches if isinstance(each, ExhaustiveSearch)]
 
     assert frozenset().union(*explored("standard")) == ALL_FEATURES
     deep = explored("deep")
@@ -468,8 +475,10 @@ def test_each_depth_begins_with_the_one_before_and_has_one_to_nine_servers(kind,
     )
     assert (standard[: len(quick)], deep[: len(standard)]) == (quick, standard)
     assert len({each.name for each in deep}) == len(deep)
-    assert {each.bounds.servers for each in standard if each.steps} == {*range(1, 10)}
-    assert "compiled" not in {each.stage for each in quick}
+    assert {each.bounds.servers for each in standard if isinstance(each, RandomRuns)} == {
+        *range(1, 10)
+    }
+    assert not any(map(needs_compiled_engine, quick))
 
 
 def test_a_core_that_changes_members_on_apply_is_not_judged_on_append() -> None:
@@ -605,7 +614,7 @@ def test_a_bug_is_tried_until_a_search_finds_it() -> None:
     def measure(search: PlannedSearch, bug: str | None) -> MatrixCell:
         return MatrixCell(search.name, bug, ("X",) if bug in finds[search.name] else (), 0, 1)
 
-    searches = [PlannedSearch(each, "", "plain", Bounds()) for each in finds]
+    searches = [ExhaustiveSearch(each, "", Bounds()) for each in finds]
     cells = measure_matrix(searches, [first, second], measure)
     assert [(each.search, each.mutant) for each in cells] == [
         *(("a", None), ("a", first), ("a", second)),

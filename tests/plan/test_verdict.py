@@ -9,16 +9,22 @@ import pytest
 from model_check.findings.cost import Cost
 from model_check.plan import verdict
 from model_check.plan.results import SearchFinding, SearchResult
+from model_check.plan.search import (
+    ExhaustiveSearch,
+    GuidedRuns,
+    SimulatedRuns,
+)
 from model_check.plan.verdict import PlanResult, duration_text
+from model_check.raft.bounds import Bounds
 from model_check.raft.vacuity import NO_COMMIT, NO_LEADER
 from model_check.runs.guided.search import SearchCoverage
 from model_check.runs.healing.exemptions import FULL_LINK, NO_QUORUM
 from model_check.runs.healing.healed import Healed
 from raft_ref import Compact, Restart
 
-GUIDED = Fake(name="guided", steps=100, simulation_seconds=0)
-SIMULATED = Fake(name="simulated", steps=100, simulation_seconds=1)
-EXPLORED = Fake(name="explored", steps=0, simulation_seconds=0)
+GUIDED = GuidedRuns("guided", "", Bounds(), steps=100)
+SIMULATED = SimulatedRuns("simulated", "", Bounds(), steps=100, simulation_seconds=1)
+EXPLORED = ExhaustiveSearch("explored", "", Bounds())
 BASIC = {"election": 3, "commit": 6}
 
 

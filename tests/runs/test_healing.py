@@ -19,6 +19,9 @@ from model_check.kernel.deadline import Deadline
 from model_check.plan.core import CoreSubject
 from model_check.plan.features import ALL_FEATURES
 from model_check.plan.plan import SEARCHES
+from model_check.plan.search import (
+    RandomRuns,
+)
 from model_check.present.json.check import report
 from model_check.present.pytest_file import as_pytest
 from model_check.present.text.runs import rows_of
@@ -432,7 +435,9 @@ def test_without_a_timer_of_its_features_progress_is_not_judged():
 
 @pytest.fixture(scope="module")
 def finding():
-    search = replace(next(each for each in SEARCHES["core"] if each.steps), steps=300)
+    search = replace(
+        next(each for each in SEARCHES["core"] if isinstance(each, RandomRuns)), steps=300
+    )
     subject = CoreSubject(mutant="commit-scan-stops-at-old-term")
     (fault,) = subject.run(search, frozenset(), Deadline()).findings
     assert subject.run(search, frozenset(fault.names), Deadline()).findings == ()

@@ -11,6 +11,10 @@ from model_check.kernel.deadline import Deadline
 from model_check.plan.core import CoreSubject
 from model_check.plan.features import ALL_FEATURES
 from model_check.plan.plan import plan_of
+from model_check.plan.search import (
+    LargeRuns,
+    strata_of,
+)
 from model_check.present.folding import shown_moves
 from model_check.present.pytest_file import as_pytest
 from model_check.present.text.runs import as_mermaid, rows_of
@@ -44,7 +48,7 @@ def test_drawn_sizes_cover_each_magnitude_and_both_sides_of_round_ones():
 
 @pytest.mark.parametrize("kind", ["core", "adapter"])
 def test_the_plain_plan_has_every_load_and_steps_for_its_size(kind):
-    strata = [it for each in plan_of(kind, "standard", ALL_FEATURES) for it in each.strata]
+    strata = [it for each in plan_of(kind, "standard", ALL_FEATURES) for it in strata_of(each)]
     every = {each for each in vars(loads).values() if isinstance(each, loads.RunLoad)}
     assert {each.load for each in strata} == every
     assert {each.load for each in strata if each.size > 2_048} >= {loads.ENTRIES, loads.READS}
@@ -106,7 +110,9 @@ def test_a_finding_stands_if_it_is_too_large_to_be_shortened(monkeypatch):
     monkeypatch.setattr(replication, "merge", lambda log, at, new: merge(log, at, new[:100]))
     monkeypatch.setattr(shorten, "LARGE_RUN_MOVES", 0)
     monkeypatch.setattr(shorten, "LARGE_RUN_BUDGET", 0)
-    search = next(each for each in plan_of("core", "quick", ALL_FEATURES) if each.strata)
+    search = next(
+        each for each in plan_of("core", "quick", ALL_FEATURES) if isinstance(each, LargeRuns)
+    )
     (fault,) = CoreSubject().run(search, frozenset(), Deadline()).findings
     assert (fault.names, fault.is_shortened) == (("ACK-CONFIRMED",), False)
 

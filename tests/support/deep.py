@@ -6,6 +6,9 @@ from pathlib import Path
 from unittest.mock import patch
 
 from model_check.plan import plan
+from model_check.plan.search import (
+    SimulatedRuns,
+)
 from tests.support.edits import edited_release, read_edits
 from tests.support.libraries import run_on
 from tests.support.sizes import sized
@@ -14,7 +17,7 @@ SEEDS = range(sized(1, full=3))
 _LONG_SIMULATIONS = [
     search
     for search in plan.WITH_SIMULATIONS
-    if search.depth == "deep" and search.simulation_seconds
+    if search.depth == "deep" and isinstance(search, SimulatedRuns)
 ]
 _LEFT_OUT = sized(_LONG_SIMULATIONS[1:], full=[])
 """These take over half of the time, and are larger samples of the simulations in ``standard``."""

@@ -3,6 +3,9 @@
 from dataclasses import replace
 
 from model_check.cli.main import run
+from model_check.plan.search import (
+    LastingFaultRuns,
+)
 from model_check.plan.subject import Subject
 from model_check.plan.verdict import PlanResult
 
@@ -21,7 +24,9 @@ def exit_codes_of_timed_searches(monkeypatch, *arguments):
 
     def timed(plan):
         first = next(search for search in plan if search.name.startswith("random"))
-        return replace(first, steps=1000), *(search for search in plan if search.has_lasting_faults)
+        return replace(first, steps=1000), *(
+            search for search in plan if isinstance(search, LastingFaultRuns)
+        )
 
     use_only(monkeypatch, timed)
     conform = "conform", "--depth=quick", "--workers=1"

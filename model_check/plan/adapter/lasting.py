@@ -14,7 +14,7 @@ from model_check.kernel.deadline import Deadline
 from model_check.kernel.explore import without_garbage_collection
 from model_check.plan.adapter.results import search_finding
 from model_check.plan.results import SearchFinding, SearchResult
-from model_check.plan.search import PlannedSearch
+from model_check.plan.search import LastingFaultRuns
 from model_check.plan.subject import Subject
 from model_check.runs.availability.scenarios import (
     Scenario,
@@ -40,7 +40,10 @@ PROMISE_DRAWS = 16
 
 @without_garbage_collection()
 def lasting_fault_result(
-    subject: Subject[Finding], planned: PlannedSearch, servers: AdapterServers, deadline: Deadline
+    subject: Subject[Finding],
+    planned: LastingFaultRuns,
+    servers: AdapterServers,
+    deadline: Deadline,
 ) -> SearchResult[Finding]:
     """Return the findings and the limits of availability that ``search`` shows on ``servers``."""
     if missing := lacking(servers):

@@ -12,7 +12,7 @@ from dataclasses import replace
 from model_check.findings.promises import is_promise
 from model_check.findings.stall import Stall
 from model_check.plan.results import SearchFinding, SearchResult
-from model_check.plan.search import PlannedSearch
+from model_check.plan.search import PlannedSearch, PlayedSchedules
 from model_check.raft.vacuity import NO_COMMIT
 from model_check.stepped.confirming.finding import Finding
 from model_check.stepped.coverage import UNCONTESTED
@@ -36,9 +36,8 @@ def search_result(
     unconfirmed = checked.unconfirmed
     # The recorded runs of bugs ("mutants") with more than three servers need not commit anything on
     # a correct implementation.
-    needs_commit = (
-        search.plan is None or search.plan.kinds != ("mutants",) or search.bounds.servers == 3
-    )
+    is_recorded = isinstance(search, PlayedSchedules) and search.kinds == ("mutants",)
+    needs_commit = not is_recorded or search.bounds.servers == 3
     lacking = "; ".join(
         str(shortfall)
         for shortfall in checked.shortfalls

@@ -31,7 +31,16 @@ from model_check.plan.adapter.shortcuts import repeats_whole_runs, with_shortcut
 from model_check.plan.guided import GuidedSearchRunner
 from model_check.plan.large import smaller
 from model_check.plan.results import SearchFinding, SearchResult
-from model_check.plan.search import PlannedSearch, SchedulesToPlay
+from model_check.plan.search import (
+    ExhaustiveSearch,
+    LargeRuns,
+    LastingFaultRuns,
+    PlannedSearch,
+    PlayedSchedules,
+    RandomRuns,
+    SimulatedRuns,
+    strata_of,
+)
 from model_check.plan.subject import Subject
 from model_check.raft.bounds import ASYNC_DISK, Bounds
 from model_check.runs.guided.continuing import ContinuingSearch
@@ -82,24 +91,20 @@ class AdapterSearches:
         Raises:
             AdapterFailed: if the adapter is at fault.
         """
-        if search.has_lasting_faults:
-            servers, _, remark = self._servers_for(search, ignored, shortcuts=False)
-            with closing(servers):
-                result = lasting_fault_result(self.subject, search, servers, deadline)
-            return replace(result, remark="; ".join(filter(None, (remark, result.remark))) or None)
-        if search.steps:
-            guided = partial(self._take_guided_runs, search, ignored, deadline, goes_on=goes_on)
-            return guided(shortcuts=False) if self._is_exact(search) else with_shortcuts(guided)
-        setup = self.setup_for(
-            search.bounds if search.plan else self._adapted_bounds(search), ignored
-        )
-        if not self._starts(setup):
-            why = f"the adapter does not start with {setup.adapter.servers} servers"
-            why += f", {voters} of them voters" if (voters := setup.adapter.voters) else ""
-            return SearchResult.skipped(search, why)
-        if search.plan is not None:
-            return self._play(search, search.plan, setup, deadline, goes_on=goes_on)
-        return self._explore(search, setup, deadline)
+        match search:
+            case LastingFaultRuns():
+                return self._search_for_stalls(search, ignored, deadline)
+            case RandomRuns():
+                take = partial(self._take_random_runs, search, ignored, deadline, goes_on=goes_on)
+                return take(shortcuts=False) if self._is_exact(search) else with_shortcuts(take)
+            case PlayedSchedules():
+                setup = self.setup_for(search.bounds, ignored)
+                return self._skipped(search, setup) or self._play(
+                    search, setup, deadline, goes_on=goes_on
+                )
+            case ExhaustiveSearch():
+                setup = self.setup_for(self._adapted_bounds(search), ignored)
+                return self._skipped(search, setup) or self._explore(search, setup, deadline)
 
     def setup_for(self, bounds: Bounds, ignored: frozenset[str]) -> ForeignSetup:
         """Return the setup of a search within ``bounds``."""
@@ -109,18 +114,28 @@ class AdapterSearches:
         )
         return replace(self.setup, adapter=adapter, space=space, escalates=False, confirmed_walks=2)
 
-    def _starts(self, setup: ForeignSetup) -> bool:
-        """Whether the adapter starts with the cluster of ``setup``."""
-        if setup.adapter != self.setup.adapter:
-            try:
+    def _skipped(self, search: PlannedSearch, setup: ForeignSetup) -> SearchResult[Finding] | None:
+        """Return ``search`` as skipped if the adapter does not start the cluster of ``setup``."""
+        try:
+            if setup.adapter != self.setup.adapter:
                 start_or_reuse(setup.adapter).close()
-            except AdapterFailed:
-                return False
-        return True
+        except AdapterFailed:
+            why = f"the adapter does not start with {setup.adapter.servers} servers"
+            why += f", {voters} of them voters" if (voters := setup.adapter.voters) else ""
+            return SearchResult.skipped(search, why)
+        return None
+
+    def _search_for_stalls(
+        self, search: LastingFaultRuns, ignored: frozenset[str], deadline: Deadline
+    ) -> SearchResult[Finding]:
+        servers, _, remark = self._servers_for(search, ignored, shortcuts=False)
+        with closing(servers):
+            result = lasting_fault_result(self.subject, search, servers, deadline)
+        return replace(result, remark="; ".join(filter(None, (remark, result.remark))) or None)
 
     @contextmanager
     def random_search(
-        self, planned: PlannedSearch, before_each: Callable[[], None]
+        self, planned: RandomRuns, before_each: Callable[[], None]
     ) -> Iterator[tuple[ContinuingSearch[ForeignMessage], int, Sequence[Stratum]]]:
         """Provide the unstarted search of a random ``search``, its number of steps, and the
         descriptions of its large runs. With these, a benchmark can take the runs of `search`
@@ -134,20 +149,21 @@ class AdapterSearches:
             given = servers, planned.seed_from(self.subject.seed), before_each
             simulated, sized = _simulated_steps(planned, servers), self._sized(planned)
             search = SimulationSearch(*given, simulated) if simulated else ContinuingSearch(*given)
-            yield search, sized.steps, sized.strata
+            yield search, sized.steps, strata_of(sized)
 
-    def _is_exact(self, search: PlannedSearch) -> bool:
+    def _is_exact(self, search: RandomRuns) -> bool:
         """Whether states must be restored by repeating whole runs, not by a shorter path to the
         same fingerprint."""
         is_partial = PARTIAL_FINGERPRINTS in self.init.provided
         return is_partial or self.tested.failure is not None or repeats_whole_runs(search)
 
-    def _sized(self, search: PlannedSearch) -> PlannedSearch:
+    def _sized(self, search: RandomRuns) -> RandomRuns:
         """Return ``search``, scaled down unless the adapter can widen the library's limits."""
-        return search if WIDE_LIMITS in self.init.provided else smaller(search)
+        is_too_large = WIDE_LIMITS not in self.init.provided
+        return smaller(search) if isinstance(search, LargeRuns) and is_too_large else search
 
     def _servers_for(
-        self, search: PlannedSearch, ignored: frozenset[str], *, shortcuts: bool
+        self, search: RandomRuns, ignored: frozenset[str], *, shortcuts: bool
     ) -> tuple[AdapterServers, ForeignSetup, str | None]:
         """Return the servers for a random ``search``, their setup, and perhaps a remark. If the
         adapter cannot start the search's cluster, the self-test's cluster is used, and the remark
@@ -155,7 +171,7 @@ class AdapterSearches:
         voters = search.bounds.voters if self.subject.features & MEMBERSHIP else None
         setup = self.setup_for(replace(search.bounds, voters=voters), ignored)
         usual, remark = self.setup_for(self.setup.space.bounds, ignored), None
-        is_wide = bool(search.strata) and WIDE_LIMITS in self.init.provided
+        is_wide = isinstance(search, LargeRuns) and WIDE_LIMITS in self.init.provided
         setup, usual = setup.widened(is_wide), usual.widened(is_wide)
         needs_two = (
             ASYNC_DISK in self.subject.features and SOLE_VOTER_WAITS not in self.init.provided
@@ -170,9 +186,9 @@ class AdapterSearches:
             servers = AdapterServers(setup := usual, shortcuts=shortcuts)
         return servers, setup, remark
 
-    def _take_guided_runs(
+    def _take_random_runs(
         self,
-        planned: PlannedSearch,
+        planned: RandomRuns,
         ignored: frozenset[str],
         deadline: Deadline,
         *,
@@ -208,8 +224,7 @@ class AdapterSearches:
 
     def _play(
         self,
-        planned: PlannedSearch,
-        runs: SchedulesToPlay,
+        planned: PlayedSchedules,
         setup: ForeignSetup,
         deadline: Deadline,
         *,
@@ -217,7 +232,10 @@ class AdapterSearches:
     ) -> SearchResult[Finding]:
         """Play the schedules of ``search``: up to the first violation, or all if it ``goes_on``."""
         plan = RunSelection(
-            kinds=runs.kinds, walks=runs.walks, workers=1, seed=runs.seed + self.subject.seed
+            kinds=planned.kinds,
+            walks=planned.walks,
+            workers=1,
+            seed=planned.seed + self.subject.seed,
         )
         past_violations = partial(self._play_past_violations, goes_on=goes_on)
         play = past_violations if goes_on or self.subject.base else _play_to_violation
@@ -260,7 +278,7 @@ class AdapterSearches:
         )
 
     def _explore(
-        self, search: PlannedSearch, setup: ForeignSetup, deadline: Deadline
+        self, search: ExhaustiveSearch, setup: ForeignSetup, deadline: Deadline
     ) -> SearchResult[Finding]:
         """Explore the states within the bounds of ``search``. Reaching the search's own limit on
         states or steps counts as completing it, with a remark."""
@@ -294,7 +312,7 @@ class AdapterSearches:
             )
         return replace(result, size=found.states, reached=found.reached)
 
-    def _adapted_bounds(self, search: PlannedSearch) -> Bounds:
+    def _adapted_bounds(self, search: ExhaustiveSearch) -> Bounds:
         """The search's bounds, counted from the term and the log with which the servers start."""
         bounds = search.bounds
         # Compactions, reads and changes multiply the states, and have explorations of their own.
@@ -327,7 +345,7 @@ def _play_to_violation(
     return played_result(search, run_campaign(setup, plan, deadline=deadline, kind=kind))
 
 
-def _describe_cut(search: PlannedSearch, stopped_by: str | None) -> str | None:
+def _describe_cut(search: ExhaustiveSearch, stopped_by: str | None) -> str | None:
     """Return a remark on the limit of ``search`` that has cut its exploration short, if one has."""
     if limit_of(stopped_by) == "states":
         return f"only the first {search.max_states:,} states"
@@ -336,12 +354,13 @@ def _describe_cut(search: PlannedSearch, stopped_by: str | None) -> str | None:
     return None
 
 
-def _simulated_steps(search: PlannedSearch, servers: AdapterServers) -> int:
+def _simulated_steps(search: RandomRuns, servers: AdapterServers) -> int:
     """Return the number of steps that the adapter should simulate by itself in ``search``. Its
     declared speed may depend on the number of servers."""
     init = servers.reader.init
-    speed = init.simulation_speed if can_simulate(init, servers.setup) else 0
-    return ceil(search.simulation_seconds * speed)
+    if isinstance(search, SimulatedRuns) and can_simulate(init, servers.setup):
+        return ceil(search.simulation_seconds * init.simulation_speed)
+    return 0
 
 
 def _has_no_op(step: RecordedStep) -> bool:

@@ -12,7 +12,7 @@ from collections.abc import Callable
 from dataclasses import replace
 
 from model_check.plan.results import SearchResult
-from model_check.plan.search import PlannedSearch
+from model_check.plan.search import LargeRuns, RandomRuns, SimulatedRuns
 from model_check.stepped.confirming.determinism import (
     FEW_PROCESSES,
     NotRepeated,
@@ -22,15 +22,14 @@ from model_check.stepped.confirming.finding import Finding
 from model_check.stepped.protocol.process import AdapterFailed
 
 
-def repeats_whole_runs(search: PlannedSearch) -> bool:
-    """Whether ``search``, one search of the fixed plan, must take no shortcuts.
+def repeats_whole_runs(search: RandomRuns) -> bool:
+    """Return whether ``search`` must take no shortcuts.
 
     Shortcuts lose whatever fingerprints omit, such as a count of stale messages. To find bugs in
-    such state, large runs (``strata``) take none, nor do searches on three servers beyond
-    ``--depth quick``. A search that replays the adapter's own random runs (``simulation_seconds``)
-    restores no state.
+    such state, large runs take none, nor do searches on three servers beyond ``--depth quick``.
+    The replays of a simulation restore no state.
     """
-    return bool(search.strata or search.simulation_seconds) or (
+    return isinstance(search, LargeRuns | SimulatedRuns) or (
         search.depth != "quick" and search.bounds.servers == 3
     )
 

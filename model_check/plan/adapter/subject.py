@@ -29,7 +29,7 @@ from model_check.plan.adapter.results import search_finding
 from model_check.plan.adapter.searches import AdapterSearches
 from model_check.plan.plan import for_library
 from model_check.plan.results import SearchFinding, SearchResult
-from model_check.plan.search import Depth, PlannedSearch
+from model_check.plan.search import Depth, ExhaustiveSearch, PlannedSearch
 from model_check.plan.subject import NONDETERMINISM, ObservedRun, Subject
 from model_check.raft.age import age_of
 from model_check.raft.bounds import ASYNC_DISK, Bounds
@@ -227,7 +227,7 @@ class AdapterSubject(Subject[Finding]):
         goes_on: bool = False,
     ) -> SearchResult[Finding]:
         """Take the random or prepared runs of ``search``, or explore within its bounds."""
-        if self.failure is not None and search.is_exploration:
+        if self.failure is not None and isinstance(search, ExhaustiveSearch):
             return SearchResult.skipped(search, "the adapter has failed")
         searches = self.searches
         try:
@@ -248,7 +248,7 @@ class AdapterSubject(Subject[Finding]):
                 search=search, findings=findings, incomplete=f"stopped by {NONDETERMINISM}"
             )
         # The adapter has failed, but a search that ends at its first finding may stop before that.
-        if goes_on and not search.is_exploration:
+        if goes_on and not isinstance(search, ExhaustiveSearch):
             first = self.search(search, ignored, deadline)
             if first.findings:
                 return first
@@ -270,7 +270,7 @@ class AdapterSubject(Subject[Finding]):
             result = super().complete(search, known, deadline, stop_at_first=stop_at_first)
             result = replace(result, old=self.base.old)
             # An exploration ignores a violation after its first run, so others are not compared.
-            if search.is_exploration and result.old:
+            if isinstance(search, ExhaustiveSearch) and result.old:
                 remarks = result.remark, "only one run to each old violation was compared"
                 result = replace(result, remark="; ".join(filter(None, remarks)))
             # A crash (TOTALITY) in the self-test casts no doubt on a pass if the crash is old.
@@ -287,7 +287,7 @@ class AdapterSubject(Subject[Finding]):
 
     def _with_old_marked(self, result: SearchResult[Finding]) -> SearchResult[Finding]:
         """Compare the findings of an exploration with the base. Runs are compared as they go."""
-        if self.base is None or not result.search.is_exploration:
+        if self.base is None or not isinstance(result.search, ExhaustiveSearch):
             return result
         marked = (
             replace(finding, is_old=self.is_shown_by(self.base, finding))

@@ -18,7 +18,9 @@ from model_check.kernel.engine.resuming import Checkpointer
 from model_check.plan.core import CoreSubject
 from model_check.plan.execution import run_plan
 from model_check.plan.report import core_plan_report
-from model_check.plan.search import PlannedSearch
+from model_check.plan.search import (
+    ExhaustiveSearch,
+)
 from model_check.present.json.report import as_json
 from model_check.raft.bounds import Bounds
 from model_check.stepped.exploring.table import Table
@@ -85,7 +87,8 @@ def test_plain_check_reports_its_finding_as_one_exploration():
 
 def test_plain_check_reports_its_largest_complete_exploration():
     searches = [
-        PlannedSearch("", "", "plain", Bounds(servers=each, max_log=0)) for each in (1, 2, 1)
+        ExhaustiveSearch("", "", Bounds(servers=each, max_log=0), is_compiled=False)
+        for each in (1, 2, 1)
     ]
     for some, states in ((searches, lambda sizes: sizes[1]["size"]), ([], lambda _: 0)):
         report = json.loads(as_json(core_plan_report(run_plan(CoreSubject(), some, Deadline()))))

@@ -16,6 +16,9 @@ from model_check.kernel.deadline import Deadline
 from model_check.plan.adapter.subject import adapter_subject
 from model_check.plan.results import SearchResult
 from model_check.plan.runs import simulations
+from model_check.plan.search import (
+    SimulatedRuns,
+)
 from model_check.plan.text import (
     SLOW_SIMULATION,
     describe_last_search,
@@ -181,7 +184,9 @@ def test_runs_keep_to_what_is_declared(faulty, options):
 )
 def test_the_plan_has_simulations_if_they_can_be_verified(faulty, declared, simulates):
     with adapter_subject(setup_of(faulty, declare=declared), Deadline()) as subject:
-        assert any(search.simulation_seconds for search in subject.plan("quick")) == simulates
+        assert (
+            any(isinstance(search, SimulatedRuns) for search in subject.plan("quick")) == simulates
+        )
 
 
 def test_a_slow_adapter_gets_more_and_smaller_requests(faulty, exchanges):

@@ -7,6 +7,9 @@ import pytest
 from model_check.kernel.deadline import Deadline
 from model_check.plan.core import CoreSubject
 from model_check.plan.plan import plan_of
+from model_check.plan.search import (
+    RandomRuns,
+)
 from tests.support import age_bugs
 
 BUGS = [
@@ -19,5 +22,9 @@ BUGS = [
 @pytest.mark.parametrize("function", BUGS)
 def test_a_bug_of_age_is_found(function):
     subject = CoreSubject(mutant=f"{age_bugs.__file__}:{function}")
-    searches = (each for each in plan_of("core", "standard", subject.features) if each.steps)
+    searches = (
+        each
+        for each in plan_of("core", "standard", subject.features)
+        if isinstance(each, RandomRuns)
+    )
     assert any(subject.run(each, frozenset(), Deadline()).findings for each in searches)

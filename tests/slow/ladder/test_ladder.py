@@ -18,7 +18,11 @@ from model_check.plan.execution import run_plan
 from model_check.plan.features import ALL_FEATURES
 from model_check.plan.measure import is_worth_trying, measure_cell, measure_matrix
 from model_check.plan.plan import SEARCHES, plan_of
-from model_check.plan.search import SubjectKind
+from model_check.plan.search import (
+    OldClusterRuns,
+    RandomRuns,
+    SubjectKind,
+)
 from model_check.raft.mutants import MUTANTS
 from model_check.stepped.protocol.core import COMMAND
 from model_check.stepped.self_test.effects import remedy_for
@@ -80,10 +84,14 @@ def test_a_sample_of_the_measurements_is_still_true(kind: SubjectKind) -> None:
 def test_a_harmless_change_is_not_accused(control: str) -> None:
     subject = CoreSubject(mutant=control)
     searches = [
-        replace(each, steps=each.steps // 4)
+        replace(each, steps=each.steps // 4) if isinstance(each, RandomRuns) else each
         for each in plan_of("core", "standard", subject.features)
         if is_worth_trying(each, control)
-        and (each.depth == "quick" or each.is_aged or not each.steps)
+        and (
+            each.depth == "quick"
+            or isinstance(each, OldClusterRuns)
+            or not isinstance(each, RandomRuns)
+        )
     ]
     result = run_plan(subject, searches, Deadline())
     assert ([each.names for each in result.search_findings], result.inconclusive_reason) == (
@@ -95,7 +103,9 @@ def test_a_harmless_change_is_not_accused(control: str) -> None:
 @pytest.mark.parametrize("control", [each.id for each in MUTANTS.values() if each.stops_progress])
 def test_a_safe_change_that_stops_progress_violates_nothing_else(control: str) -> None:
     subject = CoreSubject(mutant=control)
-    searches = [each for each in plan_of("core", "quick", subject.features) if each.steps]
+    searches = [
+        each for each in plan_of("core", "quick", subject.features) if isinstance(each, RandomRuns)
+    ]
     findings = run_plan(subject, searches, Deadline()).search_findings
     assert {each.names for each in findings} == {("Progress",)}
 
