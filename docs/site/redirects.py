@@ -4,6 +4,11 @@ from __future__ import annotations
 
 from pathlib import Path
 
+_MOVED_PAGES = {
+    "docs/how-to/change-the-code.html": "CONTRIBUTING.html",
+    "docs/reference/ladder.html": "docs/reference/plan.html",
+    "spec/formats/departures.html": "spec/formats/deviations.html",
+}
 _OLD_FINDINGS = {
     "hashicorp-raft": "tests/libraries/hashicorp_raft/README",
     "microraft-waits-for-a-snapshot-that-nobody-sends": (
@@ -16,8 +21,7 @@ _OLD_FINDINGS = {
 
 def redirects(site: Path) -> dict[str, str]:
     """Return the target of each redirect by its address, both relative to the built ``site``."""
-    targets = {"index.html": "docs/index.html"}
-    targets["docs/how-to/change-the-code.html"] = "CONTRIBUTING.html"
+    targets = {"index.html": "docs/index.html", **_MOVED_PAGES}
     for page in site.glob("docs/findings/*.html"):
         old = _OLD_FINDINGS.get(page.stem, f"tests/peers/findings/{page.stem}")
         targets[f"{old}.html"] = page.relative_to(site).as_posix()

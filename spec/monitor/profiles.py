@@ -1,4 +1,4 @@
-"""Deliberate departures from the rules, read from files; see ``spec/formats/departures.md``.
+"""Deliberate departures from the rules, read from files; see ``spec/formats/deviations.md``.
 
 A profile is a small set of *departures*. Each names a rule, the weaker rule that is kept instead,
 and why Raft stays safe. Properties of the cluster know no profiles: two leaders in one term violate

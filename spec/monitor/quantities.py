@@ -435,4 +435,4 @@ QUANTITIES: Mapping[str, Quantity] = {
     "0": _constant("number", 0),
     **{role: _constant("role", role) for role in BARE_ROLES},
 }
-"""By name; ``spec/formats/departures.md`` says what each means."""
+"""By name; ``spec/formats/deviations.md`` says what each means."""

@@ -143,7 +143,7 @@ def summary_of_library_bugs() -> Rows:
 def library_bugs(name: str, kind: KnownKind = "bug") -> Rows:
     library = libraries()[name]
     subject = f"defect in {', '.join(library.versions)}" if kind == "bug" else "duty"
-    yield "name", subject, "harm", "only with", "found by", "upstream"
+    yield "name", subject, "consequence", "only with", "found by", "upstream"
     bugs = _bugs_of(library, kind)
     is_linked = len({bug.page for bug in bugs}) > 1  # or the table is on their only page
     for bug in bugs:
@@ -190,7 +190,7 @@ _GRAVEST = {
 
 def gravest_bugs(name: str) -> Rows:
     library = libraries()[name]
-    yield "name", "defect", "harm", "only with"
+    yield "name", "defect", "consequence", "only with"
     bugs = {bug.name: bug for bug in _bugs_of(library)}
     yield from (_known_cells(bugs[each], library) for each in _GRAVEST[name])
 

@@ -30,7 +30,7 @@ from tests.support.observed_steps import LEADER, A, append, request_vote, server
 from tests.support.paths import PEERS, ROOT
 from tests.support.schedules import played
 
-((_, _, EXAMPLE),) = FENCED.findall(formats.page("departures"))
+((_, _, EXAMPLE),) = FENCED.findall(formats.page("deviations"))
 RA, RAFT_RS, HARMLESS = (
     (BUILT_IN / f"{name}.toml").read_text("utf-8") for name in ("ra", "raft-rs", "harmless")
 )
@@ -200,7 +200,7 @@ def test_a_hidden_log_may_begin_with_an_entry_of_term_0() -> None:
 
 def test_every_quantity_is_on_the_page() -> None:
     names = (name.removeprefix("before.").removeprefix("after.") for name in QUANTITIES)
-    assert [name for name in names if f"`{name}`" not in formats.page("departures")] == []
+    assert [name for name in names if f"`{name}`" not in formats.page("deviations")] == []
 
 
 def test_a_file_counts_only_with_its_lock(

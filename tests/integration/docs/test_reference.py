@@ -88,7 +88,7 @@ def test_every_command_is_listed(name: str) -> None:
 
 
 def test_every_option_of_check_is_listed() -> None:
-    text = text_of("bounds") + text_of("reports") + text_of("ladder")
+    text = text_of("bounds") + text_of("reports") + text_of("plan")
     (check,) = (command for name, command in commands(cli) if name == "raft-ref check")
     params = (
         each
@@ -111,9 +111,9 @@ def test_every_name_of_a_finding_is_listed() -> None:
 
 
 def test_every_consequence_is_listed_in_its_order() -> None:
-    places = [text_of("ladder").index(f"| {words} |") for words in CONSEQUENCES.values()]
+    places = [text_of("plan").index(f"| {words} |") for words in CONSEQUENCES.values()]
     assert places == sorted(places)
-    assert all(f"| `{each}` |" in text_of("ladder") for each in COST_KINDS)
+    assert all(f"| `{each}` |" in text_of("plan") for each in COST_KINDS)
 
 
 def test_the_example_of_a_cluster_configuration_is_valid(tmp_path: Path) -> None:
