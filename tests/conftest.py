@@ -87,7 +87,7 @@ def _long_time_limits() -> Iterator[None]:
     """On a slow machine, these limits would add lines of progress, or end a search early."""
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr("model_check.cli.output.STATUS_SECONDS", 600)
-        patch.setattr("model_check.cli.schedule.SIMPLIFYING_SECONDS", 600)
+        patch.setattr("model_check.conform.replay.SIMPLIFYING_SECONDS", 600)
         patch.setattr("model_check.stepped.stateful.failure.SHORTENING_SECONDS", 600)
         yield
 

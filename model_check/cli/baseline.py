@@ -3,15 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
-from typing import TypeVar
 
 import click
 
 from model_check.cli.options.groups import option_field
 from model_check.cli.output import readable, require_writable, usable
 from model_check.compat.files.baselines import without_needless_conditions
+from model_check.conform.baseline import GivenBaseline
 from model_check.findings.baseline_file import (
     NewEntry,
     StoredBaseline,
@@ -19,13 +20,9 @@ from model_check.findings.baseline_file import (
     read_baseline,
 )
 from model_check.findings.signature import Baseline
-from model_check.kernel.deadline import Deadline
-from model_check.stepped.setup import ForeignSetup
-from model_check.targets.catalogue import LibraryChoice, choice_of, harness_conditions
+from model_check.targets.catalogue import LibraryChoice, harness_conditions
 from model_check.targets.known_bugs import known_bugs_of
 from raft_ref.files.errors import InputError
-
-_R = TypeVar("_R")
 
 
 def _warn(warning: str) -> None:
@@ -132,35 +129,7 @@ class BaselineOptions:
             extend_baseline(path, entries, library.name if library else None, conditions)
             return _entries_for(library, read_baseline(path, conditions))
 
-    def checked(
-        self,
-        setup: ForeignSetup,
-        check: Callable[[ForeignSetup], _R],
-        entries_of: Callable[[_R], Sequence[NewEntry]],
-        deadline: Deadline,
-        *,
-        most_updates: int,
-    ) -> _R:
-        """The result of ``check``. New entries change the runs, so an update checks again: the
-        same command then passes without ``--update-baseline``."""
-        result, path = check(setup), self.baseline_path
-        if path is None or not self.update_baseline:
-            return result
-        for _ in range(most_updates):
-            entries = entries_of(result)
-            if deadline.ended:  # a run that was not shortened has conditions that it does not need
-                click.echo(f"{path} is not up to date: stopped by {deadline.ended}", err=True)
-                return result
-            baseline = self.extend(choice_of(setup.adapter), entries)
-            if not entries:
-                return result
-            click.echo(f"added {len(entries)} to {path}; checking again", err=True)
-            try:
-                result = check(replace(setup, baseline=baseline))
-            except KeyboardInterrupt as interrupt:  # before the first search
-                why = deadline.interrupted(interrupt)
-                click.echo(f"{path} was not checked again: stopped by {why}", err=True)
-                return result
-        if entries_of(result):
-            click.echo(f"there are still new findings; update {path} once more", err=True)
-        return result
+    def given(self, library: LibraryChoice | None, *outputs: Path | None) -> GivenBaseline:
+        """Return the baseline for a check, which may extend it; see `read`."""
+        extend = partial(self.extend, library) if self.update_baseline else None
+        return GivenBaseline(self.read(library, *outputs), self.baseline_path, extend)

@@ -12,6 +12,7 @@ import click
 from model_check.cli.against import BuiltBase
 from model_check.cli.coverage import CoverageRecorder
 from model_check.cli.probes import scratch_directory, with_probes
+from model_check.conform.outcome import ReachedCode
 from model_check.present.text.against import unmeasured_note, unreached_note
 from model_check.present.text.notes import Note
 from model_check.stepped.protocol.cluster import Adapter
@@ -111,13 +112,19 @@ class ChangeRecorder:
         except (TargetError, click.ClickException, OSError) as error:
             self._obstacle = str(error)
 
-    def notes(self, *, fails: bool) -> list[Note]:
-        """Return a warning on the lines that no run has reached, or on why they are unknown. A
-        check that ``fails`` may have ended early, so it gets none without ``--coverage``."""
+    def reached(self, *, fails: bool) -> ReachedCode:
+        """Return the lines that no run has reached, or why they are unknown. A check that ``fails``
+        may have ended early, so it gets neither without ``--coverage``."""
         if fails and self._coverage is None:
-            return []
+            return ReachedCode()
         if self._unreached and self._hits:
             with self._noting_obstacles():
-                lines = self._unreached(self._hits.read_bytes())
-                return [unreached_note(lines)] if lines else []
-        return [unmeasured_note(self._obstacle)] if self._obstacle else []
+                return ReachedCode(unreached_lines=self._unreached(self._hits.read_bytes()))
+        return ReachedCode(obstacle=self._obstacle)
+
+    def notes(self, *, fails: bool) -> list[Note]:
+        """Return a warning on what was `reached`, if one is needed."""
+        reached = self.reached(fails=fails)
+        if reached.unreached_lines:
+            return [unreached_note(reached.unreached_lines)]
+        return [unmeasured_note(reached.obstacle)] if reached.obstacle else []

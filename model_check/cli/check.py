@@ -42,8 +42,8 @@ from model_check.cli.output import (
 from model_check.cli.plan import (
     PLAN_OPTIONS,
     PlanOptions,
-    check_by_plan,
     plan_exit_code,
+    plan_progress,
     uses_plan,
 )
 from model_check.cli.verbose import verbose_option
@@ -52,6 +52,7 @@ from model_check.kernel.explore import AsymmetryError, Budget, UnsoundReductionE
 from model_check.kernel.means import Means
 from model_check.kernel.option import options_of
 from model_check.kernel.state_graph import GRAPH_LIMIT, GraphTooLarge
+from model_check.plan.checking import check_by_plan
 from model_check.plan.core import CoreSubject
 from model_check.plan.features import ALL_FEATURES
 from model_check.plan.junit import as_junit
@@ -307,9 +308,8 @@ def _check_by_plan(options: CheckOptions, setup: Setup) -> int:
         )
     require_writable(options.plan.junit_path)
     deadline = deadline_of(options.budget.max_seconds)
-    result = check_by_plan(
-        options.plan, subject, deadline, where=options.means, profile=options.profile
-    )
+    settings = options.plan.settings(options.means, options.profile)
+    result = check_by_plan(subject, settings, deadline, plan_progress())
     options.plan.write_junit(as_junit(result, describe_core_finding))
     if write_json(core_plan_report(result), options.json_path):
         answer = partial(answer_of_core_plan, result, core_name(setup.core, setup.mutant))
@@ -321,9 +321,9 @@ def _check_by_plan(options: CheckOptions, setup: Setup) -> int:
 
 def _show_plan(result: PlanResult[CheckResult], show: Rendering) -> None:
     click.echo(summary_of_core_plan(result), err=show != "table")
-    for number, finding in enumerate(result.findings):
-        checked = finding.counterexample
-        words = describe_core_finding(checked, finding.cost)
+    found = ((it.counterexample, cause) for cause in result.causes for it in cause.findings)
+    for number, (checked, cause) in enumerate(found):
+        words = describe_core_finding(checked, cause)
         rows = as_rows([("bounds", describe_bounds(checked.setup))])
         click.echo("\n".join(["", words, *rows]), err=show != "table")
         if checked.counterexample and (show == "table" or number == 0):  # a file holds one run

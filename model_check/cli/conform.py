@@ -13,12 +13,7 @@ from model_check.cli.against import AgainstOptions
 from model_check.cli.changed_lines import ChangeRecorder
 from model_check.cli.command import LongCommand
 from model_check.cli.conform_play import PlayOptions, play_runs
-from model_check.cli.conform_shared import (
-    adapter_failed,
-    show_late_failure,
-)
 from model_check.cli.coverage import CoverageRecorder
-from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.known_bugs import bugs_to_pass_over, with_names
 from model_check.cli.locations import located
 from model_check.cli.options.budget import (
@@ -34,27 +29,20 @@ from model_check.cli.output import live_status, require_writable
 from model_check.cli.plan import (
     PLAN_OPTIONS,
     PlanOptions,
-    check_by_plan,
-    plan_exit_code,
     uses_plan,
 )
-from model_check.cli.saving import run_files, save_findings, save_limits
+from model_check.cli.progress import ShownProgress
 from model_check.cli.verbose import verbose_option
+from model_check.conform.baseline import GivenBaseline
+from model_check.conform.outcome import BaselineUse, BaseResult, ReachedCode
+from model_check.conform.output.junit import junit_of
+from model_check.conform.stepped import SteppedOutcome, outcome_of_failure, outcome_of_plan
+from model_check.findings.signature import Baseline
 from model_check.plan.adapter.subject import AdapterSubject, adapter_subject
 from model_check.plan.baseline import entries_of_plan
-from model_check.plan.junit import as_junit, error_as_junit
-from model_check.plan.report import foreign_plan_report
-from model_check.plan.text import text_of_foreign_plan
+from model_check.plan.checking import check_by_plan
+from model_check.plan.junit import error_as_junit
 from model_check.plan.verdict import PlanResult
-from model_check.present.json.against import against_part
-from model_check.present.text.against import with_base
-from model_check.present.text.annotations import annotate
-from model_check.present.text.baseline import with_baseline
-from model_check.present.text.verdict_text import (
-    VerdictText,
-    describe_failure,
-    text_of_failure,
-)
 from model_check.stepped.confirming.finding import Finding
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.setup import ForeignSetup
@@ -120,14 +108,21 @@ def _chooses_plan(options: _ConformOptions) -> bool:
 
 def _check_by_plan(options: _ConformOptions) -> int:
     """Run the fixed plan, write its answer and files, and return the exit code."""
+    outcome = _checked(options)
+    if options.plan.junit_path is not None:  # its detection power takes a second
+        options.plan.write_junit(junit_of(outcome))
+    return options.write(outcome)
+
+
+def _checked(options: _ConformOptions) -> SteppedOutcome:
     library = options.adapter.library
-    known = options.known_findings(options.plan.junit_path, options.coverage_path)
+    baseline = options.given_baseline(options.plan.junit_path, options.coverage_path)
     base = options.base.built(
         library or options.adapter.project, options.adapter.unbuilt(options.bounds.servers)
     )
     path = options.coverage_path
     coverage = CoverageRecorder(library, path) if path and library else None
-    setup, sinks, write_junit = options.prepared_setup(), options.sinks, options.plan.write_junit
+    setup, write_junit = options.prepared_setup(), options.plan.write_junit
     require_writable(options.plan.junit_path)
     try:
         # A user's adapter is started for this, and may fail.
@@ -140,83 +135,61 @@ def _check_by_plan(options: _ConformOptions) -> int:
                 stops_at_first=options.plan.stop_at_first,
             )
         adapter = replace(setup.adapter, command=(changes or coverage or setup.adapter).command)
-        result, subject = _searched(options, replace(setup, adapter=adapter, baseline=known))
+        result, subject = _searched(options, replace(setup, adapter=adapter), baseline)
     except KeyboardInterrupt:  # also at the deadline
         write_junit(error_as_junit("inconclusive: stopped while the adapter was being tested"))
         raise
     except AdapterFailed as failed:
-        write_junit(error_as_junit(describe_failure(text_of_failure(setup, failed))))
-        return adapter_failed(failed, setup, sinks, github=options.github)
-    failure, against = subject.failure, against_part(base.name, result.old) if base else None
-    error = None if failure is None else describe_failure(text_of_failure(setup, failure))
-    if options.plan.junit_path is not None:  # its detection power takes a second
-        describe = text_of_foreign_plan(result, subject).describe
-        write_junit(as_junit(result, describe, error, against))
-    if failure is not None and not result.search_findings:
-        return adapter_failed(failure, setup, sinks, github=options.github)
-    text = text_of_foreign_plan(result, subject)
-    text = with_base(text, against) if against else text
-    text = with_baseline(text, result.known, known, is_complete=not result.unfinished_searches)
-    text = _with_measurements(text, setup, coverage, changes)
+        return outcome_of_failure(setup, failed)
+    subject.given = replace(subject.given, adapter=setup.adapter)
+    is_complete = not result.unfinished_searches
+    outcome = replace(
+        outcome_of_plan(result, subject),
+        against=BaseResult(base.name, result.old) if base else None,
+        baseline=BaselineUse.of(
+            baseline.entries, subject.baseline, result.known, is_complete=is_complete
+        ),
+    )
+    if outcome.verdict == "adapter-failed":
+        return outcome
+    reached = changes.reached(fails=outcome.status == "failed") if changes else ReachedCode()
+    if coverage:
+        remarks = [note.text for note in coverage.notes()]
+        reached = replace(reached, remarks=remarks, coverage=coverage.write())
     left = deadline_of(options.max_seconds).left if options.max_seconds else None
-    locate = partial(located, text, seconds_left=left)
-    text = locate(base.command, base.tree) if base else locate()
-    text = replace(text, saved_runs=run_files(text.findings, options.schedule_path, text.costs))
-    sinks.show(partial(foreign_plan_report, result, text), text)
-    show_late_failure(failure, setup)
-    if options.github:
-        annotate(text, err=sinks.reserves_stdout)
-    setup = replace(setup, profile=subject.profile)  # the check may have allowed more deviations
-    save_findings(setup, text.findings, options.schedule_path, text.costs)
-    save_limits(setup, text.availability_limits, options.schedule_path)
-    is_broken = failure is not None and result.is_tolerated
-    return EXIT_CODES["adapter-failed"] if is_broken else plan_exit_code(result)
-
-
-def _with_measurements(
-    text: VerdictText,
-    setup: ForeignSetup,
-    coverage: CoverageRecorder | None,
-    changes: ChangeRecorder | None,
-) -> VerdictText:
-    """Return ``text`` with the code that has run, and with the unmeasured command of ``setup``."""
-    fails = bool(text.findings) and not text.tolerance
-    notes = (
-        *(changes.notes(fails=fails) if changes else ()),
-        *(coverage.notes() if coverage else ()),
-    )
-    unmeasured = replace(text.setup.adapter, command=setup.adapter.command)
-    return replace(
-        text,
-        setup=replace(text.setup, adapter=unmeasured),
-        code_coverage=coverage.write() if coverage else None,
-        remarks=(*notes, *text.remarks),
-    )
+    outcome = replace(outcome, reached_code=reached)
+    locate = partial(located, outcome, ShownProgress(), seconds_left=left)
+    return locate(base.command, base.tree) if base else locate()
 
 
 def _searched(
-    options: _ConformOptions, setup: ForeignSetup
+    options: _ConformOptions, setup: ForeignSetup, baseline: GivenBaseline
 ) -> tuple[PlanResult[Finding], AdapterSubject]:
     # A stored run has its own cluster and settings, and more conditions than a baseline should.
-    is_plain = not (chosen("servers") or setup.adapter.options or options.baseline.baseline_path)
+    is_plain = not (chosen("servers") or setup.adapter.options or baseline.path)
+    setup, observer = replace(setup, baseline=baseline.entries), ShownProgress()
     known_bugs = bugs_to_pass_over(setup, options.plan, uses_stored_runs=is_plain)
     deadline, plan = deadline_of(options.max_seconds), options.play
 
-    def check(setup: ForeignSetup) -> tuple[PlanResult[Finding], AdapterSubject]:
+    def check(entries: Baseline) -> tuple[PlanResult[Finding], AdapterSubject]:
         with ExitStack() as stack:
             with live_status("testing the adapter"):
-                subject = stack.enter_context(adapter_subject(setup, deadline, plan.seed))
+                given = replace(setup, baseline=entries)
+                subject = stack.enter_context(adapter_subject(given, deadline, plan.seed))
             if chosen("servers"):
                 subject.fixed_servers = setup.adapter.servers
             else:
                 subject.refuse_undeclared_size()
             subject.known_bugs = known_bugs
-            result = check_by_plan(
-                options.plan, subject, deadline, where=plan, profile=options.limit
-            )
+            settings = options.plan.settings(plan, options.limit)
+            result = check_by_plan(subject, settings, deadline, observer.searching())
         return result, subject
 
-    result, subject = options.baseline.checked(
-        setup, check, lambda done: entries_of_plan(done[0], deadline), deadline, most_updates=8
+    result, subject = baseline.checked(
+        check,
+        lambda done: entries_of_plan(done[0], deadline),
+        deadline,
+        observer.say,
+        most_updates=8,
     )
     return with_names(result, subject, deadline), subject

@@ -10,8 +10,6 @@ import click
 from model_check.cli.command import LongCommand
 from model_check.cli.conform_shared import (
     CounterexampleOptions,
-    check_and_report,
-    tolerantly,
 )
 from model_check.cli.options.budget import (
     BudgetOptions,
@@ -26,19 +24,13 @@ from model_check.cli.options.settings import (
     require_explorable,
     settings_field,
 )
-from model_check.cli.output import STARTING, live_progress
+from model_check.cli.progress import ShownProgress
 from model_check.cli.verbose import verbose_option
-from model_check.kernel.deadline import enforced
+from model_check.conform.single_search import explore
 from model_check.kernel.means import Means
 from model_check.kernel.option import options_of
-from model_check.present.json.conform import (
-    conform_report,
-)
-from model_check.present.text.conformance import text_of_conformance
 from model_check.raft.bounds import OF_THE_CORE, Bounds
-from model_check.stepped.exploring.exploration import Conformance, conform
 from model_check.stepped.exploring.table_file import TableError
-from model_check.stepped.setup import ForeignSetup
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -71,16 +63,10 @@ def conform_explore_command(options: _ExploreOptions, /) -> int:
     """
     require_explorable(options.space.properties)
     means = completed_means(options.means, options.beam, options.bounds.servers)
-    prepared = options.prepared_setup()
+    setup, table = options.prepared_setup(), options.table_path
     budget = options.budget.for_engine(means.engine)
-
-    def explore(setup: ForeignSetup) -> Conformance:
-        with live_progress(STARTING) as on_progress, enforced(budget.deadline):
-            return conform(setup, budget, means, options.table_path, on_progress)
-
     try:
-        return check_and_report(
-            options, prepared, tolerantly(explore, options), conform_report, text_of_conformance
-        )
+        outcome = explore(setup, budget, means, ShownProgress(), table=table, limit=options.limit)
     except TableError as error:
         raise click.ClickException(str(error)) from None
+    return options.write(outcome)

@@ -6,14 +6,11 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 import click
-from msgspec import structs
 
 from model_check.cli.baseline import BaselineOptions
 from model_check.cli.command import LongCommand
 from model_check.cli.conform_shared import (
     CounterexampleOptions,
-    check_and_report,
-    tolerantly,
 )
 from model_check.cli.options.budget import (
     deadline_of,
@@ -28,29 +25,16 @@ from model_check.cli.options.groups import (
 from model_check.cli.options.settings import (
     settings_field,
 )
-from model_check.cli.output import live_status
+from model_check.cli.progress import ShownProgress
 from model_check.cli.verbose import verbose_option
-from model_check.findings.signature import Baseline
-from model_check.kernel.deadline import enforced
-from model_check.plan.baseline import entries_of_runs
-from model_check.present.json.conform import (
-    campaign_report,
-    known_parts,
-)
-from model_check.present.json.report import Report
-from model_check.present.text.baseline import with_baseline
-from model_check.present.text.campaign import describe_progress, text_of_campaign
-from model_check.present.text.verdict_text import (
-    VerdictText,
-)
-from model_check.stepped.play.campaign import Campaign, run_campaign
+from model_check.conform.baseline import GivenBaseline
+from model_check.conform.single_search import play
 from model_check.stepped.play.selection import (
     DEFAULT_KINDS,
     SCHEDULE_KINDS,
     RunSelection,
     ScheduleKind,
 )
-from model_check.stepped.setup import ForeignSetup
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -75,11 +59,11 @@ class PlayOptions(CounterexampleOptions):
     max_seconds: float | None = parameter_field(max_seconds_option)
     baseline: BaselineOptions = group_field(BaselineOptions)
 
-    def known_findings(self, *outputs: Path | None) -> Baseline:
+    def given_baseline(self, *outputs: Path | None) -> GivenBaseline:
         """The baseline, which neither the sinks nor further ``outputs`` may overwrite."""
         saved = None if self.schedule_path is None else Path(self.schedule_path)
         sinks = self.sinks.json_path, self.sinks.html_path, saved
-        return self.baseline.read(self.adapter.library, *sinks, *outputs)
+        return self.baseline.given(self.adapter.library, *sinks, *outputs)
 
 
 @click.command("conform play", cls=LongCommand)
@@ -104,31 +88,8 @@ def conform_play_command(options: PlayOptions, /) -> int:
 
 def play_runs(options: PlayOptions) -> int:
     """Play the runs, write the results, and return the exit code."""
-    known, prepared = options.known_findings(), options.prepared_setup()
+    baseline, setup = options.given_baseline(), options.prepared_setup()
+    runs = replace(options.play, kinds=options.schedules or DEFAULT_KINDS)
     deadline = deadline_of(options.max_seconds)
-
-    def play(setup: ForeignSetup) -> Campaign:
-        selection = replace(options.play, kinds=options.schedules or DEFAULT_KINDS)
-        with live_status("playing the first runs") as update, enforced(deadline):
-            return run_campaign(
-                setup, selection, lambda progress: update(describe_progress(progress)), deadline
-            )
-
-    def check(setup: ForeignSetup) -> Campaign:
-        # An exploration for the harm of a new breach could show that of a known one.
-        setup = replace(setup, baseline=known, escalates=options.baseline.baseline_path is None)
-        # Each pass ends at its first finding, so an update needs many.
-        return options.baseline.checked(
-            setup, tolerantly(play, options), entries_of_runs, deadline, most_updates=50
-        )
-
-    def text_of(result: Campaign) -> VerdictText:
-        text, is_complete = text_of_campaign(result), not (result.findings or result.stopped_by)
-        return with_baseline(text, result.progress.known, known, is_complete=is_complete)
-
-    def report_of(result: Campaign) -> Report:
-        text = text_of(result)
-        entries = known_parts(result.setup.baseline, text.known)
-        return structs.replace(campaign_report(result), verdict=text.verdict, baseline=entries)
-
-    return check_and_report(options, prepared, check, report_of, text_of)
+    outcome = play(setup, runs, deadline, ShownProgress(), baseline=baseline, limit=options.limit)
+    return options.write(outcome)

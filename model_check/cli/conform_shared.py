@@ -1,17 +1,10 @@
-"""The options and the reporting that ``raft-ref conform`` shares with its subcommands."""
+"""The options that ``raft-ref conform`` shares with its subcommands."""
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from dataclasses import dataclass, replace
-from functools import partial
-from typing import TypeVar
+from dataclasses import dataclass
 
-import click
-
-from model_check.cli.determinism import saved_nondeterminism, show_nondeterminism
-from model_check.cli.exit_codes import EXIT_CODES
-from model_check.cli.options.adapter import AdapterOptions, refuse_bad_options
+from model_check.cli.options.adapter import AdapterOptions
 from model_check.cli.options.groups import (
     group_field,
     option_field,
@@ -24,34 +17,13 @@ from model_check.cli.options.settings import (
     completed_setup,
     settings_field,
 )
-from model_check.cli.saving import prepare_saving, run_files, save_findings
+from model_check.cli.saving import prepare_saving
 from model_check.cli.sinks import Sinks
-from model_check.present.json.conform import (
-    failure_report,
-)
-from model_check.present.json.report import Report
-from model_check.present.text.annotations import annotate
-from model_check.present.text.verdict_text import (
-    VerdictText,
-    show_failure,
-    text_of_failure,
-)
+from model_check.conform.stepped import SteppedOutcome
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
-from model_check.stepped.confirming.determinism import (
-    NotDeterministic,
-    diagnosed,
-)
-from model_check.stepped.confirming.fallbacks import with_fallbacks
-from model_check.stepped.exploring.exploration import Conformance
-from model_check.stepped.play.campaign import Campaign
-from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.setup import ForeignSetup
-from spec.monitor.fallbacks import fallbacks_for
 from spec.monitor.profiles import Profile
-
-_Result = TypeVar("_Result", Conformance, Campaign)
-
 
 _WITH_RULES = Setup(bounds=Bounds(), rules=True)
 
@@ -103,64 +75,6 @@ class CounterexampleOptions(JudgeOptions):
         prepare_saving(self.schedule_path)
         return self.setup_within(self.bounds)
 
-
-def tolerantly(
-    judge: Callable[[ForeignSetup], _Result], options: CounterexampleOptions
-) -> Callable[[ForeignSetup], _Result]:
-    """Return a check that repeats ``judge`` with the built-in harmless deviations from the paper
-    that its findings call for."""
-    return lambda setup: with_fallbacks(
-        judge, setup, fallbacks_for(options.limit), lambda result: result
-    )
-
-
-def check_and_report(
-    options: CounterexampleOptions,
-    setup: ForeignSetup,
-    judge: Callable[[ForeignSetup], _Result],
-    report_of: Callable[[_Result], Report],
-    text_of: Callable[[_Result], VerdictText],
-) -> int:
-    """Judge the implementation, write the results, and return the exit code."""
-    sinks = options.sinks
-    try:
-        result = judge(setup)
-    except AdapterFailed as failed:
-        return adapter_failed(failed, setup, sinks, github=options.github)
-    text = text_of(result)
-    text = replace(text, saved_runs=run_files(text.findings, options.schedule_path))
-    sinks.show(partial(report_of, result), text)
-    show_nondeterminism(result.nondeterminism)
-    if options.github:
-        annotate(text, err=sinks.reserves_stdout)
-    unconfirmed = () if result.unconfirmed is None else (result.unconfirmed,)
-    save_findings(text.setup, result.findings or unconfirmed, options.schedule_path)
-    return EXIT_CODES[result.verdict]
-
-
-def show_late_failure(failed: AdapterFailed | None, setup: ForeignSetup) -> None:
-    """Print the fault of an adapter in a check whose confirmed findings keep the verdict."""
-    if isinstance(failed, NotDeterministic) and failed.inputs:
-        show_nondeterminism(failed)
-    elif failed is not None:
-        show_failure(text_of_failure(setup, failed), err=True)
-
-
-def adapter_failed(
-    failed: AdapterFailed, setup: ForeignSetup, sinks: Sinks, *, github: bool = False
-) -> int:
-    """Report the fault of an adapter, and return the exit code.
-
-    Raises:
-        click.ClickException: if an ``--option`` is at fault instead.
-    """
-    refuse_bad_options(setup.adapter, failed)
-    failed = diagnosed(failed)
-    text = text_of_failure(setup, failed)
-    text = replace(text, rows=(*text.rows, *saved_nondeterminism(failed)))
-    command = click.get_current_context().command.name
-    sinks.write(partial(failure_report, command or "", failed), text)
-    show_failure(text, err=sinks.reserves_stdout)
-    if github:
-        annotate(text, err=sinks.reserves_stdout)
-    return EXIT_CODES["adapter-failed"]
+    def write(self, outcome: SteppedOutcome) -> int:
+        """Write all outputs for ``outcome``, and return the exit code."""
+        return self.sinks.write(outcome, schedule_path=self.schedule_path, github=self.github)

@@ -27,7 +27,7 @@ from model_check.cli.options.library import library_command
 from model_check.cli.options.project import chosen, project_use
 from model_check.cli.options.usage import given, refuse
 from model_check.cli.output import live_status, require_writable, usable, write_json
-from model_check.cli.plan import MOST_WORKERS, PlanOptions
+from model_check.cli.plan import PlanOptions
 from model_check.cli.sinks import Sinks
 from model_check.findings.base import kind_of
 from model_check.findings.baseline_file import NewEntry
@@ -38,6 +38,7 @@ from model_check.findings.signature import Signature
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.machine import cores
 from model_check.kernel.monitor import TOTALITY
+from model_check.plan.checking import MOST_WORKERS
 from model_check.plan.junit import causes_as_junit
 from model_check.present.text.locations import location_annotations
 from model_check.recorded.runner.process import printed_text

@@ -14,7 +14,7 @@ its run.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 from contextlib import closing
 from dataclasses import replace
 from functools import partial
@@ -28,6 +28,7 @@ from model_check.cli.options.building import building, tell
 from model_check.cli.options.library import library_command
 from model_check.cli.plan import PlanOptions
 from model_check.findings.base import kind_of
+from model_check.findings.cause import Cause, numbered
 from model_check.findings.cost import CASCADING_VIOLATIONS, DATA_DAMAGE, Cost
 from model_check.findings.known import KnownMatch, unknown_first
 from model_check.findings.races import accepts
@@ -56,7 +57,7 @@ from model_check.targets.known_bugs import (
 from model_check.targets.projects.base import built_base, choose_project_base
 from model_check.targets.projects.file import ProjectAdapter
 
-_Cause: TypeAlias = tuple[Cost, list[SearchFinding[Finding]]]
+_Cause: TypeAlias = Cause[SearchFinding[Finding]]
 
 
 class BugNames:
@@ -208,29 +209,38 @@ def with_names(
 ) -> PlanResult[Finding]:
     """Return ``result`` with the known causes named, and numbered after the unknown ones."""
     if subject.base is not None:
-        return _renumbered(result, _with_old_kinds_last(result, subject.base))
+        return replace(result, causes=numbered(_with_old_kinds_last(result, subject.base)))
     adapter = subject.setup.adapter
     checked: LibraryChoice | ProjectAdapter | None = choice_of(adapter)
     if isinstance(adapter, ProjectAdapter) and adapter.project.known_bugs_file:
         checked = adapter
     if checked is None:
         return result
-    names, causes = BugNames(checked, deadline), []
-    for cost in result.costs:
-        findings = [finding for finding in result.costed if finding.cost == cost]
-        signatures = [pair for finding in findings for pair in names.to_explain(finding)]
-        own = [found for finding in findings for found in finding.signatures.of_finding]
-        is_inferred = [found for found, _ in signatures] != own
-        is_shown_by = partial(_are_shown_by, findings, subject, deadline, is_exact=is_inferred)
-        known = names.of_cause(signatures, is_shown_by, is_inferred=is_inferred)
-        harms = {*cost.violated}.intersection(CASCADING_VIOLATIONS).difference(dict(cost.lesser))
-        if harms and all(match.kind == "harmless deviation" for match in known):
-            known = ()  # a signature does not tell a leader that nobody saw from a real one
-        recorded = names.recorded_harm(known) if cost.stopped_by == CUT_SHORT else ()
-        causes.append((replace(cost, known=known, recorded_harm=recorded), findings))
-    causes = _one_for_each_bug(causes)
-    causes.sort(key=lambda cause: _place_in_report(cause[0]))
-    return _renumbered(result, causes)
+    named = map(partial(_named, BugNames(checked, deadline), subject, deadline), result.causes)
+    return replace(result, causes=numbered(sorted(_one_for_each_bug(named), key=_place_in_report)))
+
+
+def _named(names: BugNames, subject: AdapterSubject, deadline: Deadline, cause: _Cause) -> _Cause:
+    """Return ``cause`` with its known bugs, and with their recorded harm if it was not searched."""
+    cost, findings = _cost_of(cause), cause.findings
+    signatures = [pair for finding in findings for pair in names.to_explain(finding)]
+    is_inferred = [found for found, _ in signatures] != _signatures_of(cause)
+    is_shown_by = partial(_are_shown_by, findings, subject, deadline, is_exact=is_inferred)
+    known = names.of_cause(signatures, is_shown_by, is_inferred=is_inferred)
+    harms = {*cost.violated}.intersection(CASCADING_VIOLATIONS).difference(dict(cost.lesser))
+    if harms and all(match.kind == "harmless deviation" for match in known):
+        known = ()  # a signature does not tell a leader that nobody saw from a real one
+    recorded = names.recorded_harm(known) if cost.stopped_by == CUT_SHORT else ()
+    return replace(cause, known=known, cost=replace(cost, recorded_harm=recorded))
+
+
+def _cost_of(cause: _Cause) -> Cost:
+    assert cause.cost is not None  # the plan has searched for consequences
+    return cause.cost
+
+
+def _signatures_of(cause: _Cause) -> list[Signature]:
+    return [found for finding in cause.findings for found in finding.signatures.of_finding]
 
 
 def _with_old_kinds_last(result: PlanResult[Finding], base: BaseComparison) -> list[_Cause]:
@@ -239,45 +249,38 @@ def _with_old_kinds_last(result: PlanResult[Finding], base: BaseComparison) -> l
     A new bug leads to runs that the base cannot follow, so an old bug in such a run counts as new.
     It may do more harm than the new bug, but says less about the change.
     """
-    old, causes = {kind for kind, _ in result.old}, []
-    for cost in result.costs:
-        findings = [finding for finding in result.costed if finding.cost == cost]
-        own = [found for finding in findings for found in finding.signatures.of_finding]
-        resembles_old = all(kind_of(found) in old or base.is_known_bug(found) for found in own)
-        causes.append((replace(cost, resembles_old=resembles_old), findings))
-    return sorted(causes, key=lambda cause: (not cause[0].fails, cause[0].resembles_old))
+    old = {kind for kind, _ in result.old}
+
+    def resembles_old(cause: _Cause) -> bool:
+        return all(kind_of(it) in old or base.is_known_bug(it) for it in _signatures_of(cause))
+
+    marked = (replace(cause, resembles_old=resembles_old(cause)) for cause in result.causes)
+    return sorted(marked, key=lambda cause: (not cause.fails, cause.resembles_old))
 
 
-def _renumbered(result: PlanResult[Finding], causes: Sequence[_Cause]) -> PlanResult[Finding]:
-    costed = (
-        replace(finding, cost=replace(cost, cause=number))
-        for number, (cost, findings) in enumerate(causes, start=1)
-        for finding in findings
-    )
-    return replace(result, costed=tuple(costed))
-
-
-def _place_in_report(cost: Cost) -> tuple[object, ...]:
+def _place_in_report(cause: _Cause) -> tuple[object, ...]:
     """Return a sort key. Damage to data that is only on record still comes before a crash."""
+    cost = _cost_of(cause)
     is_grave = cost.kind == "safety" or any(
         damage in harm for damage in DATA_DAMAGE.values() for harm in cost.recorded_harm
     )
-    return not cost.fails, unknown_first(cost.known), not is_grave
+    return not cause.fails, unknown_first(cause.known), not is_grave
 
 
-def _one_for_each_bug(causes: Sequence[_Cause]) -> list[_Cause]:
+def _one_for_each_bug(causes: Iterable[_Cause]) -> list[_Cause]:
     """Merge the ``causes`` that have the same confirmed names, and keep the worst run first."""
     merged: list[_Cause] = []
-    for cost, findings in sorted(causes, key=lambda cause: (cause[0].order, len(cause[0].lesser))):
-        is_confirmed = cost.known and all(match.is_confirmed for match in cost.known)
-        for position, (worse, earlier) in enumerate(merged if is_confirmed else ()):
-            both = worse.including(cost)
+    for cause in sorted(causes, key=lambda it: (_cost_of(it).order, len(_cost_of(it).lesser))):
+        is_confirmed = cause.known and all(match.is_confirmed for match in cause.known)
+        for position, worse in enumerate(merged if is_confirmed else ()):
+            both = _cost_of(worse).including(_cost_of(cause))
             # One cause's rule and another's unseen leader must not add up to a harm.
-            if {*worse.known} == {*cost.known} and both.order == worse.order:
-                merged[position] = both, earlier + findings
+            if {*worse.known} == {*cause.known} and both.order == _cost_of(worse).order:
+                findings = *worse.findings, *cause.findings
+                merged[position] = replace(worse, findings=findings, cost=both)
                 break
         else:
-            merged.append((cost, findings))
+            merged.append(cause)
     return merged
 
 

@@ -53,7 +53,7 @@ from model_check.liveness.variations import variation_cells
 from model_check.present.json.conform import failure_report
 from model_check.present.text.summary import as_rows
 from model_check.present.text.tables import show_table
-from model_check.present.text.verdict_text import show_failure, text_of_failure
+from model_check.present.text.verdict_text import describe_failure, text_of_failure
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.stepped.exploring.learner import Learner
@@ -210,7 +210,7 @@ def conform_liveness_command(options: _AdapterTableOptions, /) -> int:
         setup = ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(servers=adapter.servers)))
         report = failure_report("conform liveness", failed)
         is_free = write_json(report, options.json_path)
-        show_failure(text_of_failure(setup, failed), err=not is_free)
+        click.echo(describe_failure(text_of_failure(setup, failed)), err=not is_free)
         return EXIT_CODES["adapter-failed"]
 
 

@@ -8,14 +8,11 @@ from pathlib import Path
 
 import click
 
-from model_check.cli.options.building import tell
-from model_check.cli.output import live_status
 from model_check.cli.probes import with_probes
+from model_check.conform.observer import CheckObserver
+from model_check.conform.stepped import SteppedOutcome
 from model_check.findings.location import CauseLocation
 from model_check.kernel.deadline import Deadline, OutOfTime, enforced
-from model_check.present.text.conform_answer import explained_finding, worst_findings
-from model_check.present.text.notes import Note
-from model_check.present.text.verdict_text import VerdictText
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.targets.build import TOOLCHAINS
 from model_check.targets.catalogue import LibraryChoice, choice_of
@@ -25,65 +22,66 @@ from model_check.targets.locating.locator import FindingLocator, SourceLocator
 from model_check.targets.locating.project import ProjectLocator
 from model_check.targets.projects.file import project_of
 from model_check.targets.projects.probed import has_sources
-from raft_ref.files.text import shortened
 
 LEAST_SECONDS = 10.0
 """The time for locating if the search has left less of the budget."""
 
 
 def located(
-    text: VerdictText,
+    outcome: SteppedOutcome,
+    observer: CheckObserver,
     base: tuple[str, ...] | None = None,
     base_tree: Tree | None = None,
     *,
     seconds_left: float | None = None,
-) -> VerdictText:
-    """Return ``text`` with the location of each cause, or with a note on why one is missing.
+) -> SteppedOutcome:
+    """Return ``outcome`` with the location of each cause, or with the reason why some lack it.
 
     ``base`` is the command of the adapter that ``--against`` has built. ``base_tree`` has the
     files of that base, if it is a user's project. ``seconds_left`` is the rest of ``--budget``.
     """
-    if not text.findings or not (choice_of(text.setup.adapter) or has_sources(text.setup.adapter)):
-        return text
+    adapter = outcome.setup.adapter
+    if not outcome.causes or not (choice_of(adapter) or has_sources(adapter)):
+        return outcome
     deadline = None if seconds_left is None else Deadline(max(seconds_left, LEAST_SECONDS))
+    found, reason = dict[int, CauseLocation](), ""
     try:
         with enforced(deadline):
-            for index, location in _locations(text, base, base_tree):
-                text = replace(text, located={**text.located, index: location})
-        return text
+            for location in _locations(outcome, observer, base, base_tree):
+                found[location.cause] = location
     except OutOfTime:
         reason = "the budget has ended; a replay locates its cause"
     except (TargetError, click.ClickException, AdapterFailed, OSError, KeyboardInterrupt) as error:
         reason = str(error) or "interrupted"
-    note = Note(f"not all causes were located in the source: {reason}")
-    return replace(text, remarks=(*text.remarks, note))
+    causes = tuple(replace(cause, location=found.get(cause.number)) for cause in outcome.causes)
+    return replace(outcome, causes=causes, why_unlocated=reason)
 
 
 def _locations(
-    text: VerdictText, base: tuple[str, ...] | None, base_tree: Tree | None
-) -> Iterator[tuple[int, CauseLocation]]:
-    """Yield the position of each cause's worst finding, and its location."""
-    choice, setup = choice_of(text.setup.adapter), replace(text.setup, base=None, baseline=())
+    outcome: SteppedOutcome,
+    observer: CheckObserver,
+    base: tuple[str, ...] | None,
+    base_tree: Tree | None,
+) -> Iterator[CauseLocation]:
+    """Yield the location of each cause, by the run of its worst finding."""
+    choice, setup = choice_of(outcome.setup.adapter), replace(outcome.setup, base=None, baseline=())
     locator: SourceLocator
     if choice:
         locator, folder = FindingLocator(choice.library, setup, base), package_folder(choice)
     else:
         if (own := project_of(setup.adapter)) and own.table.build:
-            tell(shortened(text.headline, 97))  # the build may take minutes
-            tell("locating that in the source; Ctrl-C skips to the answer")
+            observer.before_slow_locating(outcome)
         project = with_probes(setup.adapter)
         setup = replace(setup, adapter=replace(setup.adapter, command=project.command))
         locator, folder = ProjectLocator(project, setup, base, base_tree), Path()
-    with live_status("locating the findings in the source"):
-        worst = worst_findings(text)
-        costed = (text.costed[index] for index in worst)
-        causes = {
-            cause: (finding.run, explained_finding(text, finding, cost).breach)
-            for cause, (finding, cost) in enumerate(costed, start=1)
-            if finding.run.moments
+    with observer.status("locating the findings in the source"):
+        runs = {
+            cause.number: (cause.worst.run, outcome.blamed(cause.worst).breach)
+            for cause in outcome.causes
+            if cause.worst.run.moments
         }
-        for location in locator.locate(causes):
-            yield worst[location.cause - 1], location.below(folder)
+        for location in locator.locate(runs):
+            yield location.below(folder)
 
 
 def package_folder(choice: LibraryChoice) -> Path:

@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-import gc
 import time
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from concurrent.futures import Future
-from contextlib import ExitStack, contextmanager
+from contextlib import contextmanager
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
@@ -27,37 +26,24 @@ from model_check.cli.output import described_bar, prepare_explorer, require_writ
 from model_check.cli.spreading import Spreading
 from model_check.cli.verbose import is_verbose
 from model_check.findings.cost import FailOn
-from model_check.kernel.deadline import Deadline, enforced
-from model_check.kernel.distributed.pool import actor_pool
-from model_check.kernel.machine import cores
 from model_check.kernel.means import Means
-from model_check.kernel.worker_processes import collect_garbage_rarely, workers
-from model_check.plan.costs import with_costs
+from model_check.plan.checking import PlanProgress, PlanSettings
 from model_check.plan.detection import KNOWN_BUGS, MatrixCell
-from model_check.plan.execution import Workers, run_plan
 from model_check.plan.features import ALL_FEATURES
 from model_check.plan.measure import CellKey, measure_cell, measure_matrix
-from model_check.plan.plan import likeliest_first, plan_of
+from model_check.plan.plan import plan_of
 from model_check.plan.plan_table import searches_table
 from model_check.plan.results import CounterexampleT
 from model_check.plan.search import DEPTHS, Depth, PlannedSearch, SubjectKind
-from model_check.plan.subject import Subject
 from model_check.plan.text import (
     CORE_VERDICTS,
     describe_last_search,
     describe_progress,
 )
-from model_check.plan.variants import with_further_causes
 from model_check.plan.verdict import PlanResult
-from model_check.plan.worse import with_worse_bugs
 from model_check.present.text.tables import show_table
 from model_check.stepped.play.selection import RunSelection
-from raft_ref.entry.systems import require
-from spec.monitor.fallbacks import fallbacks_for
 from spec.monitor.profiles import Profile
-
-MOST_WORKERS = 16
-"""By default. Each takes memory and a second to start, and `standard` has few searches."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -91,6 +77,19 @@ class PlanOptions:
         help="Write the result of the plan to this file as JUnit XML.",
     )
 
+    def settings(self, where: Means | RunSelection, limit: Profile | None) -> PlanSettings:
+        """Return the settings of the plan. ``where`` has the engine and the workers, and ``limit``
+        decides which deviations the check may allow by itself."""
+        return PlanSettings(
+            depth=self.depth,
+            stop_at_first=self.stop_at_first,
+            fail_on=self.fail_on,
+            limit=limit,
+            workers=where.workers if chosen("workers") else None,  # not the default of a --mutant
+            uses_ray=where.engine == "ray",
+            address=where.address,
+        )
+
     def write_junit(self, text: str) -> None:
         """Write the file of ``--junit``, if there is one."""
         if self.junit_path is not None:
@@ -113,51 +112,6 @@ def uses_plan(by_hand: Iterable[str], of_plan: Iterable[str]) -> bool:
     return not flags
 
 
-def check_by_plan(
-    options: PlanOptions,
-    subject: Subject[CounterexampleT],
-    deadline: Deadline,
-    *,
-    where: Means | RunSelection,
-    profile: Profile | None,
-) -> PlanResult[CounterexampleT]:
-    """Run the plan and find the costs of its findings, with progress on standard error.
-
-    ``where`` has the engine and the workers, and ``profile`` is that of ``--profile``.
-    """
-    subject.fallbacks = fallbacks_for(profile)
-    searches = subject.plan(options.depth)
-    run = partial(
-        run_plan,
-        subject,
-        likeliest_first(searches) if options.stop_at_first else searches,
-        deadline,
-        depth=options.depth,
-        stop_at_first=options.stop_at_first,
-    )
-    with ExitStack() as stack:
-        stack.callback(gc.set_threshold, *gc.get_threshold())
-        collect_garbage_rarely()
-        try:
-            pool = _workers(where, stack, deadline)
-        except KeyboardInterrupt as interrupt:  # the plan then ends at once, with a report
-            deadline.interrupted(interrupt)
-            pool = None
-        on_search, say = stack.enter_context(_progress())
-        result = run(workers=pool, on_search=on_search)
-        costed = partial(
-            with_costs,
-            deadline=deadline,
-            fail_on=options.fail_on,
-            on_search=lambda names: say(f"looking for consequences of {names}"),
-            stop_at_first=options.stop_at_first,
-        )
-        if not options.stop_at_first:
-            return costed(with_further_causes(result, deadline, pool), workers=pool)
-        # The workers may still be busy with searches.
-        return with_worse_bugs(result, costed, deadline, partial(say, "looking for a worse bug"))
-
-
 class _Status:
     """The status line after a search. Its estimate is renewed whenever it is displayed."""
 
@@ -169,14 +123,14 @@ class _Status:
 
 
 @contextmanager
-def _progress() -> Iterator[tuple[Callable[[PlanResult[Any]], None], Callable[[str], None]]]:
-    """Functions that show a finished search, and a later phase."""
+def plan_progress() -> Iterator[PlanProgress]:
+    """Show each finished search of a plan, and its later phases."""
     if is_verbose():
         say = partial(click.echo, err=True)
-        yield lambda so_far: say(describe_last_search(so_far)), say
+        yield PlanProgress(lambda so_far: say(describe_last_search(so_far)), say)
         return
     with described_bar("searching") as show:
-        yield (
+        yield PlanProgress(
             lambda so_far: show(_Status(so_far), len(so_far.results), len(so_far.planned) + 1),
             lambda phase: show(phase, None, None),
         )
@@ -187,22 +141,6 @@ def plan_exit_code(result: PlanResult[CounterexampleT]) -> int:
     if result.is_tolerated:
         return exit_code(is_wrong=False, is_unfinished=result.why_worse_may_be_missed is not None)
     return EXIT_CODES[CORE_VERDICTS[result.outcome]]
-
-
-def _workers(where: Means | RunSelection, stack: ExitStack, deadline: Deadline) -> Workers | None:
-    """The workers that the options ask for; None for one, which is this process."""
-    number = where.workers if chosen("workers") else None  # not the default of a --mutant
-    if where.engine == "ray":
-        require("ray")
-        with enforced(deadline):
-            actors = stack.enter_context(
-                actor_pool(where.address, number, collect_garbage_rarely, deadline)
-            )
-        return Workers(actors, actors.count, are_local=False)
-    number = number or min(cores(), MOST_WORKERS)
-    if number == 1:
-        return None
-    return Workers(stack.enter_context(workers(number, collect_garbage_rarely)), number)
 
 
 _kind_option = click.option(

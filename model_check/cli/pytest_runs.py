@@ -28,6 +28,8 @@ from model_check.cli.options.groups import (
     read_options,
 )
 from model_check.compat.command_lines.plugin import parse_plugin_options
+from model_check.conform.output.text import describe_finding
+from model_check.conform.stepped import outcome_of_search
 from model_check.findings.baseline_file import read_baseline
 from model_check.present.text.baseline import baseline_rows
 from model_check.present.text.campaign import coverage_rows
@@ -37,14 +39,13 @@ from model_check.present.text.runs import as_mermaid
 from model_check.present.text.summary import as_rows, describe_vacuous, reached_rows
 from model_check.present.text.verdict_text import (
     describe_failure,
-    describe_finding,
-    explain,
     text_of_failure,
 )
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.system import RaftAction
 from model_check.stepped.confirming.fallbacks import clear
+from model_check.stepped.confirming.result import ReplayResult
 from model_check.stepped.coverage import Coverage, describe_shortfalls, shortfalls
 from model_check.stepped.play.player import Player
 from model_check.stepped.play.selection import DEFAULT_KINDS, SelectedRun, named_runs
@@ -255,10 +256,11 @@ class _PlayedRuns:
             self._setup, self._player = replace(setup, profile=self._choice.profile), None
             return self._played(run, is_known=is_known)
         finding = confirmed_finding(player, played.finding)
-        blamed = explain(setup, player.reader.hidden, finding).breach
+        replayed = ReplayResult.of(setup, player.reader, finding.run, finding.breach)
+        described = describe_finding(outcome_of_search(replayed), *replayed.findings)
         return RunResult(
             verdict="failed-step" if finding.is_failure else "violates",
-            text=f"{describe_finding(finding, blamed=blamed)}\n\n{as_mermaid(finding.run)}",
+            text=f"{described}\n\n{as_mermaid(finding.run)}",
             schedule=schedule_text(setup, finding.run),
             replay_options=[*profile_arguments(setup), *setup.adapter.arguments],
         )

@@ -4,17 +4,16 @@ from __future__ import annotations
 
 import os
 import shlex
-from collections.abc import Sequence
+from collections.abc import Iterator
 from pathlib import Path
 
 import click
 
 from model_check.cli.adjustments import adjustments
 from model_check.cli.output import require_writable, usable
-from model_check.findings.availability import AvailabilityLimit
-from model_check.findings.cost import Cost
+from model_check.conform.stepped import SteppedOutcome
+from model_check.findings.cause import Cause
 from model_check.present.text.commands import replay_command
-from model_check.present.text.conform_answer import findings_by_cause
 from model_check.stepped.confirming.finding import Finding
 from model_check.stepped.protocol.schedule import write_schedule
 from model_check.stepped.schedules.writer import schedule_text
@@ -31,52 +30,41 @@ def prepare_saving(target: str | None) -> None:
         require_writable(path / "01.txt" if path.is_dir() else path)
 
 
-def save_findings(
-    setup: ForeignSetup,
-    findings: Sequence[Finding],
-    target: str | None,
-    costs: Sequence[Cost | None] = (),
-) -> None:
-    """Write all runs into a directory, with their commands on stderr; or the first to a file."""
-    if target is None or not findings:
+def save_runs(outcome: SteppedOutcome, target: str | None) -> None:
+    """Write the first finding to the file ``target``. If that is a directory, write the runs of all
+    findings and limits of availability, and print their commands on standard error."""
+    if target is None:
         return
+    setup, findings = outcome.setup, outcome.findings or [*filter(None, [outcome.unconfirmed])]
     if not Path(target).is_dir():
-        _write(setup, findings[0], Path(target))
+        if findings:
+            _write(setup, findings[0], Path(target))
         return
-    for index, path in run_files(findings, target, costs).items():
-        _write(setup, findings[index], Path(path))
-        click.echo(f"saved: {shlex.join(replay_command(setup, path))}", err=True)
-
-
-def run_files(
-    findings: Sequence[Finding], target: str | None, costs: Sequence[Cost | None] = ()
-) -> dict[int, str]:
-    """Return the file for each finding, by its index, if ``target`` is a directory.
-
-    A name begins with the number of its cause in the answer: ``02``, then ``02.2`` and so on.
-    """
-    if target is None or not Path(target).is_dir():
-        return {}
-    files = {}
-    for cause, indexes in enumerate(findings_by_cause(findings, costs), start=1):
-        for place, index in enumerate(indexes, start=1):
-            number = f"{cause:02}" if place == 1 else f"{cause:02}.{place}"
-            files[index] = str(Path(target, f"{number}-{findings[index].violation.property}.txt"))
-    return files
-
-
-def save_limits(
-    setup: ForeignSetup, limits: Sequence[AvailabilityLimit], target: str | None
-) -> None:
-    """Write the runs of ``limits``, with their commands on stderr, if ``target`` is a directory."""
-    if target is None or not Path(target).is_dir():
-        return
-    for limit in limits:
+    for cause in outcome.causes or [Cause(findings=tuple(findings))]:
+        for finding, file in _files_of(cause, target):
+            _write(setup, finding, Path(file))
+            click.echo(f"saved: {shlex.join(replay_command(setup, file))}", err=True)
+    for limit in outcome.availability_limits:
         # Scripts take each file of the directory itself for a finding.
         with usable(path := Path(target, "limits", limit.file_name)):
             path.parent.mkdir(exist_ok=True)
             path.write_text(limit.schedule, "utf-8")
         click.echo(f"limit: {shlex.join(replay_command(setup, str(path)))}", err=True)
+
+
+def worst_run_files(outcome: SteppedOutcome, target: str | None) -> dict[int, str]:
+    """Return the file of each cause's worst run by its number, if ``target`` is a directory."""
+    if target is None or not Path(target).is_dir():
+        return {}
+    return {cause.number: next(_files_of(cause, target))[1] for cause in outcome.causes}
+
+
+def _files_of(cause: Cause[Finding], directory: str) -> Iterator[tuple[Finding, str]]:
+    """Yield each finding with its file. The names begin with the number of the cause: ``02``, then
+    ``02.2`` and so on."""
+    for place, finding in enumerate(cause.findings, start=1):
+        number = f"{cause.number:02}" if place == 1 else f"{cause.number:02}.{place}"
+        yield finding, str(Path(directory, f"{number}-{finding.violation.property}.txt"))
 
 
 def _write(setup: ForeignSetup, finding: Finding, path: Path) -> None:

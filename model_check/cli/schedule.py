@@ -3,20 +3,15 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Sequence
-from contextlib import suppress
+from collections.abc import Sequence
 from dataclasses import replace
-from functools import partial
 from pathlib import Path
-from typing import TypeVar
 
 import click
-from msgspec import structs
 
 from model_check.cli.baseline import BaselineOptions
 from model_check.cli.command import LongCommand
-from model_check.cli.conform_shared import JudgeOptions, adapter_failed
-from model_check.cli.exit_codes import EXIT_CODES
+from model_check.cli.conform_shared import JudgeOptions
 from model_check.cli.locations import located
 from model_check.cli.options.groups import (
     pass_options,
@@ -24,56 +19,22 @@ from model_check.cli.options.groups import (
 from model_check.cli.options.project import project_use
 from model_check.cli.options.usage import given, refuse
 from model_check.cli.output import readable
-from model_check.cli.sinks import Sinks
+from model_check.cli.progress import ShownProgress
 from model_check.cli.verbose import is_verbose, verbose_option
+from model_check.conform.replay import replay, saved_label, scheduled_setup, with_simplest_settings
 from model_check.encoding.decoding import AdapterProtocolError
-from model_check.findings.promises import promise_label_in
 from model_check.findings.signature import Baseline
-from model_check.kernel.deadline import Deadline
-from model_check.present.json.conform import ScheduleReport, conform_replay_report, known_parts
-from model_check.present.json.report import Report
-from model_check.present.json.schedule import played_schedule_report
-from model_check.present.text.baseline import with_baseline
-from model_check.present.text.notes import Note
-from model_check.present.text.runs import Rendering, as_mermaid, as_table
-from model_check.present.text.schedule import text_of_schedule
-from model_check.present.text.tables import show_table
-from model_check.present.text.verdict_text import (
-    VerdictText,
-    show_replay,
-    show_verdict,
-    text_of_replay,
-)
 from model_check.raft.bounds import Bounds
-from model_check.stepped.confirming.accepted import ReplayBaseline
-from model_check.stepped.confirming.determinism import (
-    RunInputs,
-    first_difference,
-)
-from model_check.stepped.confirming.fallbacks import with_fallbacks
-from model_check.stepped.confirming.result import ReplayResult
-from model_check.stepped.confirming.saved import at_last_breach, up_to_finding
 from model_check.stepped.protocol import core as mutant_adapter
-from model_check.stepped.protocol.process import AdapterFailed
-from model_check.stepped.protocol.schedule import DETERMINISM, Schedule, parse_schedule
-from model_check.stepped.schedules.healing import replay_healed_schedule
-from model_check.stepped.schedules.interpreter import PlayedSchedule, play_schedule
+from model_check.stepped.protocol.schedule import Schedule, parse_schedule
 from model_check.stepped.schedules.parser import ScheduleError, parse_text_schedule
 from model_check.stepped.schedules.steps import TextSchedule
-from model_check.stepped.servers.simplest import simplest_settings
 from model_check.stepped.setup import ForeignSetup
-from model_check.targets.catalogue import Library, LibraryChoice, choice_of, libraries
-from model_check.targets.known_bugs import known_bugs_of, shipped_schedules
-from model_check.targets.projects.file import Project
+from model_check.targets.catalogue import LibraryChoice, libraries
+from model_check.targets.known_bugs import KnownBug, known_bugs_of, shipped_schedules
 from raft_ref.files.documents import read_json_or_text, require_json
 from raft_ref.files.sources import InputFile
-from spec.monitor.fallbacks import fallbacks_for
 from spec.properties import PROPERTY_NAMES
-
-_R = TypeVar("_R")
-
-SIMPLIFYING_SECONDS = 20.0
-"""The time limit on the search for simpler settings than those of a replayed run."""
 
 _file_argument = click.argument(
     "path", metavar="FILE", type=click.Path(dir_okay=False, path_type=Path)
@@ -150,130 +111,32 @@ def conform_replay_command(
     )
     owner = library.library if library else judged.adapter.project
     file = schedule_path(path, library)
-    notes = _notes_on_known(owner, file.stem) if owner and file != path else []
-    return _play(judged, read_schedule(file), judged.setup_within(Bounds()), known, notes)
-
-
-def _notes_on_known(owner: Library | Project, schedule: str) -> list[Note]:
-    """Return which known finding a shipped ``schedule`` is for. A replay alone does not show that
-    the application is at fault, or that only other versions have the bug."""
-    notes = []
-    for bug in known_bugs_of(owner):
-        if schedule in (bug.name, *bug.more_schedules):
-            brief = f"a known {bug.kind} in {', '.join(bug.versions) or 'this project'}"
-            whole = f"this schedule is for {brief}: {bug.summary.replace('`', '')}"
-            notes.append(Note(whole, caveat=("note", whole, f"this schedule is for {brief}")))
-    return notes
+    bugs = known_bugs_of(owner) if owner and file != path else ()
+    stored_for = [bug for bug in bugs if file.stem in (bug.name, *bug.more_schedules)]
+    return _play(judged, read_schedule(file), judged.setup_within(Bounds()), known, stored_for)
 
 
 def _play(
     judged: JudgeOptions,
     schedule: Schedule | TextSchedule,
     named: ForeignSetup,
-    entries: Baseline = (),
-    notes: Sequence[Note] = (),
+    baseline: Baseline = (),
+    bugs: Sequence[KnownBug] = (),
 ) -> int:
-    sinks, saved = (
-        judged.sinks,
-        promise_label_in(schedule.finding) or schedule.finding.partition(":")[0],
-    )
-    sinks.require_usable()
+    """Play ``schedule`` on the adapter that is ``named``, write the outcome, and return the exit
+    code. ``bugs`` are the known bugs for which the schedule is stored."""
+    judged.sinks.require_usable()
     outdated = project_use().options.keys() & schedule.options.keys()  # only flags overrule a run
     options = tuple(option for option in named.adapter.options if option[0] not in outdated)
-    named = replace(named, adapter=replace(named.adapter, options=options))
-    setup, known = scheduled_setup(schedule, named), ReplayBaseline(entries)
-    if saved == "ClientRedirection" and not given("properties"):
+    setup = scheduled_setup(
+        schedule, replace(named, adapter=replace(named.adapter, options=options))
+    )
+    if saved_label(schedule) == "ClientRedirection" and not given("properties"):
         setup = replace(setup, space=replace(setup.space, properties=PROPERTY_NAMES))
-
-    def result_of(play: Callable[[ForeignSetup], _R], replayed: Callable[[_R], ReplayResult]) -> _R:
-        first = with_fallbacks(play, setup, fallbacks_for(judged.limit), replayed)
-        if entries:
-            return known.played_on(play, first, replayed)
-        return up_to_finding(saved, play, first, replayed)
-
-    def shown(result: ReplayResult) -> ReplayResult:
-        return known.without_accepted(result, saved) if entries else at_last_breach(saved, result)
-
-    try:
-        if isinstance(schedule, Schedule) and saved == DETERMINISM:
-            return _compare_processes(schedule, setup, sinks)
-        if isinstance(schedule, Schedule):
-            replay = partial(replay_healed_schedule, schedule=schedule)
-            return _show_replay(
-                shown(result_of(replay, lambda result: result)), schedule, known, sinks
-            )
-        play = partial(play_schedule, schedule=schedule)
-        played = result_of(play, lambda played: played.replay)
-        played = played.with_replay(shown(played.replay), schedule)
-    except AdapterFailed as failed:
-        return adapter_failed(failed, setup, sinks)
-    report = partial(played_schedule_report, played)
-    text = text_of_schedule(played, saved)
-    text = replace(text, remarks=(*notes, *text.remarks))
-    sinks.show(*_completed(report, text, known), partial(_show_played, played))
-    return EXIT_CODES[played.verdict]
-
-
-def _compare_processes(schedule: Schedule, setup: ForeignSetup, sinks: Sinks) -> int:
-    """Replay a run that has shown nondeterminism, and return the exit code."""
-    if found := first_difference(RunInputs.of(setup.adapter, schedule.actions)):
-        return adapter_failed(found, setup, sinks)
-    report = ScheduleReport(
-        verdict="not_reproduced",
-        failed_step=False,
-        finding=None,
-        library=choice_of(setup.adapter),
-        actions_taken=len(schedule.actions),
-        not_enabled=None,
-    )
-    text = VerdictText(
-        setup=setup,
-        name="the adapter",
-        verdict="not reproduced",
-        otherwise="new processes take this run in the same way",
-        rows=(),
-        scope="only its determinism, on one run",
-    )
-    sinks.show(lambda: report, text)
-    return 0
-
-
-def _completed(
-    report: Callable[[], Report], text: VerdictText, known: ReplayBaseline
-) -> tuple[Callable[[], Report], VerdictText]:
-    """Return the report and the text of a replay, with locations and the accepted findings."""
-    text = located(text)
-    if len(text.findings) == 1 and not is_verbose():
-        with suppress(AdapterFailed):  # the answer then names the run's own settings
-            simplest = simplest_settings(text.setup, *text.findings, Deadline(SIMPLIFYING_SECONDS))
-            text = replace(text, simplest_settings=simplest)
-    if not known.entries:
-        return lambda: structs.replace(report(), locations=text.locations), text
-    text = with_baseline(text, known.seen, known.entries, is_complete=None)
-    verdict = {"verdict": text.verdict} if text.verdict == "violates" else {}
-    entries = known_parts(known.entries, known.seen)
-    return lambda: structs.replace(
-        report(), baseline=entries, locations=text.locations, **verdict
-    ), text
-
-
-def _show_played(played: PlayedSchedule, text: VerdictText, rendering: Rendering) -> None:
-    show_verdict(text, rendering)
-    if (played.verdict != "played" or given("show")) and not played.replay.findings:
-        if rendering == "mermaid":
-            click.echo(as_mermaid(played.replay.run), nl=False)
-        elif rendering == "table":
-            show_table(as_table(played.replay.run))
-
-
-def _show_replay(
-    redone: ReplayResult, schedule: Schedule, known: ReplayBaseline, sinks: Sinks
-) -> int:
-    if redone.verdict is None and (left := schedule.actions[len(redone.run.moments) :]):
-        redone = replace(redone, run=replace(redone.run, not_enabled=left[0]))  # a known crash
-    report = partial(conform_replay_report, redone)
-    sinks.show(*_completed(report, text_of_replay(redone), known), show_replay)
-    return 0 if redone.verdict is None else EXIT_CODES[redone.verdict]
+    outcome = replay(setup, schedule, baseline=baseline, limit=judged.limit)
+    outcome = located(replace(outcome, bugs_of_schedule=bugs), ShownProgress())
+    # Only the short answer names simpler settings, and the search for them takes seconds.
+    return judged.sinks.write(outcome if is_verbose() else with_simplest_settings(outcome))
 
 
 def schedule_path(argument: Path, choice: LibraryChoice | None) -> Path:
@@ -315,24 +178,3 @@ def schedule_in(content: bytes | str, path: Path) -> Schedule | TextSchedule:
         if isinstance(content, bytes):
             require_json(content, path)
         raise click.ClickException(f"{InputFile(path).name} is not a schedule: {error}") from None
-
-
-def scheduled_setup(schedule: Schedule | TextSchedule, named: ForeignSetup) -> ForeignSetup:
-    """The setup of ``schedule``, with the adapter, properties and rules of the command line."""
-    network, adapter = schedule.network, named.adapter
-    return replace(
-        named,
-        adapter=replace(
-            adapter,
-            servers=schedule.servers,
-            options=tuple(sorted({**schedule.options, **dict(adapter.options)}.items())),
-        ),
-        space=replace(
-            named.space,
-            bounds=Bounds(servers=schedule.servers, voters=schedule.voters),
-            age=schedule.age,
-            network=network.name,
-            max_in_flight=network.max_in_flight,
-            loss=network.loss,
-        ),
-    )

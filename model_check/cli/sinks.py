@@ -1,25 +1,34 @@
-"""Where the verdict on an implementation is written."""
+"""Writes the outcome of a check to every place that the options name."""
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 
 import click
 
 from model_check.cli.answers import show_answer
+from model_check.cli.determinism import saved_nondeterminism, show_nondeterminism
+from model_check.cli.exit_codes import EXIT_CODES
+from model_check.cli.options.adapter import refuse_bad_options
 from model_check.cli.options.common import json_option, refuse_to_share_stdout, show_option
 from model_check.cli.options.groups import (
     option_field,
     parameter_field,
 )
+from model_check.cli.options.usage import given
 from model_check.cli.output import require_writable, usable, write_json
-from model_check.present.json.report import Report
-from model_check.present.text.conform_answer import conform_answer
+from model_check.cli.saving import save_runs, worst_run_files
+from model_check.conform.output.annotations import annotations_of
+from model_check.conform.output.answer import answer_of
+from model_check.conform.output.details import show_details
+from model_check.conform.output.report import report_of
+from model_check.conform.output.text import text_of
+from model_check.conform.stepped import SteppedOutcome
 from model_check.present.text.runs import Rendering
-from model_check.present.text.verdict_text import VerdictText, show_verdict
+from model_check.present.text.verdict_text import VerdictText, describe_failure, text_of_failure
+from model_check.stepped.confirming.determinism import NotDeterministic
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -54,24 +63,49 @@ class Sinks:
         """Whether standard output takes nothing but what a program will read."""
         return self.has_report_on_stdout or self.rendering != "table"
 
-    def show(
-        self,
-        report: Callable[[], Report],
-        text: VerdictText,
-        show_all: Callable[[VerdictText, Rendering], None] = show_verdict,
-    ) -> None:
-        """Write the files, and print the verdict. ``show_all`` prints its verbose text."""
-        self.write(report, text)
-        if not self.has_report_on_stdout:
-            show_answer(partial(conform_answer, text), partial(show_all, text, self.rendering))
+    def write(
+        self, outcome: SteppedOutcome, *, schedule_path: str | None = None, github: bool = False
+    ) -> int:
+        """Write the files, print the verdict, save the runs, and return the exit code.
 
-    def write(self, report: Callable[[], Report], text: VerdictText) -> None:
-        """Write the files that the options name."""
+        Raises:
+            click.ClickException: if a file cannot be written, or the adapter has failed only
+                because of an ``--option``.
+        """
+        text, saved_runs = text_of(outcome), worst_run_files(outcome, schedule_path)
+        if outcome.verdict == "adapter-failed":
+            refuse_bad_options(outcome.setup.adapter, outcome.failure)
+            text = replace(text, rows=(*text.rows, *saved_nondeterminism(outcome.failure)))
+            self._write_files(outcome, text)
+            click.echo(describe_failure(text), err=self.reserves_stdout)
+        else:
+            self._write_files(outcome, text)
+            if not self.has_report_on_stdout:
+                wants_run = bool(given("show"))
+                details = partial(show_details, outcome, text, self.rendering, wants_run=wants_run)
+                show_answer(partial(answer_of, outcome, text, saved_runs), details)
+            _show_late_failure(outcome)
+        for line in annotations_of(outcome, text, saved_runs) if github else ():
+            click.echo(line, err=self.reserves_stdout)
+        save_runs(outcome, schedule_path)
+        return EXIT_CODES[outcome.status]
+
+    def _write_files(self, outcome: SteppedOutcome, text: VerdictText) -> None:
         if self.json_path is not None:
-            write_json(report(), self.json_path)
+            command = click.get_current_context().command.name
+            write_json(report_of(outcome, command or ""), self.json_path)
         if self.html_path is not None:
             # Imported here, since templates take time to load and few runs need them.
             from model_check.web.pages.verdict import write_verdict
 
             with usable(self.html_path):
-                write_verdict(text, self.html_path)
+                write_verdict(outcome, text, self.html_path)
+
+
+def _show_late_failure(outcome: SteppedOutcome) -> None:
+    """Print the fault of an adapter in a check whose confirmed findings keep the verdict."""
+    failed = outcome.failure
+    if isinstance(failed, NotDeterministic) and failed.inputs:
+        show_nondeterminism(failed)
+    elif failed is not None:
+        click.echo(describe_failure(text_of_failure(outcome.setup, failed)), err=True)

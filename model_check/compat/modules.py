@@ -305,7 +305,7 @@ MOVED: dict[str, Homes] = {
     "model_check.cli": "model_check.cli.main: cli run main EXIT_USAGE EXIT_INCONCLUSIVE",
     "model_check.commands": "model_check.cli",
     "model_check.commands.account": (
-        "model_check.present.text.verdict_text: * Account=VerdictText show_account=show_verdict "
+        "model_check.present.text.verdict_text: * Account=VerdictText "
         "account_of_replay=text_of_replay account_of_failure=text_of_failure"
     ),
     "model_check.commands.conformance": (
@@ -730,4 +730,6 @@ MOVED: dict[str, Homes] = {
     "model_check.oracle.play.plan": (
         "model_check.stepped.play.selection: * Plan=RunSelection PlannedRun=SelectedRun"
     ),
+    "model_check.present.text.annotations": "model_check.conform.output.annotations",
+    "model_check.present.text.conform_answer": "model_check.conform.output.answer",
 }

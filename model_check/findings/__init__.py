@@ -8,7 +8,7 @@ the key in its `spec.rule_forms.Mismatch`; `stall` has the keys for missing prog
 has the keys for failed steps.
 
 **Severity.** `cost` ranks the consequences that runs can show, such as a lost entry, and `severity`
-sorts findings into a few classes.
+sorts findings into a few classes. A `cause` is a group of findings with one presumed bug.
 
 **Baselines.** A baseline is a user's list of the signatures of known findings (`baseline_file`). An
 entry *covers* each violation with the same rule and key that has at least the entry's conditions.

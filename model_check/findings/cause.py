@@ -35,7 +35,7 @@ class Cause(Generic[FindingT]):
     candidates: tuple[str, ...] = ()
     """The names of the known races among which its runs do not decide. `known` is then empty."""
     resembles_old: bool = False
-    """Whether each of its kinds of violation is a known bug of the base, or is old in other runs."""
+    """Whether the base has each of its kinds of violation, as a known bug or in other runs."""
     why_new: str = ""
     """The evidence that the base lacks it, if that is more than a replay of its runs."""
     location: CauseLocation | None = None

@@ -16,7 +16,6 @@ from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from typing import Literal, TypeAlias, get_args
 
-from model_check.findings.known import KnownMatch
 from model_check.findings.promises import MINOR_PROMISE, PROGRESS_PROMISE, SAFETY_PROMISE
 from model_check.findings.stall import PROGRESS
 from model_check.findings.visibility import UNSEEN_REASONS
@@ -124,8 +123,6 @@ def rank_of_harm(name: str, *, is_lesser: bool) -> int:
 class Cost:
     """The consequences that were found for one cause of findings."""
 
-    cause: int = 1
-    """The number of the cause in a report, from 1."""
     rules: tuple[str, ...]
     """The rules that the cause breaks."""
     violated: tuple[str, ...]
@@ -146,13 +143,9 @@ class Cost:
     lesser: tuple[tuple[str, str], ...] = ()
     """The names in `violated` whose best run shows less than the usual consequence, each with the
     words for what it does show."""
-    known: tuple[KnownMatch, ...] = ()
-    """The library's known bugs that the cause matches."""
-    resembles_old: bool = False
-    """With ``--against``: whether all its kinds of violation are old in other runs, or known."""
     recorded_harm: tuple[str, ...] = ()
-    """The harm that is on record for those bugs, if it was not searched for again. No run of this
-    check need show it."""
+    """The harm that is on record for its known bugs, if it was not searched for again. No run of
+    this check need show it."""
     promise: str = ""
     """The name of the library's promise, if the cause is that it is broken."""
     together_with: tuple[str, ...] = ()

@@ -24,10 +24,11 @@ from spec.rules import RULES_BY_ID
 def entries_of_plan(result: PlanResult[Finding], deadline: Deadline) -> list[NewEntry]:
     """Return the new entries for the findings of the fixed plan of searches, and for their
     *variants*: other runs that reach the same violations under different conditions."""
-    findings = *result.findings, *other_variants(result, deadline)
+    findings = [(finding, cause.cost) for cause in result.causes for finding in cause.findings]
+    findings += ((variant, None) for variant in other_variants(result, deadline))
     found = [
-        _entry(signature, finding.counterexample, finding.cost)
-        for finding in findings
+        _entry(signature, finding.counterexample, cost)
+        for finding, cost in findings
         for signature in finding.signatures.of_finding
     ]
     searches = [

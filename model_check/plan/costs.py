@@ -8,8 +8,7 @@ lose data. So `with_costs` takes these steps on the system under test (the *subj
 - For each cause, it runs a `ConsequenceSearch` for a run that violates a safety property. The
   search avoids the rules of other causes, so that a harmless bug is not blamed for another bug.
 - It searches once more with all causes together that did no damage alone.
-- It gives each finding the `Cost` of its cause: the consequences found, such as "loses a committed
-  entry".
+- It returns each `Cause` with its `Cost`: the consequences, such as "loses a committed entry".
 
 A cause is *open* while a worse consequence may still be found. Its *names* are the ids of its
 rules, numbered if two causes break the same rule. *Routine* rules are broken even in a fault-free
@@ -30,13 +29,14 @@ from contextlib import closing
 from dataclasses import replace
 from typing import Any, Generic
 
+from model_check.findings.cause import Cause, numbered
 from model_check.findings.cost import CONSEQUENCES, DATA_DAMAGE, SURVIVED, Cost, FailOn, rank
 from model_check.findings.promises import is_promise
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.monitor import TOTALITY
 from model_check.kernel.node import ExternalFailure
 from model_check.plan.execution import Workers
-from model_check.plan.grouping import FindingGroups, PresumedCause
+from model_check.plan.grouping import FindingGroup, FindingGroups
 from model_check.plan.results import CounterexampleT, SearchFinding
 from model_check.plan.search import Depth
 from model_check.plan.speculation import ConsequenceSearchKey, SpeculativeSearches
@@ -89,7 +89,7 @@ def with_costs(
     workers: Workers | None = None,
     stop_at_first: bool = False,
 ) -> PlanResult[CounterexampleT]:
-    """Return ``result`` with `PlanResult.costed` filled in, as far as the deadline allows.
+    """Return ``result`` with `PlanResult.causes` filled in, as far as the deadline allows.
 
     ``on_search`` gets the names of each cause before its search. The recorded runs of the
     ``withheld`` catalogued bugs guide no search. ``workers`` only make it faster. With
@@ -110,7 +110,7 @@ def with_costs(
     except ExternalFailure as failed:
         result.subject.stop_if_nondeterministic(failed, deadline)
         analysis.stopped_by = _adapter_failure_text(failed)
-    return replace(result, costed=analysis.findings(fail_on))
+    return replace(result, causes=analysis.causes(fail_on))
 
 
 def _adapter_failure_text(failed: ExternalFailure) -> str:
@@ -150,7 +150,7 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
         self._hides_commits = result.unjudged.keys() >= {LOST_COMMIT, DIVERGENCE}
         """Whether the subject shows too little of its state to check for damaged commits."""
 
-    def _is_searched(self, cause: PresumedCause[CounterexampleT]) -> bool:
+    def _is_searched(self, cause: FindingGroup[CounterexampleT]) -> bool:
         """Whether every part of ``cause`` has had its search. A new finding may have merged a cause
         that was searched with a cause that still waits, or shown undocumented harm of a known
         bug, which then needs a full search."""
@@ -163,7 +163,7 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
         }
         return self._done >= (of_searches or names)
 
-    def _is_known(self, cause: PresumedCause[CounterexampleT]) -> bool:
+    def _is_known(self, cause: FindingGroup[CounterexampleT]) -> bool:
         """Whether ``cause`` is a documented bug, and this check gives such bugs less time."""
         findings = [found.reported for found in cause.findings]
         with self._deadline.finishing():  # the answer is also needed once the time is up
@@ -171,26 +171,22 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
                 self._subject.is_known(finding, Deadline()) for finding in findings
             )
 
-    def _combined_cause(self) -> list[PresumedCause[CounterexampleT]]:
+    def _combined_cause(self) -> list[FindingGroup[CounterexampleT]]:
         return [cause for cause in self._groups.combined_cause() if not self._is_known(cause)]
 
-    def findings(self, fail_on: FailOn) -> tuple[SearchFinding[CounterexampleT], ...]:
-        """All findings with their costs: the worst cause first, and its worst finding first."""
-        ranked = [
-            self._groups.ranked(cause)
-            for cause in self._groups.causes(all_causes)
-            if cause.findings
-        ]
-        costs = sorted(
-            ((self._cost(cause), cause) for cause in ranked), key=lambda pair: pair[0].order
-        )
-        return tuple(
-            replace(finding.reported, cost=replace(cost, cause=number, fail_on=fail_on))
-            for number, (cost, cause) in enumerate(costs, start=1)
-            for finding in cause.findings
+    def causes(self, fail_on: FailOn) -> tuple[Cause[SearchFinding[CounterexampleT]], ...]:
+        """Return the causes with their consequences, the worst first."""
+        groups = (group for group in self._groups.causes(all_causes) if group.findings)
+        costs = [(self._cost(group), group) for group in map(self._groups.ranked, groups)]
+        return numbered(
+            Cause(
+                findings=tuple(finding.reported for finding in group.findings),
+                cost=replace(cost, fail_on=fail_on),
+            )
+            for cost, group in sorted(costs, key=lambda pair: pair[0].order)
         )
 
-    def _cost(self, cause: PresumedCause[CounterexampleT]) -> Cost:
+    def _cost(self, cause: FindingGroup[CounterexampleT]) -> Cost:
         """Return the consequences of a ranked cause, and why worse ones may have been missed."""
         names, findings, worst = cause.names, cause.findings, cause.findings[0]
         needs = [
@@ -226,7 +222,7 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
             survives=bool(survived) and all(survived),
         )
 
-    def _why_incomplete(self, cause: PresumedCause[CounterexampleT]) -> str | None:
+    def _why_incomplete(self, cause: FindingGroup[CounterexampleT]) -> str | None:
         """Return why the search may have missed a worse consequence of ``cause``, or None."""
         for name in cause.names:
             if name in self._failed:
@@ -302,7 +298,7 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
             self._search(cause)
 
     def _plan_search(
-        self, cause: PresumedCause[CounterexampleT]
+        self, cause: FindingGroup[CounterexampleT]
     ) -> ConsequenceSearchKey[CounterexampleT]:
         """Return the search for one cause: the rules that it may break, and what it must avoid.
 
@@ -361,7 +357,7 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
             counterexample=shortest.reported.counterexample,
         )
 
-    def _search(self, cause: PresumedCause[CounterexampleT], limit: int | None = None) -> None:
+    def _search(self, cause: FindingGroup[CounterexampleT], limit: int | None = None) -> None:
         """Run the search for one cause, unless a worker has already run it and found nothing."""
         planned, searched_names = self._plan_search(cause), frozenset(cause.names)
         if (steps := self._speculation.steps_if_fruitless(planned)) is not None:

@@ -79,8 +79,9 @@ class AnalysedFinding(Generic[CounterexampleT]):
 
 
 @dataclass(frozen=True)
-class PresumedCause(Generic[CounterexampleT]):
-    """A presumed bug: its names, as `CauseNames` gives them, and its findings."""
+class FindingGroup(Generic[CounterexampleT]):
+    """The findings that are so far blamed on one bug, and the names that `CauseNames` gives it.
+    The final groups become the `Cause`s of the check."""
 
     names: tuple[str, ...]
     findings: list[AnalysedFinding[CounterexampleT]]
@@ -135,7 +136,7 @@ class FindingGroups(Generic[CounterexampleT]):
             if search_result.coverage
         )
 
-    def add(self, reported: SearchFinding[CounterexampleT]) -> list[PresumedCause[CounterexampleT]]:
+    def add(self, reported: SearchFinding[CounterexampleT]) -> list[FindingGroup[CounterexampleT]]:
         """Add a finding of a search for consequences, and return the causes that it involves."""
         for signature in reported.signatures.of_finding:
             self.cause_names.add(signature)
@@ -224,21 +225,21 @@ class FindingGroups(Generic[CounterexampleT]):
 
     def causes(
         self, group: Callable[[Sequence[Blame]], list[SharedCause]]
-    ) -> list[PresumedCause[CounterexampleT]]:
+    ) -> list[FindingGroup[CounterexampleT]]:
         """Return the causes into which the function ``group`` sorts the current findings."""
         found = group([*map(self.blame, self.findings)])
         return [
-            PresumedCause(names, [self.findings[position] for position in positions])
+            FindingGroup(names, [self.findings[position] for position in positions])
             for names, positions in found
         ]
 
     def open_causes(
         self, group: Callable[[Sequence[Blame]], list[SharedCause]]
-    ) -> list[PresumedCause[CounterexampleT]]:
+    ) -> list[FindingGroup[CounterexampleT]]:
         """Return the `causes` for which a search may still find a worse consequence."""
         return [cause for cause in self.causes(group) if cause.is_open]
 
-    def combined_cause(self) -> list[PresumedCause[CounterexampleT]]:
+    def combined_cause(self) -> list[FindingGroup[CounterexampleT]]:
         """Return a list of one cause that merges all open causes that may affect safety; an empty
         list if there are fewer than two of them. Bugs that do no damage alone may do so
         together."""
@@ -249,9 +250,9 @@ class FindingGroups(Generic[CounterexampleT]):
         ]
         names = tuple(name for cause in unsafe for name in cause.names)
         findings = [finding for cause in unsafe for finding in cause.findings]
-        return [PresumedCause(names, findings)] if len(unsafe) > 1 else []
+        return [FindingGroup(names, findings)] if len(unsafe) > 1 else []
 
-    def ranked(self, cause: PresumedCause[CounterexampleT]) -> PresumedCause[CounterexampleT]:
+    def ranked(self, cause: FindingGroup[CounterexampleT]) -> FindingGroup[CounterexampleT]:
         """Return ``cause`` with its worst finding first; in a tie, a finding that needs no other
         cause. A finding that no search made is dropped if it repeats an earlier finding's
         violation.
@@ -268,4 +269,4 @@ class FindingGroups(Generic[CounterexampleT]):
         for finding in sorted(cause.findings, key=order):
             if finding.is_found_by_search or all(kept.name != finding.name for kept in findings):
                 findings.append(finding)
-        return PresumedCause(cause.names, findings)
+        return FindingGroup(cause.names, findings)

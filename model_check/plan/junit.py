@@ -11,9 +11,10 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Sequence
+from typing import Any
 from xml.etree.ElementTree import Element, SubElement, indent, tostring
 
-from model_check.findings.cost import Cost
+from model_check.findings.cause import Cause
 from model_check.plan.results import CounterexampleT, SearchFinding
 from model_check.plan.text import notes_on_profile
 from model_check.plan.verdict import PlanResult
@@ -29,7 +30,7 @@ _NOT_XML = re.compile("[\x00-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\uffff]")
 
 def as_junit(
     result: PlanResult[CounterexampleT],
-    describe: Callable[[CounterexampleT, Cost | None], str],
+    describe: Callable[[CounterexampleT, Cause[Any]], str],
     error: str | None = None,
     against: AgainstPart | None = None,
 ) -> str:
@@ -47,8 +48,8 @@ def as_junit(
         element = case(search_result.search.name, search_result.seconds)
         if search_result.findings:
             findings = _with_consequences(result, search_result.findings)
-            text = "\n".join(describe(finding.counterexample, finding.cost) for finding in findings)
-            if any(finding.cost is None or finding.cost.fails for finding in findings):
+            text = "\n".join(describe(found.counterexample, cause) for found, cause in findings)
+            if any(cause.fails for _, cause in findings):
                 _add_outcome(element, "failure", text)
             else:
                 SubElement(element, "system-out").text = f"{_TOLERATED}\n{text}"
@@ -74,22 +75,22 @@ def as_junit(
 
 def _with_consequences(
     result: PlanResult[CounterexampleT], findings: Sequence[SearchFinding[CounterexampleT]]
-) -> list[SearchFinding[CounterexampleT]]:
+) -> list[tuple[SearchFinding[CounterexampleT], Cause[Any]]]:
     """Return the later findings that show the consequences of a search's ``findings``, followed by
-    ``findings`` themselves, now with their `Cost` filled in. A cost includes the number of its bug,
-    so equal costs identify the findings of one bug."""
-    with_costs = [
-        reported
-        for reported in result.findings
-        if any(reported.counterexample is finding.counterexample for finding in findings)
+    ``findings`` themselves; each with its cause."""
+    reported = [(finding, cause) for cause in result.causes for finding in cause.findings]
+    own = [
+        (finding, cause)
+        for finding, cause in reported
+        if any(finding.counterexample is found.counterexample for found in findings)
     ]
-    costs = [finding.cost for finding in with_costs]
+    numbers = {cause.number for _, cause in own}
     consequences = [
-        finding
-        for finding in result.findings
-        if finding.cost in costs and not result.is_found_by_search(finding)
+        (finding, cause)
+        for finding, cause in reported
+        if cause.number in numbers and not result.is_found_by_search(finding)
     ]
-    return [*consequences, *with_costs]
+    return [*consequences, *own]
 
 
 def error_as_junit(error: str) -> str:

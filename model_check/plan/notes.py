@@ -64,13 +64,13 @@ def _unshortened_note(violated: list[str]) -> Note:
 def profile_notes(result: PlanResult[CounterexampleT]) -> Iterator[Note]:
     """Yield the allowed deviations, the harmful runs that use any, and which were not asked for."""
     harmful = harmful_rules(result.costs)
-    for cost in result.costs:
+    for cause, cost in zip(result.causes, result.costs, strict=True):
         for rule in cost.tolerated:
             text = (
                 f"the profile tolerates a departure from {rule}, but it is part of the "
-                f"run that {cost.consequence} (cause {cost.cause})"
+                f"run that {cost.consequence} (cause {cause.number})"
             )
-            yield HarmfulDeviationNote(text, "warning", rule=rule, cause=cost.cause)
+            yield HarmfulDeviationNote(text, "warning", rule=rule, cause=cause.number)
     for rule in dict.fromkeys(finding.names[-1] for finding in result.subject.tolerated):
         if rule not in harmful:
             yield Note(

@@ -25,12 +25,14 @@ import msgspec
 from msgspec import UNSET, UnsetType
 
 from model_check.findings.availability import AvailabilityLimit
-from model_check.findings.cost import Cost, CostKind
+from model_check.findings.cause import Cause
+from model_check.findings.cost import CostKind
 from model_check.findings.known import KnownMatch
 from model_check.findings.location import CauseLocation
 from model_check.kernel.explore import Exploration, Verdict
+from model_check.plan.adapter.subject import AdapterSubject
 from model_check.plan.detection import Detection
-from model_check.plan.results import CounterexampleT, SearchResult
+from model_check.plan.results import CounterexampleT, SearchFinding, SearchResult
 from model_check.plan.search import Depth, ExhaustiveSearch
 from model_check.plan.text import CORE_VERDICTS, milestone_names, notes_on_plan
 from model_check.plan.verdict import PlanResult
@@ -48,7 +50,6 @@ from model_check.present.json.conform import (
     ProfileName,
     Unjudged,
     finding_part,
-    known_parts,
 )
 from model_check.present.json.report import (
     BoundsPart,
@@ -59,7 +60,6 @@ from model_check.present.json.report import (
     ReportPart,
     part_from,
 )
-from model_check.present.text.verdict_text import VerdictText
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import CheckResult, Setup
 from model_check.raft.setup import NetworkName
@@ -258,7 +258,7 @@ class ForeignPlanReport(PlanReport, frozen=True, kw_only=True):
 
 def core_plan_report(result: PlanResult[CheckResult]) -> CorePlanReport:
     """The report of a plan on a core."""
-    findings = _finding_parts(result, report, of_searches=True)
+    findings = _finding_parts(result, result.causes, report, of_searches=True)
     return part_from(
         CorePlanReport,
         None,
@@ -266,7 +266,7 @@ def core_plan_report(result: PlanResult[CheckResult]) -> CorePlanReport:
         verdict=CORE_VERDICTS[result.outcome],
         notes=[*notes_on_plan(result)],
         findings=findings,
-        causes=[_cause_part(CoreCausePart, result, cost, report) for cost in result.costs],
+        causes=[_cause_part(CoreCausePart, result, cause, report) for cause in result.causes],
         representative=findings[0] if findings else report(_largest_exploration(result)),
     )
 
@@ -285,22 +285,33 @@ def _largest_exploration(result: PlanResult[CheckResult]) -> CheckResult:
     return max(explored, key=lambda checked: checked.exploration.states, default=empty)
 
 
-def foreign_plan_report(result: PlanResult[Finding], text: VerdictText) -> ForeignPlanReport:
-    """The report of a plan on an implementation."""
-    part_of = partial(finding_part, text.setup)
+def foreign_plan_report(
+    result: PlanResult[Finding], subject: AdapterSubject, verdict: str
+) -> ForeignPlanReport:
+    """Return the report of a plan on an implementation, without what is added after the searches:
+    the notes, the baseline, the base, the locations and the code coverage."""
+    setup = subject.setup
+    part_of = partial(finding_part, setup)
     return part_from(
         ForeignPlanReport,
-        text,
+        None,
         **_common_fields(result),
-        adapter=text.setup.adapter.command,
-        library=choice_of(text.setup.adapter),
-        project_file=text.setup.adapter.project_file or None,
-        options=dict(text.setup.adapter.options),
-        network=text.setup.space.network,
-        findings=_finding_parts(result, part_of, of_searches=True),
-        causes=[_cause_part(ForeignCausePart, result, cost, part_of) for cost in result.costs],
-        baseline=known_parts(text.setup.baseline, text.known),
-        played=_played_part(result, text.setup.adapter.servers),
+        verdict=verdict,
+        notes=(),
+        adapter=setup.adapter.command,
+        name=subject.init.name,
+        library=choice_of(setup.adapter),
+        project_file=setup.adapter.project_file or None,
+        options=dict(setup.adapter.options),
+        network=setup.space.network,
+        unjudged=result.unjudged,
+        findings=_finding_parts(result, result.causes, part_of, of_searches=True),
+        causes=[
+            _cause_part(ForeignCausePart, result, cause, part_of, known=cause.known)
+            for cause in result.causes
+        ],
+        availability_limits=result.availability_limits,
+        played=_played_part(result, setup.adapter.servers),
     )
 
 
@@ -358,36 +369,41 @@ def _common_fields(result: PlanResult[CounterexampleT]) -> dict[str, object]:
 
 def _finding_parts(
     result: PlanResult[CounterexampleT],
+    causes: Sequence[Cause[SearchFinding[CounterexampleT]]],
     part_of: Callable[[CounterexampleT], _FindingPartT],
     *,
     of_searches: bool,
 ) -> list[_FindingPartT]:
-    """The findings ``of_searches``, or else those of the searches for consequences."""
-    parts = []
-    for finding in result.findings:
-        if result.is_found_by_search(finding) == of_searches:
-            cost = (
-                {"cause": finding.cost.cause, "consequence": str(finding.cost)}
-                if finding.cost
-                else {}
-            )
-            parts.append(msgspec.structs.replace(part_of(finding.counterexample), **cost))
-    return parts
+    """Return the findings of ``causes`` that the searches of the plan have made; without
+    ``of_searches``, those that the searches for consequences have made."""
+    return [
+        msgspec.structs.replace(
+            part_of(finding.counterexample), cause=cause.number, consequence=str(cause.cost)
+        )
+        for cause in causes
+        for finding in cause.findings
+        if result.is_found_by_search(finding) == of_searches
+    ]
 
 
 def _cause_part(
     kind: type[_CausePartT],
     result: PlanResult[CounterexampleT],
-    cost: Cost,
+    cause: Cause[SearchFinding[CounterexampleT]],
     part_of: Callable[[CounterexampleT], _FindingPartT],
+    **others: object,
 ) -> _CausePartT:
     of_searches = enumerate(filter(result.is_found_by_search, result.findings))
-    runs = _finding_parts(result, part_of, of_searches=False)
     return part_from(
         kind,
-        cost,
-        findings=[position for position, finding in of_searches if finding.cost == cost],
-        runs=[run for run in runs if run.cause == cost.cause],
+        cause.cost,
+        findings=[
+            position
+            for position, finding in of_searches
+            if any(finding is own for own in cause.findings)
+        ],
+        runs=_finding_parts(result, [cause], part_of, of_searches=False),
+        **others,
     )
 
 

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Generic, Self, TypeVar
 
 from model_check.findings.availability import AvailabilityLimit
 from model_check.findings.base import OldViolations
-from model_check.findings.cost import Cost, risks_no_data
+from model_check.findings.cost import risks_no_data
 from model_check.findings.signature import RunSignatures
 from model_check.plan.search import PlannedSearch
 from model_check.raft.check import CheckResult
@@ -39,8 +39,6 @@ class SearchFinding(Generic[CounterexampleT]):
     """The length of the run."""
     counterexample: CounterexampleT
     is_shortened: bool = True
-    cost: Cost | None = None
-    """The consequences of the bug behind it, which are searched for after the last search."""
     failure: str | None = None
     """The label that tells it from others of the same name, if it is a failed step (a crash or a
     hang), a lack of progress, or a broken promise of the library's documentation."""

@@ -20,7 +20,9 @@ from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from itertools import groupby
 from operator import attrgetter
+from typing import Any
 
+from model_check.findings.cause import Cause
 from model_check.findings.conditions import essential
 from model_check.findings.cost import Cost
 from model_check.kernel.explore import Verdict
@@ -28,7 +30,7 @@ from model_check.kernel.monitor import TOTALITY
 from model_check.plan.adapter.subject import AdapterSubject
 from model_check.plan.features import ALL_FEATURES
 from model_check.plan.notes import implementation_notes, plan_notes, profile_notes
-from model_check.plan.results import CounterexampleT, SearchResult
+from model_check.plan.results import CounterexampleT, SearchFinding, SearchResult
 from model_check.plan.search import (
     DEPTHS,
     ExhaustiveSearch,
@@ -53,13 +55,13 @@ from model_check.present.text.verdict_text import (
     CHECK_ADAPTER,
     VerdictText,
     describe_adapter,
-    describe_cost,
+    describe_cause,
     describe_rules,
 )
 from model_check.present.text.wording import plain
 from model_check.raft.check import CheckResult
 from model_check.runs.healing.exemptions import REMEDIES
-from model_check.stepped.confirming.finding import Finding, verdict_on
+from model_check.stepped.confirming.finding import Finding
 from model_check.stepped.confirming.step import kind_of_failure
 from model_check.stepped.describe_violation import plain_name
 from model_check.stepped.protocol.settings import free_settings, preset_names
@@ -143,8 +145,9 @@ def _verbose_rows(result: PlanResult[CounterexampleT]) -> Iterator[tuple[str, st
     """Yield the label and text of each verbose row. Rows with an empty text are not printed."""
     violated = (plain_name(name) for finding in result.findings for name in finding.names)
     yield "findings", ", ".join(dict.fromkeys(violated))
-    for cost in result.costs if len(result.costs) > 1 else ():
-        yield f"cause {cost.cause}", f"{_name_of_cause(result, cost)}: {cost}"
+    for cause, cost in zip(result.causes, result.costs, strict=True):
+        if len(result.causes) > 1:
+            yield f"cause {cause.number}", f"{_name_of_cause(result, cause.worst, cost)}: {cost}"
     runs = _random_runs(result)
     guided = f"{result.steps:,} steps in {runs:,} runs, with the seed {result.subject.seed}"
     yield "guided", guided if runs else ""
@@ -192,10 +195,11 @@ def _describe_sizes(result: PlanResult[CounterexampleT]) -> str:
     return f"at most {voters}, {reads}{entries} in a log and {most.largest_batch} in a batch"
 
 
-def _name_of_cause(result: PlanResult[CounterexampleT], cost: Cost) -> str:
+def _name_of_cause(
+    result: PlanResult[CounterexampleT], worst: SearchFinding[CounterexampleT], cost: Cost
+) -> str:
     """Return a name for a cause: its broken rules or its crash message, followed by the conditions
     that distinguish it from other causes."""
-    worst = next(finding for finding in result.costed if finding.cost == cost)
     violation, name = result.subject.observed(worst.counterexample).run.violation, worst.names[0]
     if violation is not None and name == TOTALITY:
         name = kind_of_failure(violation.explanation)
@@ -244,19 +248,19 @@ def _describe_situations(result: PlanResult[CounterexampleT]) -> str:
     return f"{text}, but not these, which the core reaches: {shown}{more}"
 
 
-def describe_core_finding(finding: CheckResult, cost: Cost | None = None) -> str:
+def describe_core_finding(finding: CheckResult, cause: Cause[Any]) -> str:
     """Return the lines on a finding in a core: what is violated, and the consequence."""
     found = finding.exploration
     assert found.violation is not None
     words = f"violated: {describe_violation(found.violation, found.depth)}"
-    return "\n".join([words, *describe_cost(cost)])
+    return "\n".join([words, *describe_cause(cause)])
 
 
 def summary_of_core_plan(result: PlanResult[CheckResult]) -> str:
     """Return the verbose text of ``check``: the verdict, the rows and the notes."""
     headline = f"{CORE_VERDICTS[result.outcome]}: {_reason_without_findings(result)}"
-    if result.search_findings:
-        headline = describe_core_finding(result.findings[0].counterexample, result.findings[0].cost)
+    if result.causes:
+        headline = describe_core_finding(result.causes[0].worst.counterexample, result.causes[0])
     elif result.outcome == "passed":
         headline += describe_departures(result.subject.profile)
     rows = ("features", ", ".join(sorted(result.subject.features))), *_verbose_rows(result)
@@ -266,9 +270,7 @@ def summary_of_core_plan(result: PlanResult[CheckResult]) -> str:
 
 def answer_of_core_plan(result: PlanResult[CheckResult], name: str) -> ShortAnswer:
     """Return the default output of ``check`` for the core that is called ``name``."""
-    is_pass, worst = result.outcome == "passed", dict[Cost | None, CheckResult]()
-    for finding in result.findings:
-        worst.setdefault(finding.cost, finding.counterexample)
+    is_pass = result.outcome == "passed"
     off = sorted(ALL_FEATURES - result.subject.features) if is_pass else ()
     advice = {
         "passed": f"raft-ref prove proves safety without bounds; {_advice_after_pass(result)}",
@@ -289,7 +291,8 @@ def answer_of_core_plan(result: PlanResult[CheckResult], name: str) -> ShortAnsw
         ],
         advice=advice.get(result.outcome, ""),
     )
-    answer = with_core_causes(answer, [(finding, cost) for cost, finding in worst.items()])
+    worst = [(cause.worst.counterexample, cause.cost) for cause in result.causes]
+    answer = with_core_causes(answer, worst)
     return replace(answer, headline=_describe_tolerance(result) or answer.headline)
 
 
@@ -401,8 +404,8 @@ def notes_on_profile(result: PlanResult[CounterexampleT]) -> Iterator[str]:
 
 
 def text_of_foreign_plan(result: PlanResult[Finding], subject: AdapterSubject) -> VerdictText:
-    """Return the text of ``conform``, from which its default and verbose output are made."""
-    setup, findings = subject.setup, tuple(finding.counterexample for finding in result.findings)
+    """Return the words on the searches of ``conform``."""
+    setup = subject.setup
     rows = (
         *describe_adapter(subject.init.name, setup),
         ("settings", _describe_drawn_settings(subject)),
@@ -421,17 +424,9 @@ def text_of_foreign_plan(result: PlanResult[Finding], subject: AdapterSubject) -
     size = f"only {count(subject.fixed_servers, 'server')}, " if subject.fixed_servers else ""
     scope = f"--depth {result.depth}, {size}{NETWORK_FAULTS[setup.space.network]}"
     return VerdictText(
-        setup=setup,
-        name=subject.init.name,
-        verdict=verdict_on(findings, conforms=result.outcome == "passed"),
         otherwise=_reason_without_findings(result),
         rows=rows,
-        unjudged=result.unjudged,
         remarks=tuple(implementation_notes(result, subject)),
-        findings=findings,
-        costs=tuple(finding.cost for finding in result.costed),
-        hidden=subject.tested.hidden,
-        availability_limits=result.availability_limits,
         scope="only the self-test" if subject.why_unsearchable else scope,
         effort=_describe_effort(result),
         limits=tuple(_limit_caveats(result)),

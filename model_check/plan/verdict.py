@@ -25,6 +25,7 @@ from typing import Any, Generic, Literal
 
 from model_check.findings.availability import AvailabilityLimit, distinct_limits
 from model_check.findings.base import OldViolations
+from model_check.findings.cause import Cause
 from model_check.findings.cost import Cost
 from model_check.kernel.stop_reason import limit_of
 from model_check.plan.detection import Detection, detection
@@ -71,14 +72,15 @@ class PlanResult(Generic[CounterexampleT]):
     stopped_by: str | None = None
     missed_situations: Sequence[Situation] = ()
     """The classes of steps that the reference Raft often reaches, and the subject did not."""
-    costed: tuple[SearchFinding[CounterexampleT], ...] = ()
-    """The searches' findings, and further runs that show their consequences, each with its `Cost`.
-    Empty until `model_check.plan.costs` has searched for the consequences."""
+    causes: tuple[Cause[SearchFinding[CounterexampleT]], ...] = ()
+    """The searches' findings by presumed bug, with further runs that show their consequences. Empty
+    until `model_check.plan.costs` has searched for the consequences."""
 
     @property
     def findings(self) -> tuple[SearchFinding[CounterexampleT], ...]:
         """All findings to report, the worst first once their consequences are known."""
-        return self.costed or self.search_findings
+        of_causes = tuple(finding for cause in self.causes for finding in cause.findings)
+        return of_causes or self.search_findings
 
     def is_found_by_search(self, finding: SearchFinding[CounterexampleT]) -> bool:
         """Whether a search has found ``finding``, rather than a search for consequences."""
@@ -87,7 +89,7 @@ class PlanResult(Generic[CounterexampleT]):
     @property
     def costs(self) -> list[Cost]:
         """The consequences of each presumed bug, the worst first."""
-        return [*dict.fromkeys(finding.cost for finding in self.costed if finding.cost)]
+        return [cause.cost for cause in self.causes if cause.cost]
 
     @property
     def search_findings(self) -> tuple[SearchFinding[CounterexampleT], ...]:
@@ -138,7 +140,7 @@ class PlanResult(Generic[CounterexampleT]):
         reached = dict(sorted(found, key=lambda item: -item[1]))
         # Searches count no milestones in fault-free phases, or in the search for consequences.
         unreached = [each for each in self.subject.milestones if each.name not in reached]
-        for finding in self.costed if unreached else ():
+        for finding in self.findings if unreached and self.causes else ():
             steps: Sequence[Any] = self.subject.observed(finding.counterexample).steps
             for (actions, step), milestone in product(enumerate(steps, start=1), unreached):
                 if step is not None and milestone.reached_by(step):
@@ -342,7 +344,7 @@ class PlanResult(Generic[CounterexampleT]):
     @property
     def is_tolerated(self) -> bool:
         """Whether there are findings, and none is bad enough for ``--fail-on``."""
-        return bool(self.costs) and not any(cost.fails for cost in self.costs)
+        return bool(self.causes) and not any(cause.fails for cause in self.causes)
 
     @property
     def why_worse_may_be_missed(self) -> str | None:

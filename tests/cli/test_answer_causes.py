@@ -19,6 +19,7 @@ from model_check.present.text.story import story
 from model_check.raft.monitored import core_steps
 from model_check.raft.mutants.catalogue import ALL_MUTANTS
 from model_check.raft.runs.replays import run_of_mutant
+from model_check.runs.consequences.dependence import BlamedBreaches, blamed_breaches
 from raft_ref import ElectionTimeout
 from spec.monitor.profiles import PROFILES, profile_named
 from tests.support.answers import flat
@@ -29,7 +30,7 @@ LOCAL_TERM = "prevote-reply-carries-local-term"
 def test_an_early_message_is_told_with_the_entry_that_its_sender_loses():
     mutant = ALL_MUTANTS["entries-acknowledged-before-durable"]
     run = run_of_mutant(mutant)
-    blamed = ExplainedRun.of(run, [*core_steps(run.moments)], mutant.bounds.checker).breach
+    blamed = blamed_breaches(run, [*core_steps(run.moments)], mutant.bounds.checker).breach
     told = {it.place: it.text for it in story(run, blamed, {})}
     assert "in memory only" in told[str(blamed.action)]
 
@@ -90,7 +91,7 @@ def test_a_stall_states_an_unusual_size_of_its_cluster(size, words):
     run = run_of_mutant(ALL_MUTANTS["vote-not-persisted"])
     stall = Stall("Progress", "no leader", begins=0, timeouts=1)
     cause = ExplainedRun(
-        replace(run, initial=run.initial[:1] * size, violation=stall), None
+        replace(run, initial=run.initial[:1] * size, violation=stall), BlamedBreaches(None)
     ).cause()
     assert dict(cause.rows)["seen with"] == words
     assert words in cause.summary

@@ -8,7 +8,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from model_check.cli import plan_of as cli_plan
+from model_check.cli import plan as cli_plan
 from model_check.cli.main import run
 from model_check.plan.adapter import subject as adapter_subject
 from model_check.plan.adapter.searches import AdapterSearches

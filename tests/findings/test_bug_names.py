@@ -7,6 +7,7 @@ import click
 import pytest
 
 from model_check.cli import known_bugs
+from model_check.findings.cause import Cause
 from model_check.findings.cost import Cost
 from model_check.findings.signature import RunSignatures
 from model_check.kernel.deadline import Deadline
@@ -57,22 +58,27 @@ def checked(monkeypatch):
     return checked
 
 
-def finding(signature=KNOWN, *violated, **cost):
+def cause_of(signature=KNOWN, *violated, **cost):
     breaches = ((RuleViolation(1, 1, None, None), KNOWN),) * (signature is CRASH)
-    return SearchFinding(
+    found = SearchFinding(
         names=(signature.violates,),
         actions=1,
         counterexample=Fake(run=Fake(initial=())),
-        cost=Cost(**{"rules": ("VOTE-ONCE",), "violated": violated} | cost),
         signatures=RunSignatures((signature,), breaches),
     )
+    cost = Cost(**{"rules": ("VOTE-ONCE",), "violated": violated} | cost)
+    return Cause(findings=(found,), cost=cost)
 
 
-def names(checked, *findings):
-    result = PlanResult(subject=checked, planned=(), costed=findings)
-    costs = known_bugs.with_names(result, checked, checked.deadline).costs
-    assert [cost.cause for cost in costs] == [*range(1, len(costs) + 1)]
-    return ["".join(map(str, cost.known)) for cost in costs]
+def named(checked, *causes):
+    result = PlanResult(subject=checked, planned=(), causes=causes)
+    return known_bugs.with_names(result, checked, checked.deadline).causes
+
+
+def names(checked, *causes):
+    causes = named(checked, *causes)
+    assert [cause.number for cause in causes] == [*range(1, len(causes) + 1)]
+    return ["".join(map(str, cause.known)) for cause in causes]
 
 
 @pytest.mark.parametrize(
@@ -91,37 +97,39 @@ def names(checked, *findings):
 )
 def test_a_release_with_the_bug_must_show_the_cause(checked, capsys, case, own, inferred, warns):
     vars(checked).update(case)
-    assert names(checked, finding()) + names(checked, finding(CRASH)) == [own, inferred]
+    assert names(checked, cause_of()) + names(checked, cause_of(CRASH)) == [own, inferred]
     assert ("cannot confirm" in capsys.readouterr().err) == warns
 
 
 def test_the_release_must_show_every_finding(checked):
-    assert names(checked, finding(), replace(finding(), actions=2)) == [LIKE]
+    both = cause_of().worst, replace(cause_of().worst, actions=2)
+    assert names(checked, replace(cause_of(), findings=both)) == [LIKE]
 
 
 def test_a_long_run_may_pass_a_known_bug_by_chance(checked):
-    assert names(checked, replace(finding(CRASH), is_shortened=False)) == [""]
+    long = replace(cause_of(CRASH).worst, is_shortened=False)
+    assert names(checked, replace(cause_of(), findings=(long,))) == [""]
 
 
 def test_an_interrupt_ends_all_confirming_and_keeps_the_findings(checked):
     for checked.shown_by in (KeyboardInterrupt(), "2"):
-        assert names(checked, finding()) == [LIKE]
+        assert names(checked, cause_of()) == [LIKE]
 
 
 def test_a_harmless_deviation_explains_no_real_harm(checked):
     harm, unseen = "ElectionSafety", (("ElectionSafety", "unseen"),)
-    assert names(checked, finding(KNOWN, harm)) == [NAMED]
-    assert names(checked, finding(), finding(KNOWN, harm, rules=(), lesser=unseen)) == [NAMED] * 2
+    assert names(checked, cause_of(KNOWN, harm)) == [NAMED]
+    assert names(checked, cause_of(), cause_of(KNOWN, harm, rules=(), lesser=unseen)) == [NAMED] * 2
     checked.bug.kind = "harmless deviation"
-    assert names(checked, finding(KNOWN, harm)) == [""]
-    assert names(checked, finding(KNOWN, harm, lesser=unseen)) == ["old, harmless deviation"]
+    assert names(checked, cause_of(KNOWN, harm)) == [""]
+    assert names(checked, cause_of(KNOWN, harm, lesser=unseen)) == ["old, harmless deviation"]
 
 
 @pytest.mark.parametrize(("shown_by", "known"), [("2", [NAMED]), ("", [LIKE] * 2)])
 def test_only_confirmed_causes_merge_and_unknown_causes_come_first(checked, shown_by, known):
     checked.shown_by = shown_by
-    unknown = finding(OTHER, "LogMatching"), finding(OTHER, "Progress")
-    assert names(checked, finding(), finding(KNOWN, "Totality"), *unknown) == ["", "", *known]
+    unknown = cause_of(OTHER, "LogMatching"), cause_of(OTHER, "Progress")
+    assert names(checked, cause_of(), cause_of(KNOWN, "Totality"), *unknown) == ["", "", *known]
 
 
 @pytest.mark.parametrize(("fail_on", "marks"), [("any", [False, True]), ("safety", [True, False])])
@@ -129,14 +137,12 @@ def test_with_a_base_a_cause_like_an_old_bug_comes_last_unless_it_alone_fails(
     checked, fail_on, marks
 ):
     checked.base = Fake(is_known_bug=KNOWN.covers)
-    findings = finding(KNOWN, "LogMatching"), finding(OTHER, fail_on=fail_on)
-    result = PlanResult(subject=checked, planned=(), costed=findings)
-    costs = known_bugs.with_names(result, checked, checked.deadline).costs
-    assert [cost.resembles_old for cost in costs] == marks
+    causes = cause_of(KNOWN, "LogMatching"), cause_of(OTHER, fail_on=fail_on)
+    assert [cause.resembles_old for cause in named(checked, *causes)] == marks
 
 
 def test_a_cause_that_fails_the_check_comes_before_an_unknown_one(checked):
-    assert names(checked, finding(OTHER, fail_on="safety"), finding()) == [NAMED, ""]
+    assert names(checked, cause_of(OTHER, fail_on="safety"), cause_of()) == [NAMED, ""]
 
 
 @pytest.mark.parametrize(
@@ -159,14 +165,13 @@ def test_only_a_plain_quick_check_passes_over_known_bugs(checked, case, release)
 
 
 def test_only_a_confirmed_bug_whose_search_was_skipped_shows_its_recorded_harm(checked):
-    def costs(*findings):
-        result = PlanResult(subject=checked, planned=(), costed=findings)
-        return known_bugs.with_names(result, checked, checked.deadline).costs
+    def costs(*causes):
+        return [cause.cost for cause in named(checked, *causes)]
 
-    checked.bug.harm, skipped = "loses a committed entry", finding(stopped_by=known_bugs.CUT_SHORT)
-    new, known = costs(skipped, finding(OTHER))
+    checked.bug.harm, skipped = "loses a committed entry", cause_of(stopped_by=known_bugs.CUT_SHORT)
+    new, known = costs(skipped, cause_of(OTHER))
     assert (new.recorded_harm, known.violated, known.kind) == ((), (), "unknown")
     assert str(known) == "on record, not searched again: loses a committed entry"
-    assert not costs(finding())[0].recorded_harm
+    assert not costs(cause_of())[0].recorded_harm
     checked.shown_by = ""
     assert not costs(skipped)[0].recorded_harm

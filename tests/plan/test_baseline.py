@@ -3,15 +3,14 @@
 import json
 import sys
 from dataclasses import replace
-from types import SimpleNamespace
 
 import pytest
 
 from model_check.cli.main import run
+from model_check.conform.outcome import BaselineUse
 from model_check.findings.baseline_file import NewEntry, extend_baseline, read_baseline
 from model_check.findings.conditions import COUNTING
 from model_check.findings.signature import MIN_SAMPLES, Signature
-from model_check.present.text.baseline import with_baseline
 from model_check.raft.runs.stored import recorded_runs
 from model_check.runs.consequences.cause_names import CauseNames
 from model_check.stepped.confirming import memoized_monitor
@@ -320,7 +319,5 @@ def test_a_large_baseline_is_not_compared_entry_by_entry(monkeypatch):
     entries = tuple(Signature("VOTE-ONCE", str(number)) for number in range(300))
     compared, equals = [], Signature.__eq__
     monkeypatch.setattr(Signature, "__eq__", lambda *pair: compared.append(pair) or equals(*pair))
-    monkeypatch.setattr("model_check.present.text.baseline.replace", lambda text, **_: text)
-    text = SimpleNamespace(setup=SimpleNamespace(baseline=entries), rows=(), limits=())
-    with_baseline(text, (), entries, is_complete=True)
+    assert not BaselineUse.of(entries, entries, (), is_complete=True).added
     assert len(compared) <= len(entries)

@@ -37,4 +37,4 @@ def test_the_signal_may_come_in_any_phase(calls, monkeypatch):
         result = run_plan(subject, [search], deadline)
         result = with_costs(with_further_causes(result, deadline), deadline)
     assert deadline.left == 0
-    assert result.costed
+    assert result.causes

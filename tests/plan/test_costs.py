@@ -15,6 +15,7 @@ import pytest
 
 from model_check.cli.known_bugs import _one_for_each_bug
 from model_check.cli.main import run
+from model_check.findings.cause import Cause
 from model_check.findings.cost import CONSEQUENCES, DATA_DAMAGE, Cost
 from model_check.findings.known import KnownMatch
 from model_check.findings.promises import PROGRESS_PROMISE, SAFETY_PROMISE
@@ -361,7 +362,8 @@ def test_stop_at_first_searches_briefly_unless_the_verdict_depends_on_it(steps, 
 def test_causes_with_one_confirmed_name_are_listed_once():
     def merged(*causes, is_confirmed=True):
         known = (KnownMatch("amnesia", "bug", is_confirmed),)
-        return _one_for_each_bug([(replace(each, known=known), [each]) for each in causes])
+        named = (Cause(findings=(each,), cost=each, known=known) for each in causes)
+        return [(cause.cost, [*cause.findings]) for cause in _one_for_each_bug(named)]
 
     rule = Cost(rules=("VOTE-ONCE",), violated=(), needs=("restart",))
     stall = Cost(rules=(), violated=("Progress",), lesser=(("Progress", "blocks a read"),))

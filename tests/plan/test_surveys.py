@@ -65,8 +65,10 @@ def causes_of(subject, *searches):
 
 def assert_apart(costs, bugs):
     """Each bug has a cause of its own, and there is no other."""
-    own = [[it.cause for it in costs if MUTANTS[bug].breaks in it.rules] for bug in bugs]
-    assert sorted(own) == [[each.cause] for each in costs]
+    own = [
+        [place for place, it in enumerate(costs) if MUTANTS[bug].breaks in it.rules] for bug in bugs
+    ]
+    assert sorted(own) == [[place] for place in range(len(costs))]
 
 
 @pytest.mark.expensive

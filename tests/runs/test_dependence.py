@@ -8,11 +8,13 @@ from types import SimpleNamespace as Fake
 
 import pytest
 
+from model_check.conform import stepped
+from model_check.conform.output.text import details_of
+from model_check.findings.cause import Cause
 from model_check.findings.cost import Cost
 from model_check.kernel.counterexample import Moment, Replay
 from model_check.kernel.monitor import Violation
 from model_check.kernel.node import Outcome
-from model_check.present.text import verdict_text
 from model_check.present.text.causes import ExplainedRun
 from model_check.raft.bounds import ASYNC_DISK
 from model_check.raft.monitored import core_steps
@@ -20,7 +22,11 @@ from model_check.raft.mutants.catalogue import ALL_MUTANTS
 from model_check.raft.runs.replays import run_of_mutant
 from model_check.rules.necessity import NECESSITY
 from model_check.runs.consequences import repaired_run
-from model_check.runs.consequences.dependence import SECONDARY_RULES, needed_breaches
+from model_check.runs.consequences.dependence import (
+    SECONDARY_RULES,
+    blamed_breaches,
+    needed_breaches,
+)
 from model_check.runs.consequences.repaired_run import RecordedRun, RepairedRun
 from model_check.runs.healing.phase import heal
 from model_check.runs.run import Run, RunMove, delivery_of
@@ -131,7 +137,8 @@ def explained(servers, script, violated=None, cost=None):
         outcome = step and Outcome(step.after, step.outputs, messages)
         moments.append(Moment(move.action, move.node, before, outcome))
     replay = Replay(servers.initial, tuple(moments), run.stall or Violation(violated, ""), None)
-    return ExplainedRun.of(replay, steps, servers.checks.checker, cost)
+    blamed = blamed_breaches(replay, steps, servers.checks.checker, cost and cost.rules)
+    return ExplainedRun(replay, blamed, cost)
 
 
 def place(breach):
@@ -144,7 +151,7 @@ def place(breach):
 def test_a_lost_entry_is_blamed_on_the_vote_and_not_on_breaches_before_and_after_it():
     servers = build(clearing_vote(Leader), mutant="vote-without-log-check")
     run = explained(servers, EMPTY_LOG_WINS, "LeaderCompleteness")
-    assert (place(run.breach), run.candidates) == (("VOTE-UP-TO-DATE", 9), [])
+    assert (place(run.breach), run.blamed.candidates) == (("VOTE-UP-TO-DATE", 9), [])
     cause = run.cause()
     assert dict(cause.rows)["rule"].startswith("VOTE-UP-TO-DATE")
     assert ("also breaks", "VOTE-ONCE in step 3, which this harm does not need") in cause.rows
@@ -153,14 +160,14 @@ def test_a_lost_entry_is_blamed_on_the_vote_and_not_on_breaches_before_and_after
 def test_a_cleared_vote_is_blamed_where_the_harm_needs_it():
     servers = build(clearing_vote(Leader), forgetting)
     run = explained(servers, f"3t {ELECTED} 2c 32 23", "ElectionSafety")
-    assert (place(run.breach), run.candidates) == (("VOTE-ONCE", 5), [])
+    assert (place(run.breach), run.blamed.candidates) == (("VOTE-ONCE", 5), [])
 
 
 def test_a_wrong_field_of_a_message_is_repaired_without_losing_the_message():
     servers = tolerant(build(malformed, mutant="vote-without-log-check"))
     run = explained(servers, EMPTY_LOG_WINS, "LeaderCompleteness")
-    assert (place(run.breach), run.candidates) == (("VOTE-UP-TO-DATE", 9), [])
-    assert ("MESSAGE-WELL-FORMED", 1) in map(place, run.needless)
+    assert (place(run.breach), run.blamed.candidates) == (("VOTE-UP-TO-DATE", 9), [])
+    assert ("MESSAGE-WELL-FORMED", 1) in map(place, run.blamed.needless)
 
 
 def test_a_skipped_term_is_not_blamed_although_the_run_has_no_way_around_it():
@@ -189,16 +196,16 @@ def test_a_sole_voters_early_commit_is_blamed_and_not_an_earlier_change(monkeypa
     both = with_bugs(monkeypatch, "two-changes-at-once", "leader-counts-what-it-has-not-written")
     servers = build(mutant=both.mutant, features=["single_server_changes", ASYNC_DISK])
     run = explained(servers, "1t ** 1c ** 1b 1e ** 1b ** 1a 1w 1d 1r 1t 1c", "StateMachineSafety")
-    assert (run.breach.rule.id, run.candidates) == ("COMMIT-QUORUM", [])
-    assert [breach.rule.id for breach in run.needless] == ["MEMBERS-ONE"]
+    assert (run.breach.rule.id, run.blamed.candidates) == ("COMMIT-QUORUM", [])
+    assert [breach.rule.id for breach in run.blamed.needless] == ["MEMBERS-ONE"]
 
 
 def test_a_message_ahead_of_its_write_is_needless_without_a_crash(monkeypatch):
     both = with_bugs(monkeypatch, "entries-acknowledged-before-durable", "vote-without-log-check")
     script = "1t 1w 12 2w 21 1c 1w 12 21 2w 3t 3w 3t 3w 32 2w 23"
     run = explained(build(mutant=both.mutant, features=[ASYNC_DISK]), script, "LeaderCompleteness")
-    assert (run.breach.rule.id, run.candidates) == ("VOTE-UP-TO-DATE", [])
-    assert [breach.rule.id for breach in run.needless] == ["ACK-DURABLE"]
+    assert (run.breach.rule.id, run.blamed.candidates) == ("VOTE-UP-TO-DATE", [])
+    assert [breach.rule.id for breach in run.blamed.needless] == ["ACK-DURABLE"]
 
 
 def test_a_breach_that_only_sets_the_scene_is_named_as_a_second_candidate():
@@ -208,24 +215,25 @@ def test_a_breach_that_only_sets_the_scene_is_named_as_a_second_candidate():
     assert ("or", "VOTE-ONCE in step 4, which this run needs too") in run.cause().rows
     other_runs_say = Cost(rules=("VOTE-ONCE",), violated=("LeaderCompleteness",))
     run = explained(servers, script, "LeaderCompleteness", other_runs_say)
-    assert [run.breach.rule.id, run.candidates[0].rule.id] == ["VOTE-ONCE", "COMMIT-QUORUM"]
+    assert [run.breach.rule.id, run.blamed.candidates[0].rule.id] == ["VOTE-ONCE", "COMMIT-QUORUM"]
 
 
 def test_a_run_that_is_too_costly_to_repair_keeps_all_candidates(monkeypatch):
     monkeypatch.setattr(repaired_run, "MOST_TRIALS", 0)
     servers = build(clearing_vote(Leader), mutant="vote-without-log-check")
     run = explained(servers, EMPTY_LOG_WINS, "LeaderCompleteness")
-    named = {breach.rule.id for breach in (run.breach, *run.candidates)}
-    assert (named, run.needless) == ({"VOTE-ONCE", "VOTE-UP-TO-DATE"}, [])
+    named = {breach.rule.id for breach in (run.breach, *run.blamed.candidates)}
+    assert (named, run.blamed.needless) == ({"VOTE-ONCE", "VOTE-UP-TO-DATE"}, [])
 
 
 def test_a_rule_that_an_earlier_search_has_reported_is_still_marked(monkeypatch):
     run, record = recorded(ALL_MUTANTS["vote-without-log-check"])
-    monkeypatch.setattr(verdict_text, "monitored_steps", lambda _: record.steps)
+    monkeypatch.setattr(stepped, "monitored_steps", lambda _: record.steps)
     setup = Fake(space=Fake(rules=True), checker_of=lambda *_: record.checker)
     cost = Cost(rules=("VOTE-UP-TO-DATE",), violated=("LeaderCompleteness",))
-    blamed = verdict_text.explain(setup, frozenset(), Finding(run, None), cost).breach
-    details = verdict_text.finding_details(Finding(run, None), cost, blamed)
+    cause = Cause(findings=(Finding(run, None),), cost=cost)
+    outcome = stepped.SteppedOutcome(search_verdict="violates", setup=setup, causes=(cause,))
+    blamed, details = outcome.blamed(cause.worst).breach, details_of(outcome, cause.worst)
     assert f"cause        VOTE-UP-TO-DATE by action {blamed.action}" in details
 
 
@@ -247,7 +255,7 @@ def recorded(mutant):
 )
 def test_a_breach_that_follows_from_a_bug_is_not_blamed_in_its_place(name):
     run, record = recorded(ALL_MUTANTS[name])
-    blamed = ExplainedRun.of(run, record.steps, record.checker).breach
+    blamed = blamed_breaches(run, record.steps, record.checker).breach
     assert blamed.rule.id == ALL_MUTANTS[name].breaks
 
 
@@ -315,5 +323,5 @@ def test_a_stall_suspects_the_skipped_entry_and_not_an_earlier_malformed_message
         return stepped._replace(step=replace(step, outputs=tuple(outputs)))
 
     run = explained(tolerant(build(malformed, skipping)), f"{COMMITTED} 1d 12 21 1c 12 21")
-    assert (place(run.breach), run.candidates) == (("APPLY-ORDER", 12), [])
+    assert (place(run.breach), run.blamed.candidates) == (("APPLY-ORDER", 12), [])
     assert dict(run.cause().rows)["suspect"].startswith("APPLY-ORDER")

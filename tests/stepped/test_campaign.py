@@ -11,6 +11,8 @@ from pathlib import Path
 import pytest
 
 from model_check.cli.main import run
+from model_check.conform.output.details import show_details
+from model_check.conform.stepped import outcome_of_search
 from model_check.encoding.messages import ForeignMessage
 from model_check.kernel.actions import Deliver, Occur
 from model_check.kernel.counterexample import replay
@@ -18,7 +20,6 @@ from model_check.kernel.deadline import Deadline
 from model_check.kernel.monitor import Violation
 from model_check.present.json.conform import campaign_report
 from model_check.present.text.campaign import text_of_campaign
-from model_check.present.text.verdict_text import show_verdict
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.cover import cover
@@ -253,7 +254,7 @@ def test_every_bug_of_the_toy_is_found(bug: str, found: tuple[str, str | None]) 
 def test_standard_output_has_one_diagram_only(capsys: pytest.CaptureFixture[str]) -> None:
     result = play_runs(TOY, "mutants", bug="ignores-logs")
     assert len(result.findings) == 2
-    show_verdict(text_of_campaign(result), "mermaid")
+    show_details(outcome_of_search(result), text_of_campaign(result), "mermaid")
     shown = capsys.readouterr()
     assert shown.out.startswith("sequenceDiagram\n")
     assert shown.err.startswith("violates: LeaderCompleteness")

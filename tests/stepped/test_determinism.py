@@ -147,7 +147,7 @@ def test_a_finding_that_the_same_search_has_confirmed_is_kept(monkeypatch):
     assert text.limits[0][1].endswith("not finished: stopped by a failure of the adapter")
 
     monkeypatch.setattr(ConsequenceSearch, "violating_runs", meet_nondeterminism)
-    assert with_costs(result, deadline := Deadline()).costed
+    assert with_costs(result, deadline := Deadline()).causes
     assert (deadline.ended, type(result.subject.failure)) == ("nondeterminism", NotDeterministic)
 
 

@@ -18,7 +18,8 @@ import pytest
 
 from model_check.cli.main import run
 from model_check.cli.options.library import first_profile
-from model_check.cli.schedule import read_schedule, schedule_path, scheduled_setup
+from model_check.cli.schedule import read_schedule, schedule_path
+from model_check.conform.replay import scheduled_setup
 from model_check.encoding.messages import message_in
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from model_check.cli.schedule import scheduled_setup
+from model_check.conform.replay import scheduled_setup
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.stepped.protocol.cluster import Adapter

@@ -1,4 +1,4 @@
-"""Adds to a verdict how it compares with the *base* of ``--against``: the build before a change.
+"""Says how a check compares with the *base* of ``--against``: the build before a change.
 
 A violation that the base shows too is *old*, and does not fail the check. To save time, some
 occurrences are only *presumed* old, since they resemble an old one.
@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator, Sequence
-from dataclasses import replace
 from itertools import groupby
 
 from model_check.present.json.against import AgainstPart
@@ -16,7 +15,6 @@ from model_check.present.text.answer import AnswerRow, Caveat
 from model_check.present.text.layout import NOT_RUN
 from model_check.present.text.notes import Note
 from model_check.present.text.summary import count
-from model_check.present.text.verdict_text import VerdictText
 from model_check.stepped.describe_violation import plain_name
 from raft_ref.files.text import listed, shortened
 
@@ -73,20 +71,3 @@ def unmeasured_note(obstacle: str) -> Note:
     text = f"whether the runs reach the changed lines was not measured: {obstacle}"
     briefer = (f"changed lines not measured: {it}" for it in (obstacle, shortened(obstacle, 56)))
     return Note(text, "warning", caveat=("warning", text, *briefer))
-
-
-def with_base(text: VerdictText, against: AgainstPart) -> VerdictText:
-    """Return ``text`` with rows on its base. If all violations are old, the verdict becomes
-    "violates": the check passes, but the implementation does not conform."""
-    new = f"{against.base} does not show these findings when it takes their runs"
-    rows = [("new", new)] if text.findings else []
-    unused = [] if rows or against.old else [("against", f"{against.base}: no finding to compare")]
-    text = replace(
-        text,
-        against=against,
-        rows=(*rows, *against_rows(against), *text.rows),
-        limits=(*rows, *unused, *against_caveats(against), *text.limits),
-    )
-    if against.old and text.verdict == "conforms":
-        return replace(text, verdict="violates", otherwise=nothing_new(against))
-    return text

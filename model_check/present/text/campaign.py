@@ -9,7 +9,6 @@ text also says how much of the runs was really played.
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import replace
 
 from model_check.present.text.advice import advice_after_stop
 from model_check.present.text.answer import FIRST_ONLY
@@ -27,8 +26,8 @@ from model_check.present.text.verdict_text import (
     describe_adapter,
     describe_rules,
     note_on_unconfirmed,
+    notes_on_setup,
     notes_on_stop,
-    verdict_text,
 )
 from model_check.stepped.coverage import Coverage, describe_shortfalls
 from model_check.stepped.play.campaign import Campaign, CampaignProgress
@@ -36,7 +35,7 @@ from model_check.stepped.protocol.observed import describe_undelivered
 
 
 def text_of_campaign(campaign: Campaign) -> VerdictText:
-    """Return the verdict, what was played, checked and reached, and every finding."""
+    """Return the words on what was played, checked and reached."""
     setup, progress = campaign.setup, campaign.progress
     rows = (
         *describe_adapter(campaign.name, setup),
@@ -59,8 +58,10 @@ def text_of_campaign(campaign: Campaign) -> VerdictText:
         ("unsupported", counts["unsupported"]),
         ("other kinds", counts["other kinds"]),
     )
-    return replace(
-        verdict_text(campaign, _reason_without_findings(campaign), rows, _notes(campaign)),
+    return VerdictText(
+        otherwise=_reason_without_findings(campaign),
+        rows=rows,
+        remarks=(*_notes(campaign), *notes_on_setup(setup)),
         scope=f"{count(sum(progress.runs.values()), 'run')} on "
         f"{count(space.bounds.servers, 'server')}, {NETWORK_FAULTS[space.network]}",
         limits=(FIRST_ONLY,) if campaign.findings else limits,

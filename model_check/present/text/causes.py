@@ -23,7 +23,6 @@ from model_check.findings.cost import (
     DATA_DAMAGE,
     MAY_GO_UNSEEN,
     OF_LEADERS,
-    SAFETY_VIOLATIONS,
     THROWS,
     Cost,
 )
@@ -47,14 +46,13 @@ from model_check.present.text.wording import plain, plain_mismatch
 from model_check.present.text.worst_cases import at_worst
 from model_check.raft.age import age_of
 from model_check.raft.monitored import core_steps
-from model_check.runs.consequences.dependence import needed_breaches
+from model_check.runs.consequences.dependence import BlamedBreaches
 from model_check.stepped.confirming.finding import monitored_steps
 from model_check.stepped.describe import AnyMoment, AnyReplay
 from model_check.stepped.describe_violation import harm_of_failure, violation_title
 from model_check.stepped.protocol.observed import ObservedState, settings_of
 from spec.extensions.reads.rules import REPLIED_REQUEST
-from spec.monitor.checker import RuleChecker
-from spec.monitor.run import MonitoredStep, RuleViolation, rule_violations
+from spec.monitor.run import RuleViolation
 from spec.rules import RULES_BY_ID
 
 _STALE_READ = "LinearizableReads"
@@ -76,64 +74,24 @@ def harmful_rules(costs: Iterable[Cost | None]) -> frozenset[str]:
     )
 
 
-def _first_of_each(breaches: Iterable[RuleViolation]) -> list[RuleViolation]:
-    """Return the first of ``breaches`` for each rule."""
-    firsts: dict[str, RuleViolation] = {}
-    for breach in breaches:
-        firsts.setdefault(breach.rule.id, breach)
-    return [*firsts.values()]
-
-
 def _places_text(breaches: Sequence[RuleViolation]) -> str:
     return joined([f"{breach.rule.id} in step {breach.action}" for breach in breaches])
 
 
 @dataclass(frozen=True)
 class ExplainedRun:
-    """The run that shows the worst finding of a cause, with the breach to blame for it."""
+    """Puts into words the run that shows the worst finding of a cause."""
 
     run: AnyReplay
-    breach: RuleViolation | None
+    blamed: BlamedBreaches
     cost: Cost | None = None
     harmful: Collection[str] = ()
     """The `harmful_rules` of the whole report."""
-    candidates: Sequence[RuleViolation] = ()
-    """The breaches of other rules, in other steps, that the violation of this run needs too."""
-    needless: Sequence[RuleViolation] = ()
-    """The first breach of each rule without which the violation remains."""
 
-    @classmethod
-    def of(
-        cls,
-        run: AnyReplay,
-        steps: Sequence[MonitoredStep | None],
-        checker: RuleChecker,
-        cost: Cost | None = None,
-        harmful: Collection[str] = (),
-    ) -> ExplainedRun:
-        """Return ``run`` with the breach that its violation needs.
-
-        If it needs several, ``cost`` narrows them to the rules of its cause, for which other runs
-        have been compared. The others are named as candidates.
-        """
-        assert run.violation is not None
-        name, breaches = run.violation.property, [*rule_violations(run.initial, steps, checker)]
-        own = [breach for breach in breaches if breach.rule.id == name][-1:]
-        # A few rules, such as APPLY-ORDER, count as harm themselves, and may have an earlier cause.
-        if own and name not in CONSEQUENCES:
-            return cls(run, own[0], cost, harmful)
-        needed = needed_breaches(run, steps, checker, breaches)
-        of_cause = [breach for breach in needed if cost is None or breach.rule.id in cost.rules]
-        blamed = next(iter(of_cause or own), None)
-        rules = {breach.rule.id for breach in breaches if blamed and breach.action == blamed.action}
-        others = [breach for breach in needed if blamed and breach.rule.id not in rules]
-        rules |= {breach.rule.id for breach in needed}
-        needless = (
-            breach
-            for breach in breaches
-            if name in SAFETY_VIOLATIONS and breach.rule.id not in rules
-        )
-        return cls(run, blamed, cost, harmful, _first_of_each(others), _first_of_each(needless))
+    @property
+    def breach(self) -> RuleViolation | None:
+        """The breach to blame."""
+        return self.blamed.breach
 
     @property
     def _violation(self) -> Violation:
@@ -278,12 +236,13 @@ class ExplainedRun:
 
     def _rows_on_other_rules(self) -> Iterator[AnswerRow]:
         """Yield the rows on the broken rules beside the blamed one."""
-        if self.candidates:
-            yield "or", f"{_places_text(self.candidates)}, which this run needs too"
-        named = {breach.rule.id for breach in (*self.candidates, *self.needless)}
+        candidates, needless = self.blamed.candidates, self.blamed.needless
+        if candidates:
+            yield "or", f"{_places_text(candidates)}, which this run needs too"
+        named = {breach.rule.id for breach in (*candidates, *needless)}
         yield from (("also breaks", name) for name in self._rules[1:] if name not in named)
-        if self.needless:
-            yield "also breaks", f"{_places_text(self.needless)}, which this harm does not need"
+        if needless:
+            yield "also breaks", f"{_places_text(needless)}, which this harm does not need"
 
     def _notes(self) -> list[AnswerRow]:
         """Return the adapter's last notes on the blamed server, up to the blamed step."""
@@ -351,6 +310,6 @@ class ExplainedRun:
             marks = {last: f"breaks {violation.property}: {plain(violation.explanation)}"}
         else:
             marks = {last: f"violates {violation.property}"}
-        for marked in filter(None, (*reversed(self.candidates), breach)):
+        for marked in filter(None, (*reversed(self.blamed.candidates), breach)):
             marks[marked.action] = f"breaks {marked.rule.id}: {plain_mismatch(marked.mismatch)}"
         return marks

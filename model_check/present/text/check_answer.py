@@ -26,6 +26,7 @@ from model_check.present.text.summary import (
 )
 from model_check.raft.check import CheckResult, RaftReplay, Setup
 from model_check.raft.monitored import core_steps
+from model_check.runs.consequences.dependence import blamed_breaches
 from spec.monitor.profiles import profile_named
 
 _PAPER_NAMES = {
@@ -125,4 +126,5 @@ def _explain_run(
     """
     assert run is not None
     checker = replace(setup.bounds.checker, profile=profile_named(setup.profile))
-    return ExplainedRun.of(run, [*core_steps(run.moments)], checker, cost, harmful)
+    blamed = blamed_breaches(run, [*core_steps(run.moments)], checker, cost.rules if cost else None)
+    return ExplainedRun(run, blamed, cost, harmful)

@@ -9,7 +9,6 @@ then the rule is *suspected*, or *unresolved* if the search for that run was sto
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import replace
 
 from model_check.kernel.stop_reason import limit_of
 from model_check.present.text.advice import advice_after_stop
@@ -30,8 +29,8 @@ from model_check.present.text.verdict_text import (
     describe_adapter,
     describe_rules,
     note_on_unconfirmed,
+    notes_on_setup,
     notes_on_stop,
-    verdict_text,
 )
 from model_check.stepped.coverage import describe_shortfalls
 from model_check.stepped.describe import server_name
@@ -39,7 +38,7 @@ from model_check.stepped.exploring.exploration import Conformance
 
 
 def text_of_conformance(result: Conformance) -> VerdictText:
-    """Return the verdict, the bounds, the size of the exploration, and every finding."""
+    """Return the words on the bounds and the size of the exploration."""
     found, setup = result.exploration, result.setup
     has_disk = "disk" not in result.hidden
     rows = (
@@ -60,8 +59,10 @@ def text_of_conformance(result: Conformance) -> VerdictText:
         ),
         *reached_rows(found.reached, result.milestones),
     )
-    return replace(
-        verdict_text(result, _reason_without_findings(result), rows, _notes(result)),
+    return VerdictText(
+        otherwise=_reason_without_findings(result),
+        rows=rows,
+        remarks=(*_notes(result), *notes_on_setup(setup)),
         scope=f"{found.states:,} states",
         limits=(bounds_caveat(setup.space, of_our_core=False, has_disk=has_disk),),
         advice="raise --max-term or --max-log; raft-ref conform tries long random runs",

@@ -17,11 +17,12 @@ from spec.rules import RULES_BY_ID
 
 
 def text_of_schedule(played: PlayedSchedule, saved: str = "") -> VerdictText:
-    """Return the verdict on the run, with notes on the lines that were skipped or ended it
+    """Return the words on the run, with notes on the lines that were skipped or ended it
     early. ``saved`` is the label in the schedule's heading, which may name a finding."""
     text = text_of_replay(played.replay, shows_length=False)
     actions = count(len(played.replay.run.moments), "action")
-    notes = [Note(f"the run ended at {played.reason}")] if played.reason and text.findings else []
+    is_cut = played.reason and played.replay.findings
+    notes = [Note(f"the run ended at {played.reason}")] if is_cut else []
     if played.skipped:
         notes.append(
             Note(
@@ -34,7 +35,6 @@ def text_of_schedule(played: PlayedSchedule, saved: str = "") -> VerdictText:
         advice = MAY_BE_FIXED
     return replace(
         text,
-        verdict=played.verdict,
         otherwise=played.reason or f"{actions}; every expectation is met, and nothing is violated",
         advice_if_undecided=advice,
         remarks=(*text.remarks, *notes),

@@ -1,49 +1,25 @@
-"""The text of a verdict on a Raft implementation, shared by all ``raft-ref conform`` commands.
+"""The words in which a search of a Raft implementation describes its work, and a finding.
 
-Each command turns its result into a `VerdictText`. This module prints that in full (``--verbose``).
-The one-screen default output, the HTML page and GitHub annotations are made from it, too.
-
-The *adapter* is the program through which the checker drives the implementation. A *finding* is a
-run that violates a property, breaks a rule, or crashes a server; its `Cost` is the worst
-consequence that a further search found, such as a lost commit. A *schedule* is a saved run.
-
-The text is a headline, labelled rows on what was checked, notes, and each finding's run. The
-headline describes the first finding. Without findings, it gives a verdict and its reason. These
-verdicts pass:
-
-- "conforms": a search has found no violation.
-- "played": a schedule that the user wrote has run to its end without a violation.
-- "not reproduced": a replayed run no longer shows its violation.
-- "violates" without findings: each violation is in the user's list of accepted findings
-  (``known``), or also occurs before the user's change (``against``).
+Each kind of search turns its result into a `VerdictText`. `model_check.conform.output` combines
+that with the verdict and the causes of the check.
 """
 
 from __future__ import annotations
 
 import shlex
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field, replace
-from itertools import repeat
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass
+from typing import Any
 
-import click
-
-from model_check.findings.availability import AvailabilityLimit
-from model_check.findings.cost import CONSEQUENCES, Cost
+from model_check.findings.cause import Cause
 from model_check.findings.known import known_text
-from model_check.findings.location import CauseLocation
-from model_check.findings.settings import SettingValue, settings_phrase
+from model_check.findings.settings import settings_phrase
 from model_check.findings.severity import severity_of
-from model_check.present.json.against import AgainstPart
-from model_check.present.pytest_file import Redoing, as_foreign_pytest
-from model_check.present.text.answer import Caveat, word_without_findings
-from model_check.present.text.availability import availability_lines
-from model_check.present.text.causes import ExplainedRun
+from model_check.present.text.answer import Caveat
 from model_check.present.text.crashes import PYTHON_TRACEBACK, crash_line
-from model_check.present.text.departures import describe_departures, notes_on_departures
-from model_check.present.text.locations import location_rows
+from model_check.present.text.departures import notes_on_departures
 from model_check.present.text.notes import Note
 from model_check.present.text.rows import as_line
-from model_check.present.text.runs import Rendering, as_mermaid, as_table
 from model_check.present.text.severity import risk_of
 from model_check.present.text.summary import (
     as_rows,
@@ -52,9 +28,8 @@ from model_check.present.text.summary import (
     describe_violation,
     why_unreproduced,
 )
-from model_check.present.text.tables import show_table
-from model_check.stepped.confirming.finding import Finding, monitored_steps
-from model_check.stepped.confirming.result import ForeignResult, ReplayResult
+from model_check.stepped.confirming.finding import Finding
+from model_check.stepped.confirming.result import ReplayResult
 from model_check.stepped.describe import server_name
 from model_check.stepped.describe_violation import violation_clause, violation_title
 from model_check.stepped.message_rules import rules_without_messages
@@ -62,17 +37,10 @@ from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.observed import settings_of
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.protocol.timers import timer_rules
-from model_check.stepped.schedules.writer import schedule_text
 from model_check.stepped.setup import ForeignSetup, reported_rules
 from model_check.targets.catalogue import choice_of
-from model_check.targets.coverage.meter import CodeCoverage
 from model_check.targets.projects.file import project_of
-from spec.describe import describe_undecidable
 from spec.monitor.run import RuleViolation
-
-MOST_ACTIONS = 100
-"""Maximum number of rows in the table of a run. The first finding's run is always shown whole."""
-
 
 MAY_BE_FIXED = "the saved run no longer fits, so the bug may be fixed; raft-ref conform checks that"
 CHECK_ADAPTER = "check the adapter's events and declared features; raft-ref adapter test helps"
@@ -81,38 +49,19 @@ CHECK_ADAPTER = "check the adapter's events and declared features; raft-ref adap
 
 @dataclass(frozen=True, kw_only=True)
 class VerdictText:
-    """A verdict on an implementation with its evidence, in words but not yet laid out."""
+    """The grounds of a verdict, in words but not yet laid out."""
 
-    setup: ForeignSetup
-    name: str
-    """The name that the adapter gives the implementation."""
-    verdict: str
     otherwise: str
     """The reason that follows the verdict in the headline if there are no findings."""
-    rows: tuple[tuple[str, str], ...]
+    rows: tuple[tuple[str, str], ...] = ()
     """Labels and texts: what was checked, how, and how much of it."""
-    unjudged: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
-    """The properties and rules that could not be checked, and what was not observable."""
     remarks: tuple[Note, ...] = ()
     """The notes and warnings to read before relying on the verdict."""
-    findings: tuple[Finding, ...] = ()
-    costs: tuple[Cost | None, ...] = ()
-    """The consequence of each finding, in the same order; empty if none were searched for."""
-    hidden: frozenset[str] = frozenset()
-    """The fields of a server's state that the adapter does not show."""
-    known: frozenset[int] = frozenset()
-    """The indexes of the entries of the baseline (the user's accepted findings) that were seen."""
-    availability_limits: tuple[AvailabilityLimit, ...] = ()
-    code_coverage: CodeCoverage | None = None
-    against: AgainstPart | None = None
-    located: Mapping[int, CauseLocation] = field(default_factory=dict)
-    """The places in a library's source, by the index of the worst finding of each *cause*: a group
-    of findings that probably come from one bug."""
+    tolerance: str = ""
+    """The first line if there are findings, but ``--fail-on`` tolerates them all."""
     scope: str = ""
     """The work that was done, in a few words. Only the default output uses this and the following
     fields."""
-    simplest_settings: tuple[SettingValue, ...] = ()
-    """Simpler settings than those of a replayed run, with which its violation remains."""
     effort: str = ""
     """More detail on the work, which is appended to `scope` if there is room."""
     limits: tuple[Caveat, ...] = ()
@@ -121,160 +70,22 @@ class VerdictText:
     """The next step after a pass."""
     advice_if_undecided: str = CHECK_ADAPTER
     """The next step if the check has neither passed nor found anything."""
-    tolerance: str = ""
-    """The first line if there are findings, but ``--fail-on`` tolerates them all."""
-    saved_runs: Mapping[int, str] = field(default_factory=dict)
-    """The files in the directory of ``--save-schedule``, by the index of their finding."""
-
-    @property
-    def all_rows(self) -> list[tuple[str, str]]:
-        """The `rows` and the code coverage, for the verbose text and the HTML page."""
-        return [*self.rows, ("coverage", str(self.code_coverage or ""))]
-
-    @property
-    def locations(self) -> list[CauseLocation]:
-        """The values of `located`, for the JSON report."""
-        return [*self.located.values()]
 
     @property
     def notes(self) -> tuple[str, ...]:
-        """The `remarks` as lines, for the verbose text, the HTML page and the JSON report."""
+        """The `remarks` as lines."""
         return tuple(map(str, self.remarks))
 
-    @property
-    def costed(self) -> list[tuple[Finding, Cost | None]]:
-        """Each finding, paired with its consequence if that is known."""
-        return [*zip(self.findings, self.costs or repeat(None), strict=False)]
 
-    def blamed(self, finding: Finding, cost: Cost | None) -> RuleViolation | None:
-        """Return the breach that the violation of ``finding`` needs, if there is one."""
-        return explain(self.setup, self.hidden, finding, cost).breach
-
-    def describe(self, finding: Finding, cost: Cost | None) -> str:
-        """Return the lines that describe one of its findings, with the breach to blame."""
-        return describe_finding(finding, cost, self.blamed(finding, cost))
-
-    @property
-    def headline(self) -> str:
-        """The verdict, with the first finding if there is one."""
-        if self.findings:
-            return "\n".join(filter(None, (self.tolerance, self.describe(*self.costed[0]))))
-        return f"{word_without_findings(self.verdict)}: {self.reason}"
-
-    @property
-    def first_word(self) -> str:
-        """The verdict with which the `headline` begins. It agrees with the exit code."""
-        return self.headline.partition(":")[0]
-
-    @property
-    def reason(self) -> str:
-        """The reason for a verdict without findings; for a pass, with the *departures*: the
-        deviations from Raft's rules that the setup's *profile* allows."""
-        is_clean = self.setup.space.rules and self.verdict in ("conforms", "played")
-        departures = describe_departures(self.setup.profile) if is_clean else ""
-        return as_line(self.otherwise + departures)
+def notes_on_setup(setup: ForeignSetup) -> Iterable[Note]:
+    """Return the notes on the allowed deviations, if rules are checked."""
+    return notes_on_departures(setup.profile) if setup.space.rules else ()
 
 
-def verdict_text(
-    judged: ForeignResult,
-    otherwise: str,
-    rows: Iterable[tuple[str, str]],
-    notes: Iterable[Note] = (),
-) -> VerdictText:
-    """Return a `VerdictText` with a command's own words, and the fields that all results share."""
-    return VerdictText(
-        setup=judged.setup,
-        name=judged.name,
-        verdict=judged.verdict or "not reproduced",
-        otherwise=otherwise,
-        rows=tuple(rows),
-        unjudged=judged.unjudged,
-        remarks=(
-            *notes,
-            *(notes_on_departures(judged.setup.profile) if judged.setup.space.rules else ()),
-        ),
-        findings=judged.findings,
-        hidden=judged.hidden,
-    )
-
-
-def show_verdict(text: VerdictText, rendering: Rendering) -> None:
-    """Print the verbose text, and the run of every finding.
-
-    If the runs are rendered as a diagram or a test file, the text goes to standard error, so that
-    standard output can be saved as that file.
-    """
-    unjudged = [
-        f"not judged: {name}, since {describe_undecidable(lacking, text.hidden)}"
-        for name, lacking in text.unjudged.items()
-    ]
-    rows = as_rows(text.all_rows)
-    lines = [text.headline, *rows, *map(as_line, (*unjudged, *text.notes))]
-    click.echo("\n".join(lines), err=rendering != "table")
-    show_findings(text, rendering)
-
-
-def show_findings(text: VerdictText, rendering: Rendering) -> None:
-    """Print the run of each finding, after its description unless the headline has given that."""
-    for line in availability_lines(text.availability_limits):
-        click.echo(line, err=rendering != "table")
-    for number, (finding, cost) in enumerate(text.costed):
-        is_first = number == 0
-        if not is_first:
-            click.echo(f"\n{text.describe(finding, cost)}", err=rendering != "table")
-        for line in as_rows(location_rows(text.located.get(number))):
-            click.echo(line, err=rendering != "table")
-        if rendering == "table":
-            if is_first:
-                click.echo()
-            show_table(as_table(finding.run, None if is_first else MOST_ACTIONS))
-        elif rendering == "mermaid":  # a file holds one diagram, so the others go to stderr
-            click.echo(as_mermaid(finding.run), nl=False, err=not is_first)
-    if rendering == "pytest" and text.findings:
-        click.echo(_as_pytest(text.setup, text.findings), nl=False)
-
-
-def _as_pytest(setup: ForeignSetup, findings: Sequence[Finding]) -> str:
-    runs = [
-        Redoing(finding.violation, schedule_text(setup, finding.run), setup.profile.name)
-        for finding in findings
-    ]
-    return as_foreign_pytest(runs, setup.adapter.arguments)
-
-
-def describe_cost(cost: Cost | None) -> Iterator[str]:
-    """Yield the line that names the consequence of a finding, if that is known."""
-    return as_rows(
-        [
-            ("consequence", f"{cost} (cause {cost.cause})" if cost else ""),
-            ("known", known_text(cost.known) if cost else ""),
-        ]
-    )
-
-
-def explain(
-    setup: ForeignSetup,
-    hidden: frozenset[str],
-    finding: Finding,
-    cost: Cost | None = None,
-    harmful: Collection[str] = (),
-) -> ExplainedRun:
-    """Return the run of ``finding`` with the step to blame. The ``hidden`` fields are unseen."""
-    run = finding.run
-    # A search does not name the rules that it has reported already, so a run may have a breach
-    # although its finding has none. In a replay, that means that the baseline accepts them all.
-    has_none = finding.breach is None and (cost is None or not setup.space.rules)
-    if has_none or (finding.is_broken_rule and finding.label not in CONSEQUENCES):
-        return ExplainedRun(run, finding.breach, cost, harmful)
-    checker = setup.checker_of(run, hidden)
-    return ExplainedRun.of(run, [*monitored_steps(run)], checker, cost, harmful)
-
-
-def describe_finding(
-    finding: Finding, cost: Cost | None = None, blamed: RuleViolation | None = None
-) -> str:
-    """Return the lines that describe a finding, beginning with its verdict."""
-    return f"{verdict_on_finding(finding)}: {finding_details(finding, cost, blamed)}"
+def describe_cause(cause: Cause[Any]) -> Iterator[str]:
+    """Yield the lines that name the consequence and the known bugs of a cause, if it has any."""
+    consequence = f"{cause.cost} (cause {cause.number})" if cause.cost else ""
+    return as_rows([("consequence", consequence), ("known", known_text(cause.known))])
 
 
 def verdict_on_finding(finding: Finding) -> str:
@@ -282,9 +93,7 @@ def verdict_on_finding(finding: Finding) -> str:
     return "failed" if finding.is_failure else "violates"
 
 
-def finding_details(
-    finding: Finding, cost: Cost | None, blamed: RuleViolation | None = None
-) -> str:
+def finding_details(finding: Finding, cause: Cause[Finding], blamed: RuleViolation | None) -> str:
     """Return what a finding violates, its consequence, the breach that it is ``blamed`` on, and the
     first rule that its run breaks."""
     violation, actions, breach = finding.violation, len(finding.run.moments), finding.breach
@@ -296,9 +105,9 @@ def finding_details(
         lines = [f"{violation_title(violation, actions)}: {as_line(placed)}"]
     else:
         lines = [describe_violation(violation, actions)]
-        if cost is None and severity_of(finding.labels) == "minor":
+        if cause.cost is None and severity_of(finding.labels) == "minor":
             lines += as_rows([("safe", risk_of(finding.labels))])
-    lines += describe_cost(cost)
+    lines += describe_cause(cause)
     lines += as_rows([("run", settings_phrase(settings_of(finding.run.initial)))])
     if blamed is not None and blamed.rule.id not in finding.labels:
         lines += _describe_breach("cause", blamed)
@@ -400,21 +209,15 @@ def text_of_replay(replay: ReplayResult, *, shows_length: bool = True) -> Verdic
             describe_rules(setup, replay.unjudged, sent=replay.sent, provided=replay.provided),
         ),
     )
-    return replace(
-        verdict_text(replay, reason, rows),
-        availability_limits=replay.availability_limits,
+    return VerdictText(
+        otherwise=reason,
+        rows=rows,
+        remarks=tuple(notes_on_setup(setup)),
         scope=f"one run of {count(len(run.moments), 'action')} "
         f"on {count(len(run.initial), 'server')}",
         advice="raft-ref conform searches other runs",
         advice_if_undecided=MAY_BE_FIXED if has_diverged else "search again with raft-ref conform",
     )
-
-
-def show_replay(text: VerdictText, rendering: Rendering) -> None:
-    """Print the verdict and the run of a replay, without the setup, which the schedule has."""
-    library = as_rows([("library", str(choice_of(text.setup.adapter) or ""))])
-    click.echo("\n".join([text.headline, *library]), err=rendering != "table")
-    show_findings(text, rendering)
 
 
 # --- failures of the adapter itself --------------------------------------------------------------
@@ -429,20 +232,9 @@ def text_of_failure(setup: ForeignSetup, failed: AdapterFailed) -> VerdictText:
         ("adapter", describe_command(setup.adapter)),
         ("options", _describe_options(setup)),
     )
-    return VerdictText(
-        setup=setup,
-        name="the adapter",
-        verdict="adapter-failed",
-        otherwise=failed.reason,
-        rows=rows,
-    )
-
-
-def show_failure(text: VerdictText, *, err: bool) -> None:
-    """Print how the adapter failed, with the last request and reply."""
-    click.echo(describe_failure(text), err=err)
+    return VerdictText(otherwise=failed.reason, rows=rows)
 
 
 def describe_failure(text: VerdictText) -> str:
     """Return how the adapter failed, with the last request and reply."""
-    return "\n".join([text.headline, *as_rows(text.rows)])
+    return "\n".join([f"adapter-failed: {as_line(text.otherwise)}", *as_rows(text.rows)])

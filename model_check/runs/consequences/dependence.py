@@ -15,11 +15,16 @@ so a check and a replay agree.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
-from dataclasses import replace
+from collections.abc import Callable, Collection, Iterable, Sequence
+from dataclasses import dataclass, replace
 from typing import Any, TypeAlias
 
-from model_check.findings.cost import CASCADING_VIOLATIONS, CLIENT_ANSWERS
+from model_check.findings.cost import (
+    CASCADING_VIOLATIONS,
+    CLIENT_ANSWERS,
+    CONSEQUENCES,
+    SAFETY_VIOLATIONS,
+)
 from model_check.findings.stall import Stall
 from model_check.kernel.actions import Deliver
 from model_check.kernel.counterexample import Replay
@@ -28,7 +33,7 @@ from model_check.runs.run_checker import PropertyChecker
 from model_check.runs.servers import Checks
 from raft_ref import Leader, NodeId, NodeState, Receive, Send
 from spec.monitor.checker import RuleChecker
-from spec.monitor.run import MonitoredStep, RuleViolation
+from spec.monitor.run import MonitoredStep, RuleViolation, rule_violations
 from spec.properties import ALL_PROPERTIES, PROPERTY_NAMES
 from spec.rules import RULES_BY_ID
 
@@ -38,6 +43,52 @@ first drops a whole term, and correct servers break the second once a wrong entr
 
 _Run: TypeAlias = Replay[Any, Any, Any, Any]
 _Fault: TypeAlias = list[RuleViolation]
+
+
+@dataclass(frozen=True)
+class BlamedBreaches:
+    """The breaches of a run, by their part in its violation."""
+
+    breach: RuleViolation | None
+    """The breach to blame."""
+    candidates: Sequence[RuleViolation] = ()
+    """The breaches of other rules, in other steps, that the violation needs too."""
+    needless: Sequence[RuleViolation] = ()
+    """The first breach of each rule without which the violation remains."""
+
+
+def blamed_breaches(
+    run: _Run,
+    steps: Sequence[MonitoredStep | None],
+    checker: RuleChecker,
+    rules_of_cause: Collection[str] | None = None,
+) -> BlamedBreaches:
+    """Return the breach that the violation of ``run`` needs, and the others.
+
+    If it needs several, a breach of the ``rules_of_cause`` is blamed, since other runs have been
+    compared to find those rules.
+    """
+    assert run.violation is not None
+    name, breaches = run.violation.property, [*rule_violations(run.initial, steps, checker)]
+    own = [breach for breach in breaches if breach.rule.id == name][-1:]
+    # A few rules, such as APPLY-ORDER, count as harm themselves, and may have an earlier cause.
+    if own and name not in CONSEQUENCES:
+        return BlamedBreaches(own[0])
+    needed = needed_breaches(run, steps, checker, breaches)
+    of_cause = [it for it in needed if rules_of_cause is None or it.rule.id in rules_of_cause]
+    blamed = next(iter(of_cause or own), None)
+    rules = {breach.rule.id for breach in breaches if blamed and breach.action == blamed.action}
+    others = [breach for breach in needed if blamed and breach.rule.id not in rules]
+    rules |= {breach.rule.id for breach in needed}
+    needless = (it for it in breaches if name in SAFETY_VIOLATIONS and it.rule.id not in rules)
+    return BlamedBreaches(blamed, _first_of_each_rule(others), _first_of_each_rule(needless))
+
+
+def _first_of_each_rule(breaches: Iterable[RuleViolation]) -> list[RuleViolation]:
+    firsts: dict[str, RuleViolation] = {}
+    for breach in breaches:
+        firsts.setdefault(breach.rule.id, breach)
+    return [*firsts.values()]
 
 
 def needed_breaches(

@@ -8,12 +8,14 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import cast
 
+from model_check.conform.output.answer import described_cause
+from model_check.conform.output.text import all_rows, explained, headline
+from model_check.conform.stepped import SteppedOutcome
 from model_check.findings.promises import promise_of
 from model_check.findings.settings import settings_phrase
 from model_check.present.text.availability import limit_rows
 from model_check.present.text.causes import ExplainedRun
 from model_check.present.text.commands import explore_command, replay_command
-from model_check.present.text.conform_answer import explained_finding, marked_cause, worst_findings
 from model_check.present.text.layout import MOST_STEPS, key_steps
 from model_check.present.text.locations import location_rows
 from model_check.present.text.runs import RunRow, rows_of
@@ -28,21 +30,25 @@ from model_check.web.pages.states import describe_state
 from spec.describe import describe_undecidable
 
 
-def write_verdict(text: VerdictText, path: Path) -> None:
-    """Write ``text`` to ``path`` as one self-contained page, without network or scripts.
+def write_verdict(outcome: SteppedOutcome, text: VerdictText, path: Path) -> None:
+    """Write ``outcome`` to ``path`` as one self-contained page, without network or scripts.
 
     Raises: OSError: if it cannot be written.
     """
     template = environment().get_template("verdict.html.j2")
-    explained = [explained_finding(text, *each) for each in text.costed]
-    causes = {at: marked_cause(explained[at]) for at in worst_findings(text)}
+    findings = outcome.findings
+    runs = [explained(outcome, finding) for finding in findings]
+    position = {id(finding): at for at, finding in enumerate(findings)}
+    worst = {position[id(cause.worst)]: cause for cause in outcome.causes}
     page = template.render(
-        explained=explained,
-        causes=causes,
-        order=[*causes, *(at for at in range(len(explained)) if at not in causes)],
+        outcome=outcome,
+        word=headline(outcome, text).partition(":")[0],
+        explained=runs,
+        causes={at: described_cause(cause, runs[at]) for at, cause in worst.items()},
+        order=[*worst, *(at for at in range(len(findings)) if at not in worst)],
         key_steps=lambda cause: key_steps(cause.steps, MOST_STEPS),
         text=text,
-        rows=[row for row in text.all_rows if row[1]],
+        rows=[row for row in all_rows(outcome, text) if row[1]],
         location_rows=location_rows,
         limit_rows=limit_rows,
         count=count,
@@ -51,14 +57,14 @@ def write_verdict(text: VerdictText, path: Path) -> None:
         promise_of=promise_of,
         alarms_of=alarms_of,
         diagram_of=lambda finding: folded_diagram(
-            finding.run, alarms_of(finding.run, finding.breach), text.hidden
+            finding.run, alarms_of(finding.run, finding.breach), outcome.hidden
         ),
-        actions_of=lambda finding: _actions(finding, text.hidden),
-        schedule_of=lambda finding: schedule_text(text.setup, finding.run),
+        actions_of=lambda finding: _actions(finding, outcome.hidden),
+        schedule_of=lambda finding: schedule_text(outcome.setup, finding.run),
         settings_in=lambda run: settings_phrase(settings_of(run.initial)),
         link_to=_link_to,
-        command_with=lambda file: shlex.join(replay_command(text.setup, file)),
-        explorer_with=lambda file: shlex.join(explore_command(text.setup, file)),
+        command_with=lambda file: shlex.join(replay_command(outcome.setup, file)),
+        explorer_with=lambda file: shlex.join(explore_command(outcome.setup, file)),
     )
     # A command line may be of any bytes, and none of them is a reason to have no page.
     path.write_text(page, "utf-8", errors="backslashreplace")

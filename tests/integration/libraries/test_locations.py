@@ -8,7 +8,8 @@ import pytest
 
 from model_check.cli import schedule
 from model_check.cli.locations import located
-from model_check.present.text.annotations import annotate
+from model_check.conform.output.annotations import annotations_of
+from model_check.conform.output.text import text_of
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.targets.catalogue import choose
 from model_check.targets.coverage.go import GoMeter
@@ -45,9 +46,10 @@ def test_a_missing_line_is_annotated_in_the_checkout(tmp_path, monkeypatch):
     (path := tmp_path / "run.txt").write_text("servers 3\ntimeout 1\nsettle\n")
     base = adapter_command("etcd-raft")
 
-    def compared(text):
-        annotate(text := located(text, base), err=False)
-        return text
+    def compared(outcome, observer):
+        outcome = located(outcome, observer, base)
+        print(*annotations_of(outcome, text_of(outcome), {}), sep="\n")
+        return outcome
 
     monkeypatch.setattr(schedule, "located", compared)
     printed = run_on("etcd-raft", "conform", "replay", path, "--source", source).stdout

@@ -4,13 +4,15 @@ from contextlib import closing, contextmanager
 
 from model_check.bench.real_bugs.corpus import files_with_bug, select_bugs
 from model_check.cli.options.library import first_profile, library_adapter
-from model_check.cli.schedule import play_schedule, read_schedule, scheduled_setup
+from model_check.cli.schedule import read_schedule
+from model_check.conform.replay import scheduled_setup
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.runs.against.nearby import NearbySearch
 from model_check.runs.against.replay import Occurrence, TolerantReplay, listing_run, violations_by
 from model_check.runs.run import Run, RunMove
 from model_check.stepped.protocol.cluster import Adapter
+from model_check.stepped.schedules.interpreter import play_schedule
 from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.servers.against import AdapterBuild
 from model_check.stepped.setup import ForeignSetup

@@ -6,7 +6,8 @@ from types import SimpleNamespace
 import pytest
 
 from model_check.cli import known_bugs
-from model_check.cli.schedule import play_schedule, read_schedule
+from model_check.cli.schedule import read_schedule
+from model_check.findings.cause import Cause
 from model_check.findings.cost import Cost
 from model_check.findings.harm import lesser_harm
 from model_check.kernel.deadline import Deadline
@@ -14,6 +15,7 @@ from model_check.plan.adapter.subject import search_finding
 from model_check.plan.verdict import PlanResult
 from model_check.stepped.confirming.finding import monitored_steps
 from model_check.stepped.confirming.signatures import signatures_of
+from model_check.stepped.schedules.interpreter import play_schedule
 from model_check.targets.catalogue import choose
 from spec.properties import PROPERTY_NAMES
 from spec.rules import RULES_BY_ID
@@ -34,12 +36,14 @@ def names_of(schedule, *, is_shortened=True, has_full_harm=False):
     finding = replace(
         search_finding(found, is_shortened=is_shortened),
         signatures=signatures_of(found, played.setup.checker(played.hidden)),
-        cost=Cost(rules=(), violated=(violated,), lesser=((violated, harm.words),) if harm else ()),
     )
+    cost = Cost(rules=(), violated=(violated,), lesser=((violated, harm.words),) if harm else ())
     subject = SimpleNamespace(setup=played.setup, base=None)
-    result = PlanResult(subject=subject, planned=[], results=(), costed=(finding,))
-    (cost,) = known_bugs.with_names(result, subject, Deadline()).costs
-    return [match.name for match in cost.known]
+    result = PlanResult(
+        subject=subject, planned=[], results=(), causes=(Cause(findings=(finding,), cost=cost),)
+    )
+    (cause,) = known_bugs.with_names(result, subject, Deadline()).causes
+    return [match.name for match in cause.known]
 
 
 @pytest.mark.parametrize(

@@ -8,8 +8,8 @@ from dataclasses import replace
 import psutil
 import pytest
 
-from model_check.cli import plan
 from model_check.kernel.distributed.connection import connected
+from model_check.plan import checking
 from model_check.plan.runs import simulations
 from tests.support.libraries import report_on
 
@@ -18,7 +18,7 @@ from tests.support.libraries import report_on
 def test_simulations_have_the_same_results_on_a_restarted_actor(tmp_path, monkeypatch):
     search = replace([*simulations()][-1], simulation_seconds=0.5, steps=1000)
     monkeypatch.setattr("model_check.plan.subject.plan_of", lambda *_, **__: (search,))
-    run_plan = plan.run_plan
+    run_plan = checking.run_plan
 
     def after_a_loss(*arguments, workers, **options):
         psutil.Process(workers.pool.submit(os.getpid).result()).kill()
@@ -31,7 +31,7 @@ def test_simulations_have_the_same_results_on_a_restarted_actor(tmp_path, monkey
         return report["verdict"], report["against"], report["rungs"][0] | {"seconds": 0}
 
     expected = results()
-    monkeypatch.setattr(plan, "run_plan", after_a_loss)
+    monkeypatch.setattr(checking, "run_plan", after_a_loss)
     with monkeypatch.context() as of_nodes:
         of_nodes.setenv("XDG_CACHE_HOME", str(tmp_path))
         with connected(None):

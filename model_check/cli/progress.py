@@ -1,0 +1,50 @@
+"""Shows the progress of a check on standard error."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from contextlib import AbstractContextManager, contextmanager
+
+import click
+
+from model_check.cli.output import STARTING, live_progress, live_status
+from model_check.cli.plan import plan_progress
+from model_check.conform.observer import CheckObserver
+from model_check.conform.output.text import headline, text_of
+from model_check.conform.stepped import SteppedOutcome
+from model_check.kernel.explore import Figures
+from model_check.plan.checking import PlanProgress
+from model_check.present.text.campaign import describe_progress
+from model_check.stepped.play.campaign import CampaignProgress
+from raft_ref.files.text import shortened
+
+
+class ShownProgress(CheckObserver):
+    """Shows each phase of a check: in place on a terminal, and otherwise in lines."""
+
+    def say(self, line: str) -> None:
+        """Print ``line``."""
+        click.echo(line, err=True)
+
+    def status(self, starting: str) -> AbstractContextManager[Callable[[str], None]]:
+        """Return a status line."""
+        return live_status(starting)
+
+    def searching(self) -> AbstractContextManager[PlanProgress]:
+        """Return a bar over the searches of the plan."""
+        return plan_progress()
+
+    @contextmanager
+    def playing(self) -> Iterator[Callable[[CampaignProgress], None]]:
+        """Show the runs and steps so far."""
+        with live_status("playing the first runs") as update:
+            yield lambda progress: update(describe_progress(progress))
+
+    def exploring(self) -> AbstractContextManager[Callable[[Figures], None]]:
+        """Return a status line with the depth and the states so far."""
+        return live_progress(STARTING)
+
+    def before_slow_locating(self, outcome: SteppedOutcome) -> None:
+        """Print the verdict, so that the user need not wait for it."""
+        self.say(shortened(headline(outcome, text_of(outcome)), 97))
+        self.say("locating that in the source; Ctrl-C skips to the answer")

@@ -1,0 +1,5 @@
+"""Presents the outcome of a check. Nothing here runs the target, or changes a verdict.
+
+`text` has the words that the short `answer`, the verbose `details`, the `annotations` for GitHub
+and the HTML page share. `report` makes the JSON, and `junit` the XML.
+"""

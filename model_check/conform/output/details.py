@@ -1,0 +1,78 @@
+"""Prints the outcome of a check in full, with the run of every finding: ``--verbose``."""
+
+from __future__ import annotations
+
+import click
+
+from model_check.conform.output.text import all_rows, describe_finding, headline
+from model_check.conform.stepped import SteppedOutcome
+from model_check.present.pytest_file import Redoing, as_foreign_pytest
+from model_check.present.text.availability import availability_lines
+from model_check.present.text.locations import location_rows
+from model_check.present.text.rows import as_line
+from model_check.present.text.runs import Rendering, as_mermaid, as_table
+from model_check.present.text.summary import as_rows
+from model_check.present.text.tables import show_table
+from model_check.present.text.verdict_text import VerdictText
+from model_check.stepped.confirming.result import ReplayResult
+from model_check.stepped.protocol.observed import ForeignReplay
+from model_check.stepped.schedules.interpreter import PlayedSchedule
+from model_check.stepped.schedules.writer import schedule_text
+from model_check.targets.catalogue import choice_of
+from spec.describe import describe_undecidable
+
+MOST_ACTIONS = 100
+"""Maximum number of rows in the table of a run. The first finding's run is always shown whole."""
+
+
+def show_details(
+    outcome: SteppedOutcome, text: VerdictText, rendering: Rendering, *, wants_run: bool = False
+) -> None:
+    """Print the verdict, its grounds and the runs. With ``wants_run``, even a schedule that was
+    played to its end is shown.
+
+    If the runs are rendered as a diagram or a test file, the text goes to standard error, so that
+    standard output can be saved as that file.
+    """
+    searched = outcome.searched
+    if isinstance(searched, ReplayResult):  # its schedule has the setup
+        lines = [*as_rows([("library", str(choice_of(outcome.setup.adapter) or ""))])]
+    else:
+        unjudged = [
+            f"not judged: {name}, since {describe_undecidable(lacking, outcome.hidden)}"
+            for name, lacking in outcome.unjudged.items()
+        ]
+        lines = [*as_rows(all_rows(outcome, text)), *map(as_line, (*unjudged, *text.notes))]
+    lines = [headline(outcome, text), *lines, *availability_lines(outcome.availability_limits)]
+    click.echo("\n".join(lines), err=rendering != "table")
+    if outcome.findings:
+        _show_findings(outcome, rendering)
+    elif isinstance(searched, PlayedSchedule) and (wants_run or searched.verdict != "played"):
+        _show_run(searched.replay.run, rendering)
+
+
+def _show_findings(outcome: SteppedOutcome, rendering: Rendering) -> None:
+    """Print the run of each finding, after its description unless the headline has given that."""
+    setup, err = outcome.setup, rendering != "table"
+    for number, finding in enumerate(outcome.findings):
+        is_first, cause = number == 0, outcome.cause_of(finding)
+        if not is_first:
+            click.echo(f"\n{describe_finding(outcome, finding)}", err=err)
+        for line in as_rows(location_rows(cause.location if finding is cause.worst else None)):
+            click.echo(line, err=err)
+        if is_first and rendering == "table":
+            click.echo()
+        _show_run(finding.run, rendering, is_first=is_first)
+    if rendering == "pytest":
+        runs = [
+            Redoing(finding.violation, schedule_text(setup, finding.run), setup.profile.name)
+            for finding in outcome.findings
+        ]
+        click.echo(as_foreign_pytest(runs, setup.adapter.arguments), nl=False)
+
+
+def _show_run(run: ForeignReplay, rendering: Rendering, *, is_first: bool = True) -> None:
+    if rendering == "table":
+        show_table(as_table(run, None if is_first else MOST_ACTIONS))
+    elif rendering == "mermaid":  # a file holds one diagram, so the others go to stderr
+        click.echo(as_mermaid(run), nl=False, err=not is_first)

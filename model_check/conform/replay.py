@@ -1,0 +1,132 @@
+"""Checks a stepped Raft on the one run of a schedule."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from contextlib import suppress
+from dataclasses import replace
+from functools import partial
+from typing import TypeVar
+
+from model_check.conform.outcome import BaselineUse
+from model_check.conform.stepped import (
+    RepeatedRun,
+    SteppedOutcome,
+    outcome_of_failure,
+    outcome_of_search,
+)
+from model_check.findings.promises import promise_label_in
+from model_check.findings.signature import Baseline
+from model_check.kernel.deadline import Deadline
+from model_check.raft.bounds import Bounds
+from model_check.stepped.confirming.accepted import ReplayBaseline
+from model_check.stepped.confirming.determinism import RunInputs, first_difference
+from model_check.stepped.confirming.fallbacks import with_fallbacks
+from model_check.stepped.confirming.result import ReplayResult
+from model_check.stepped.confirming.saved import at_last_breach, up_to_finding
+from model_check.stepped.protocol.process import AdapterFailed
+from model_check.stepped.protocol.schedule import DETERMINISM, Schedule
+from model_check.stepped.schedules.healing import replay_healed_schedule
+from model_check.stepped.schedules.interpreter import PlayedSchedule, play_schedule
+from model_check.stepped.schedules.steps import TextSchedule
+from model_check.stepped.servers.simplest import simplest_settings
+from model_check.stepped.setup import ForeignSetup
+from spec.monitor.fallbacks import fallbacks_for
+from spec.monitor.profiles import Profile
+
+_ResultT = TypeVar("_ResultT")
+
+SIMPLIFYING_SECONDS = 20.0
+"""The time limit on the search for simpler settings than those of a replayed run."""
+
+
+def replay(
+    setup: ForeignSetup,
+    schedule: Schedule | TextSchedule,
+    *,
+    baseline: Baseline = (),
+    limit: Profile | None = None,
+) -> SteppedOutcome:
+    """Play ``schedule`` on its `scheduled_setup`, past the findings that ``baseline`` accepts.
+    ``limit`` decides which deviations the check may allow by itself."""
+    saved, accepted = saved_label(schedule), ReplayBaseline(baseline)
+    try:
+        if isinstance(schedule, Schedule) and saved == DETERMINISM:
+            return _on_several_processes(setup, schedule)
+        outcome = outcome_of_search(_played(setup, schedule, accepted, limit))
+    except AdapterFailed as failed:
+        return outcome_of_failure(setup, failed)
+    use = BaselineUse(entries=baseline, seen=frozenset(accepted.seen))
+    return replace(outcome, baseline=use, saved_label=saved)
+
+
+def saved_label(schedule: Schedule | TextSchedule) -> str:
+    """Return the name of the violation for which ``schedule`` was saved, as its heading has it."""
+    return promise_label_in(schedule.finding) or schedule.finding.partition(":")[0]
+
+
+def _played(
+    setup: ForeignSetup,
+    schedule: Schedule | TextSchedule,
+    accepted: ReplayBaseline,
+    limit: Profile | None,
+) -> ReplayResult | PlayedSchedule:
+    """Return the run with one finding at most, preferably that for which it was saved."""
+    saved = saved_label(schedule)
+
+    def result_of(
+        play: Callable[[ForeignSetup], _ResultT], run_in: Callable[[_ResultT], ReplayResult]
+    ) -> tuple[_ResultT, ReplayResult]:
+        first = with_fallbacks(play, setup, fallbacks_for(limit), run_in)
+        if accepted.entries:
+            result = accepted.played_on(play, first, run_in)
+            return result, accepted.without_accepted(run_in(result), saved)
+        result = up_to_finding(saved, play, first, run_in)
+        return result, at_last_breach(saved, run_in(result))
+
+    if isinstance(schedule, TextSchedule):
+        played, shown = result_of(partial(play_schedule, schedule=schedule), lambda it: it.replay)
+        return played.with_replay(shown, schedule)
+    _, shown = result_of(partial(replay_healed_schedule, schedule=schedule), lambda it: it)
+    # An accepted crash ends the run before its last action.
+    if shown.verdict is None and (left := schedule.actions[len(shown.run.moments) :]):
+        return replace(shown, run=replace(shown.run, not_enabled=left[0]))
+    return shown
+
+
+def _on_several_processes(setup: ForeignSetup, schedule: Schedule) -> SteppedOutcome:
+    """Replay a run that has shown nondeterminism, and compare the processes."""
+    if difference := first_difference(RunInputs.of(setup.adapter, schedule.actions)):
+        return outcome_of_failure(setup, difference)
+    searched = RepeatedRun(len(schedule.actions))
+    return SteppedOutcome(search_verdict="not reproduced", setup=setup, searched=searched)
+
+
+def with_simplest_settings(outcome: SteppedOutcome) -> SteppedOutcome:
+    """Return the ``outcome`` of a replay with the simplest settings that keep its finding."""
+    with suppress(AdapterFailed):  # the answer then names the run's own settings
+        for finding in outcome.findings:
+            simplest = simplest_settings(outcome.setup, finding, Deadline(SIMPLIFYING_SECONDS))
+            return replace(outcome, simplest_settings=simplest)
+    return outcome
+
+
+def scheduled_setup(schedule: Schedule | TextSchedule, named: ForeignSetup) -> ForeignSetup:
+    """The setup of ``schedule``, with the adapter, properties and rules of the command line."""
+    network, adapter = schedule.network, named.adapter
+    return replace(
+        named,
+        adapter=replace(
+            adapter,
+            servers=schedule.servers,
+            options=tuple(sorted({**schedule.options, **dict(adapter.options)}.items())),
+        ),
+        space=replace(
+            named.space,
+            bounds=Bounds(servers=schedule.servers, voters=schedule.voters),
+            age=schedule.age,
+            network=network.name,
+            max_in_flight=network.max_in_flight,
+            loss=network.loss,
+        ),
+    )

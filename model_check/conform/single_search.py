@@ -1,0 +1,100 @@
+"""Checks a stepped Raft by one search that the user has chosen, instead of the plan."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from pathlib import Path
+from typing import TypeVar
+
+from model_check.conform.baseline import GivenBaseline
+from model_check.conform.observer import CheckObserver
+from model_check.conform.outcome import BaselineUse
+from model_check.conform.stepped import SteppedOutcome, outcome_of_failure, outcome_of_search
+from model_check.findings.signature import Baseline
+from model_check.kernel.deadline import Deadline, enforced
+from model_check.kernel.explore import Budget
+from model_check.kernel.means import Means
+from model_check.plan.baseline import entries_of_runs
+from model_check.stepped.confirming.fallbacks import with_fallbacks
+from model_check.stepped.exploring.exploration import Conformance, conform
+from model_check.stepped.play.campaign import Campaign, run_campaign
+from model_check.stepped.play.selection import RunSelection
+from model_check.stepped.protocol.process import AdapterFailed
+from model_check.stepped.setup import ForeignSetup
+from spec.monitor.fallbacks import fallbacks_for
+from spec.monitor.profiles import Profile
+
+_ResultT = TypeVar("_ResultT", Conformance, Campaign)
+
+MOST_UPDATES = 50
+"""Playing ends at its first finding, so an update of the baseline may need many passes."""
+
+
+def play(
+    setup: ForeignSetup,
+    runs: RunSelection,
+    deadline: Deadline,
+    observer: CheckObserver,
+    *,
+    baseline: GivenBaseline,
+    limit: Profile | None,
+) -> SteppedOutcome:
+    """Play ``runs`` of the reference core on the servers of ``setup``. ``limit`` decides which
+    deviations the check may allow by itself."""
+
+    def played(setup: ForeignSetup) -> Campaign:
+        with observer.playing() as on_progress, enforced(deadline):
+            return run_campaign(setup, runs, on_progress, deadline)
+
+    def played_with(entries: Baseline) -> Campaign:
+        # An exploration for the harm of a new breach could show that of an accepted breach.
+        given = replace(setup, baseline=entries, escalates=baseline.path is None)
+        return _allowing_deviations(played, given, limit)
+
+    try:
+        result = baseline.checked(
+            played_with, entries_of_runs, deadline, observer.say, most_updates=MOST_UPDATES
+        )
+    except AdapterFailed as failed:
+        return outcome_of_failure(setup, failed)
+    use = BaselineUse.of(
+        baseline.entries,
+        result.setup.baseline,
+        result.progress.known,
+        is_complete=not (result.findings or result.stopped_by),
+    )
+    return replace(outcome_of_search(result), baseline=use)
+
+
+def explore(
+    setup: ForeignSetup,
+    budget: Budget,
+    means: Means,
+    observer: CheckObserver,
+    *,
+    table: Path | None,
+    limit: Profile | None,
+) -> SteppedOutcome:
+    """Explore all states within the bounds of ``setup``. The file ``table`` caches the answers of
+    the adapter.
+
+    Raises:
+        TableError: if that file cannot be used.
+    """
+
+    def explored(setup: ForeignSetup) -> Conformance:
+        with observer.exploring() as on_progress, enforced(budget.deadline):
+            return conform(setup, budget, means, table, on_progress)
+
+    try:
+        return outcome_of_search(_allowing_deviations(explored, setup, limit))
+    except AdapterFailed as failed:
+        return outcome_of_failure(setup, failed)
+
+
+def _allowing_deviations(
+    search: Callable[[ForeignSetup], _ResultT], setup: ForeignSetup, limit: Profile | None
+) -> _ResultT:
+    """Repeat ``search`` with the harmless deviations from the paper that its findings call for."""
+    return with_fallbacks(search, setup, fallbacks_for(limit), lambda result: result)

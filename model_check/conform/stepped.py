@@ -1,0 +1,158 @@
+"""The outcome of checking a stepped Raft, and how each kind of search turns into it."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import NamedTuple, TypeAlias
+
+from model_check.conform.outcome import CheckOutcome, CheckStatus
+from model_check.findings.cause import Cause, numbered
+from model_check.findings.cost import CONSEQUENCES, rank
+from model_check.findings.settings import SettingValue
+from model_check.plan.adapter.subject import AdapterSubject
+from model_check.plan.verdict import PlanResult
+from model_check.runs.consequences.dependence import BlamedBreaches, blamed_breaches
+from model_check.stepped.confirming.determinism import diagnosed
+from model_check.stepped.confirming.finding import Finding, monitored_steps, verdict_on
+from model_check.stepped.confirming.result import ReplayResult
+from model_check.stepped.exploring.exploration import Conformance
+from model_check.stepped.play.campaign import Campaign
+from model_check.stepped.protocol.process import AdapterFailed
+from model_check.stepped.schedules.interpreter import PlayedSchedule
+from model_check.stepped.setup import ForeignSetup
+from model_check.targets.known_bugs import KnownBug
+
+
+class PlanRun(NamedTuple):
+    """The result of the plan, with what its searches have learnt about the adapter."""
+
+    result: PlanResult[Finding]
+    subject: AdapterSubject
+
+
+class RepeatedRun(NamedTuple):
+    """A run that once showed nondeterminism, and that new processes now take in the same way."""
+
+    actions: int
+
+
+SingleSearch: TypeAlias = Campaign | Conformance | ReplayResult | PlayedSchedule
+
+
+@dataclass(frozen=True, kw_only=True)
+class SteppedOutcome(CheckOutcome[Finding]):
+    """The outcome of a check through an adapter."""
+
+    setup: ForeignSetup
+    """What was checked, with all deviations that the check has allowed."""
+    searched: PlanRun | SingleSearch | RepeatedRun | None = None
+    """The work that was done; None if the adapter has failed before there was a result."""
+    name: str = "the adapter"
+    """The name that the adapter gives its Raft."""
+    findings: tuple[Finding, ...] = ()
+    """The findings of all causes, in the order in which the details list them."""
+    unconfirmed: Finding | None = None
+    """A finding that does not count, since there was no time to repeat its run."""
+    failure: AdapterFailed | None = None
+    """A fault of the adapter itself. Findings that were confirmed before it keep the verdict."""
+    hidden: frozenset[str] = frozenset()
+    """The fields of a server's state that the adapter does not show."""
+    unjudged: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    """The properties and rules that could not be checked, each with what was not observable."""
+    saved_label: str = ""
+    """In a replay: the name of the violation for which the schedule was saved."""
+    bugs_of_schedule: Sequence[KnownBug] = ()
+    """In a replay: the known bugs for which the schedule is stored."""
+    simplest_settings: tuple[SettingValue, ...] = ()
+    """In a replay: simpler settings than those of the schedule, with which its violation remains.
+    """
+
+    @property
+    def status(self) -> CheckStatus:
+        """Whether the check passes. If ``--fail-on`` tolerates all causes, it passes only if no
+        worse cause can have been missed."""
+        if not (isinstance(self.searched, PlanRun) and self.searched.result.is_tolerated):
+            return super().status
+        if self.failure:
+            return "adapter-failed"
+        return "inconclusive" if self.searched.result.why_worse_may_be_missed else "passed"
+
+    def cause_of(self, finding: Finding) -> Cause[Finding]:
+        """Return the cause of one of the `findings`."""
+        return next(it for it in self.causes if any(own is finding for own in it.findings))
+
+    def blamed(self, finding: Finding) -> BlamedBreaches:
+        """Return the steps in the run of one of the `findings` that are to blame for it."""
+        run, cost = finding.run, self.cause_of(finding).cost
+        # A search does not name the rules that it has reported already, so a run may have a breach
+        # although its finding has none. In a replay, that means that the baseline accepts them all.
+        has_none = finding.breach is None and (cost is None or not self.setup.space.rules)
+        if has_none or (finding.is_broken_rule and finding.label not in CONSEQUENCES):
+            return BlamedBreaches(finding.breach)
+        checker = self.setup.checker_of(run, self.hidden)
+        return blamed_breaches(run, [*monitored_steps(run)], checker, cost.rules if cost else None)
+
+
+def outcome_of_plan(result: PlanResult[Finding], subject: AdapterSubject) -> SteppedOutcome:
+    """Return the outcome of the plan, whose causes have their consequences."""
+    searched = PlanRun(result, subject)
+    if subject.failure is not None and not result.search_findings:
+        return outcome_of_failure(subject.setup, subject.failure, searched)
+    findings = tuple(finding.counterexample for finding in result.findings)
+    return SteppedOutcome(
+        search_verdict=verdict_on(findings, conforms=result.outcome == "passed"),
+        causes=tuple(
+            cause.with_findings(finding.counterexample for finding in cause.findings)
+            for cause in result.causes
+        ),
+        availability_limits=result.availability_limits,
+        setup=subject.setup,
+        searched=searched,
+        name=subject.init.name,
+        findings=findings,
+        failure=subject.failure,
+        hidden=subject.tested.hidden,
+        unjudged=result.unjudged,
+    )
+
+
+def outcome_of_search(searched: SingleSearch) -> SteppedOutcome:
+    """Return the outcome of a single search or run, which looks for no consequences."""
+    result = searched.replay if isinstance(searched, PlayedSchedule) else searched
+    return SteppedOutcome(
+        search_verdict=searched.verdict or "not reproduced",
+        causes=_by_first_broken_rule(result.findings),
+        availability_limits=result.availability_limits if isinstance(result, ReplayResult) else (),
+        setup=result.setup,
+        searched=searched,
+        name=result.name,
+        findings=result.findings,
+        unconfirmed=result.unconfirmed,
+        failure=result.nondeterminism,
+        hidden=result.hidden,
+        unjudged=result.unjudged,
+    )
+
+
+def outcome_of_failure(
+    setup: ForeignSetup, failed: AdapterFailed, searched: PlanRun | None = None
+) -> SteppedOutcome:
+    """Return the outcome of a check whose adapter has ``failed``, so that it says nothing about the
+    Raft. A run that could not be repeated is examined for nondeterminism first."""
+    return SteppedOutcome(
+        search_verdict="adapter-failed", setup=setup, searched=searched, failure=diagnosed(failed)
+    )
+
+
+def _by_first_broken_rule(findings: Sequence[Finding]) -> tuple[Cause[Finding], ...]:
+    """Return a cause for each rule that the runs of ``findings`` break first, the worst first."""
+
+    def worst_first(finding: Finding) -> tuple[int, bool]:
+        is_minor = bool(finding.breach and finding.breach.rule.serves_liveness)
+        return rank(finding.violation.property), is_minor
+
+    groups: dict[str, list[Finding]] = {}
+    for finding in sorted(findings, key=worst_first):
+        groups.setdefault(finding.labels[-1], []).append(finding)
+    return numbered(Cause(findings=tuple(group)) for group in groups.values())

@@ -1,0 +1,117 @@
+"""Runs a whole plan: its searches on the chosen workers, then the searches for consequences."""
+
+from __future__ import annotations
+
+import gc
+from collections.abc import Callable
+from contextlib import AbstractContextManager, ExitStack
+from dataclasses import dataclass
+from functools import partial
+from typing import Any, NamedTuple
+
+from model_check.findings.cost import FailOn
+from model_check.kernel.deadline import Deadline, enforced
+from model_check.kernel.distributed.pool import actor_pool
+from model_check.kernel.machine import cores
+from model_check.kernel.worker_processes import collect_garbage_rarely, workers
+from model_check.plan.costs import with_costs
+from model_check.plan.execution import Workers, run_plan
+from model_check.plan.plan import likeliest_first
+from model_check.plan.results import CounterexampleT
+from model_check.plan.search import Depth
+from model_check.plan.subject import Subject
+from model_check.plan.variants import with_further_causes
+from model_check.plan.verdict import PlanResult
+from model_check.plan.worse import with_worse_bugs
+from raft_ref.entry.systems import require
+from spec.monitor.fallbacks import fallbacks_for
+from spec.monitor.profiles import Profile
+
+MOST_WORKERS = 16
+"""By default. Each takes memory and a second to start, and `standard` has few searches."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class PlanSettings:
+    """How far a plan goes, and where its searches run."""
+
+    depth: Depth = "standard"
+    stop_at_first: bool = False
+    fail_on: FailOn = "any"
+    limit: Profile | None = None
+    """The profile that decides which deviations the check may allow by itself."""
+    workers: int | None = None
+    """The number of workers; by default, one for each processor."""
+    uses_ray: bool = False
+    address: str | None = None
+    """The address of the Ray cluster."""
+
+    @property
+    def local_workers(self) -> int:
+        """The number of workers on this machine."""
+        return self.workers or min(cores(), MOST_WORKERS)
+
+
+class PlanProgress(NamedTuple):
+    """The functions that a running plan calls."""
+
+    on_search: Callable[[PlanResult[Any]], None] = lambda _: None
+    """Gets the result so far after each search."""
+    on_phase: Callable[[str], None] = lambda _: None
+    """Gets the description of each phase that follows the searches."""
+
+
+def check_by_plan(
+    subject: Subject[CounterexampleT],
+    settings: PlanSettings,
+    deadline: Deadline,
+    progress: AbstractContextManager[PlanProgress],
+) -> PlanResult[CounterexampleT]:
+    """Return the result of the plan with its causes. ``progress`` is entered once the workers have
+    started."""
+    subject.fallbacks, stop_at_first = fallbacks_for(settings.limit), settings.stop_at_first
+    searches = subject.plan(settings.depth)
+    with ExitStack() as stack:
+        stack.callback(gc.set_threshold, *gc.get_threshold())
+        collect_garbage_rarely()
+        try:
+            pool = _workers(settings, stack, deadline)
+        except KeyboardInterrupt as interrupt:  # the plan then ends at once, with a report
+            deadline.interrupted(interrupt)
+            pool = None
+        on_search, on_phase = stack.enter_context(progress)
+        result = run_plan(
+            subject,
+            likeliest_first(searches) if stop_at_first else searches,
+            deadline,
+            depth=settings.depth,
+            stop_at_first=stop_at_first,
+            workers=pool,
+            on_search=on_search,
+        )
+        costed = partial(
+            with_costs,
+            deadline=deadline,
+            fail_on=settings.fail_on,
+            on_search=lambda names: on_phase(f"looking for consequences of {names}"),
+            stop_at_first=stop_at_first,
+        )
+        if not stop_at_first:
+            return costed(with_further_causes(result, deadline, pool), workers=pool)
+        # The workers may still be busy with searches.
+        on_worse = partial(on_phase, "looking for a worse bug")
+        return with_worse_bugs(result, costed, deadline, on_worse)
+
+
+def _workers(settings: PlanSettings, stack: ExitStack, deadline: Deadline) -> Workers | None:
+    """Start the workers. Return None if there is only one, which is this process."""
+    if settings.uses_ray:
+        require("ray")
+        with enforced(deadline):
+            actors = stack.enter_context(
+                actor_pool(settings.address, settings.workers, collect_garbage_rarely, deadline)
+            )
+        return Workers(actors, actors.count, are_local=False)
+    if (number := settings.local_workers) == 1:
+        return None
+    return Workers(stack.enter_context(workers(number, collect_garbage_rarely)), number)
