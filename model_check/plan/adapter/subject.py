@@ -60,7 +60,6 @@ from model_check.stepped.setup import ForeignSetup
 from model_check.stepped.simulation.search import can_simulate
 from model_check.targets.catalogue import choice_of
 from raft_ref import ContactLost, NodeState
-from raft_ref.entry import CLASS_ADAPTER
 from spec.milestones import RaftMilestone, reachable_milestones
 from spec.monitor.checker import RuleChecker
 from spec.monitor.profiles import REPLACING, Profile
@@ -109,7 +108,7 @@ class AdapterSubject(Subject[Finding]):
             promise.label for promise in self.init.promises if promise.harm == "minor"
         )
         self.fixed_servers = self.init.fixed_servers
-        self.is_unit_test = CLASS_ADAPTER in self.given.adapter.command
+        self.is_unit_test = self.given.adapter.runs_test_class
         if NO_MESSAGE in self.tested.shortfalls:
             self.why_unsearchable = (
                 f"nothing was searched, since in the self-test {NO_MESSAGE}, and its reply must "

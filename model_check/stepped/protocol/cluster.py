@@ -85,6 +85,14 @@ class Adapter:
     """The options that a search has chosen. The user's `options` overrule them."""
     project_file: str = ""
     """The project file from which the check has its adapter or some settings, if any."""
+    runs_test_class: bool = False
+    """Whether it serves a class of a user's test, as for `raft_ref.testing.assert_conforms`. Such
+    an adapter starts slowly, since it imports pytest, and its user wants a failure soon."""
+
+    def __post_init__(self) -> None:
+        # Only the command says so, also in the replay command that a failed test has printed.
+        if CLASS_ADAPTER in self.command:
+            object.__setattr__(self, "runs_test_class", True)
 
     @property
     def arguments(self) -> tuple[str, ...]:
@@ -104,7 +112,7 @@ class Adapter:
     @property
     def reuses_processes(self) -> bool:
         """Whether searches share its processes; see `model_check.stepped.protocol.reuse`."""
-        return CLASS_ADAPTER in self.command  # each start imports a test module, and so pytest
+        return self.runs_test_class
 
     @property
     def initial_voters(self) -> frozenset[NodeId]:

@@ -24,7 +24,6 @@ from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.schedules.writer import schedule_text
 from model_check.stepped.setup import ForeignSetup
 from model_check.stepped.state_changes import changes
-from raft_ref.entry import CLASS_ADAPTER
 from raft_ref.entry.judge import run_command
 from spec.rules import RULES_BY_ID
 
@@ -66,7 +65,7 @@ def replay_advice(setup: ForeignSetup, run: ForeignReplay) -> Iterator[str]:
         yield f"the run was not saved ({error}): set XDG_CACHE_HOME"
         return
     words = [str(path), "--profile", setup.profile.name, *setup.adapter.arguments]
-    if CLASS_ADAPTER in words:
+    if setup.adapter.runs_test_class:
         report = json.loads(run_command("conform", "replay", "--json=-", *words).stdout or "{}")
         for location in report.get("locations", ())[:1]:
             for place in location["functions"]:

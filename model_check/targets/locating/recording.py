@@ -29,7 +29,6 @@ from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.setup import ForeignSetup
 from model_check.targets.probes.table import VARIABLE, ProbeTable
 from raft_ref import NodeId
-from raft_ref.entry import CLASS_ADAPTER
 from spec.rules import RULES_BY_ID
 
 PASSING_STEPS = 800
@@ -150,7 +149,7 @@ def passing_spectra(
     setup: ForeignSetup, table: ProbeTable, *, is_brief: bool = False
 ) -> PassingSpectra:
     """Return the spectra of random steps that do no harm. They are the same on each call."""
-    is_brief |= CLASS_ADAPTER in setup.adapter.command
+    is_brief |= setup.adapter.runs_test_class
     with _probed(setup, table) as servers:
         search = _PassingSearch(servers)
         search.take_runs(FEW_PASSING_STEPS if is_brief else PASSING_STEPS)
