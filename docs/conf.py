@@ -27,7 +27,7 @@ include_patterns = [
     "model_check/compat/README.md",
     "model_check/kernel/distributed/README.md",
     "model_check/proof/interpreter/README.md",
-    "model_check/targets/*/README.md",
+    "model_check/adapters/libraries/*/README.md",
     "tests/peers/README.md",
     "spec/formats/*.md",
     "tests/peers/**.md",

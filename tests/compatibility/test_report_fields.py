@@ -39,7 +39,7 @@ def test_no_field_or_value_has_gone(commit):
     assert released(commit) - present() == (RENAMED_IN_2B9D725 if commit == "d06e224" else set())
 
 
-@pytest.mark.parametrize(("ladder", "command"), NOW_PLANS.items())
+@pytest.mark.parametrize(("plan", "command"), NOW_PLANS.items())
 def test_a_plan_has_the_fields_of_the_report_that_it_has_replaced(plan, command):
     before = {(plan, *rest) for name, *rest in released("d06e224") if name == command}
     assert before
