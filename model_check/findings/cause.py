@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
-from typing import Generic, TypeVar
+from typing import Generic, TypeVar, cast
 
 from model_check.findings.cost import Cost
 from model_check.findings.known import KnownMatch
@@ -53,7 +53,7 @@ class Cause(Generic[FindingT]):
 
     def with_findings(self, findings: Iterable[_OtherT]) -> Cause[_OtherT]:
         """Return the same cause with evidence of another type."""
-        return Cause(**vars(self) | {"findings": tuple(findings)})
+        return replace(cast("Cause[_OtherT]", self), findings=tuple(findings))
 
 
 def numbered(causes: Iterable[Cause[FindingT]]) -> tuple[Cause[FindingT], ...]:

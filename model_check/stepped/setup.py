@@ -30,9 +30,7 @@ from spec.property_forms import Property
 from spec.rule_forms import Rule
 from spec.rules import rules_of
 
-ConformanceVerdict: TypeAlias = Literal[
-    "conforms", "violates", "failed-step", "malformed", "adapter-failed", "inconclusive"
-]
+ConformanceVerdict: TypeAlias = Literal["conforms", "violates", "failed-step", "inconclusive"]
 """The verdict on an implementation; see ``spec/formats/adapter_protocol.md``."""
 
 JUDGED_AS_RULES = frozenset({"StateMachineOrder"})

@@ -57,11 +57,12 @@ def report_of(outcome: SteppedOutcome, command: str) -> Report:
         case PlayedSchedule():
             played = played_schedule_report(searched)
             return structs.replace(played, **shared, locations=outcome.locations)
-    assert isinstance(searched, RepeatedRun)
-    return ScheduleReport(
-        verdict="not_reproduced",
-        finding=None,
-        library=choice_of(outcome.setup.adapter),
-        actions_taken=searched.actions,
-        not_enabled=None,
-    )
+        case _:
+            assert isinstance(searched, RepeatedRun)
+            return ScheduleReport(
+                verdict="not_reproduced",
+                finding=None,
+                library=choice_of(outcome.setup.adapter),
+                actions_taken=searched.actions,
+                not_enabled=None,
+            )

@@ -62,11 +62,12 @@ def _text_of_searches(outcome: SteppedOutcome) -> VerdictText:
             return text_of_replay(searched)
         case PlayedSchedule():
             return text_of_schedule(searched, outcome.saved_label)
-    assert isinstance(searched, RepeatedRun)
-    return VerdictText(
-        otherwise="new processes take this run in the same way",
-        scope="only its determinism, on one run",
-    )
+        case _:
+            assert isinstance(searched, RepeatedRun)
+            return VerdictText(
+                otherwise="new processes take this run in the same way",
+                scope="only its determinism, on one run",
+            )
 
 
 def compared_base(outcome: CheckOutcome[Any]) -> AgainstPart | None:
