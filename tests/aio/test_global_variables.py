@@ -26,7 +26,8 @@ class Mine(Lines):
 
     async def request(self, peer, method, request, sent=SENT):
         sent["to"].append(peer)
-        seen = f"{next(CALLS)} {ALIAS['to']} {Mine.starts} {settings.me} {node.me}"
+        seen = f"call={next(CALLS)} sent_to={ALIAS['to']} starts={Mine.starts}"
+        seen += f" settings.me={settings.me} node.me={node.me}"
         async with LOCK:
             return await super().request(peer, method, request | {"seen": seen})
 """
@@ -61,9 +62,10 @@ def test_no_variable_is_shared_or_survives_a_restart(tmp_path):
 
     with driving_source(tmp_path, SOURCE) as driver:
         driver.init()
-        assert "7 [2] 1 1 1" in first_request(1)
-        assert "7 [1] 1 3 3" in first_request(3)
+        assert "call=7 sent_to=[2] starts=1 settings.me=1 node.me=1" in first_request(1)
+        assert "call=7 sent_to=[1] starts=1 settings.me=3 node.me=3" in first_request(3)
         driver.deliver(1, 2)
-        assert "8 [2, 3] 1 1 1" in driver.deliver(2, 1)["messages"][0]["payload"]
+        second_request = driver.deliver(2, 1)["messages"][0]["payload"]
+        assert "call=8 sent_to=[2, 3] starts=1 settings.me=1 node.me=1" in second_request
         driver.event("restart", 1)
-        assert "7 [2] 1 1 1" in first_request(1)
+        assert "call=7 sent_to=[2] starts=1 settings.me=1 node.me=1" in first_request(1)

@@ -126,7 +126,10 @@ def test_a_failed_build_is_counted_apart(monkeypatch, capsys, tmp_path):
     words = re.sub(r"\W+", " ", capsys.readouterr().out)
     assert "crash not built syntax error" in words
     assert "minor found Totality S1 panics" in words
-    assert "inconclusive not built located grave 1 0 0 0 1 0 of 0 all 2 1 0 0 1" in words
+    columns = {"tried": (1, 2), "found": (0, 1), "missed": (0, 0), "inconclusive": (0, 0)}
+    columns["not built"] = 1, 1
+    grave, total = (" ".join(map(str, row)) for row in zip(*columns.values(), strict=True))
+    assert f"{' '.join(columns)} located grave {grave} 0 of 0 all {total}" in words
     assert json.loads((tmp_path / "kept" / MINOR / "report.json").read_bytes()) == VIOLATES
 
 
