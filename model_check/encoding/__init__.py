@@ -1,6 +1,7 @@
-"""Values, messages and events of the core as JSON, for adapters, schedules, traces and vectors.
+"""Encodes the core's values, messages and events as JSON, for all file formats and for adapters.
 
-In reading order: `parts` derives types from the declarations of the core, `values`, `messages` and
-`events` are the parts that several formats share, and `decoding` checks a text against a type.
-`cache` spares a second translation of the same text.
+A *part* is a `msgspec` type for one piece of a format. `parts` derives such types from the core's
+declarations; `values`, `entries`, `messages` and `events` have those that several formats share.
+`decoding` checks a text against a type, and `spelling` repairs common variations. `cache` avoids
+translating the same text twice.
 """

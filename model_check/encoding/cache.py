@@ -1,4 +1,4 @@
-"""A cache whose memory is bounded."""
+"""A cache of bounded size, which avoids translating the same JSON twice."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Decoding JSON against a type."""
+"""Decodes JSON strictly against a type, and says what is wrong with invalid input."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Entries and logs from JSON. Equal entries are one object, so long logs are quick to compare."""
+"""Builds log entries and logs from JSON. Equal entries are one object, so logs compare quickly."""
 
 from __future__ import annotations
 

@@ -23,8 +23,8 @@ from raft_ref.event_kinds import (
 _S = TypeVar("_S", bound=Struct)
 
 _PUBLISHED_STEMS = {"transfer": "BeginTransfer", "read": "BeginRead", "change": "BeginChange"}
-"""The names that the schemas of adapters and schedules publish. The regular names of these requests
-would be those of the core's classes."""
+"""The type names that the schemas of adapters and schedules use for these events. Their
+`regular_stem` would collide with a class of the core."""
 
 
 def published_stem(kind: EventKind) -> str:
@@ -33,7 +33,7 @@ def published_stem(kind: EventKind) -> str:
 
 
 def regular_stem(kind: EventKind) -> str:
-    """The name of an event, written like that of a class."""
+    """Return the name of an event in the style of a class name, such as ``QuorumCheck``."""
     return kind.name.title().replace("_", "")
 
 
@@ -75,7 +75,7 @@ class EventTypes(Generic[_S]):
             name: event_type(base, published_stem(kind) + suffix, kind, FORMAT)
             for name, kind in EVENT_KINDS.items()
         }
-        """By the name of the event."""
+        """The type of each event, by the event's name."""
         self._kinds = {made: EVENT_KINDS[name] for name, made in self.types.items()}
 
     def part(self, event: EnvironmentEvent, **others: object) -> _S:

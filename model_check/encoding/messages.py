@@ -1,5 +1,7 @@
-"""Messages as JSON. The rules can read the core's kinds, and the fetches and answers of a Raft that
-pulls."""
+"""Encodes and decodes the messages of a Raft as JSON.
+
+The rules can read the core's kinds of message, and the fetches and answers of a Raft that pulls.
+"""
 
 from __future__ import annotations
 
@@ -119,18 +121,18 @@ class _WithMeaning:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class ForeignMessage(_WithMeaning):
-    """A message between foreign servers."""
+    """A message between two servers behind an adapter."""
 
     source: NodeId
     destination: NodeId
     kind: str
     fields: str
-    """Its fields as a JSON object, for readers and for the rules."""
+    """The message's fields as a JSON object, for display and for the rules."""
     payload: str
     """The message as the adapter encodes it."""
 
     def __eq__(self, other: object) -> bool:
-        """The members of a JSON object have no order, so that of `fields` does not count."""
+        """Compare two messages, ignoring the order of the JSON members in `fields`."""
         return (
             isinstance(other, ForeignMessage)
             and (self.payload, self.source, self.destination, self.kind)
@@ -153,7 +155,7 @@ def _with_sorted_keys(text: str) -> bytes | str:
 
 
 _MESSAGES: BoundedCache[bytes, ForeignMessage] = BoundedCache(most=1 << 23)
-"""By their JSON."""
+"""The decoded messages, by their JSON."""
 _encoded = msgspec.json.Encoder().encode
 
 

@@ -1,4 +1,4 @@
-"""Sets of numbers, which JSON may give in ranges."""
+"""Encodes and decodes sets of numbers, which JSON may abbreviate as ranges."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from raft_ref.files.limits import MAX_EXPANDED
 # Not tuple[Natural, Natural]: msgspec 0.23 crashes on that in a union with a constrained number.
 _Pair = Annotated[tuple[Natural, ...], Meta(min_length=2, max_length=2)]
 NumberRanges: TypeAlias = tuple[Natural | _Pair, ...]
-"""Each item is a number, or the first and last of consecutive ones."""
+"""Each item is a single number, or the first and last number of a range."""
 
 _T = TypeVar("_T")
 _FEW = 32

@@ -35,7 +35,7 @@ MOST = 2**53 - 1
 
 @dataclass(frozen=True, slots=True)
 class Format:
-    """How a format writes values of the core: each record as an object."""
+    """The base classes and conventions by which a file format writes the core's records."""
 
     record: type[Struct]
     """The base class of all objects."""

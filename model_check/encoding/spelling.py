@@ -1,7 +1,7 @@
-"""Rewrites what a file has spelt otherwise than its format, guided by the format's types.
+"""Repairs JSON whose names or values are spelt differently than its format demands.
 
-This is the slow path, for values that a strict decoder has refused. What cannot be rewritten stays
-as it is, and that decoder then says what is wrong with it.
+This is the slow path, for values that a strict decoder has refused. The format's types guide the
+repair. A value that cannot be repaired is left as it is, so that the decoder reports it.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ _KINDS = {
 
 
 class UnknownWord(ValueError):
-    """A value is none of those that its field may have."""
+    """A field has a value that is not among its allowed words."""
 
 
 def word_among(text: str, words: Collection[str]) -> str | None:
@@ -99,7 +99,7 @@ def respelt(value: Any, shape: inspect.Type, name: str = "") -> Any:
 
 
 def required_word(text: str, words: Collection[str], name: str) -> str:
-    """The word that ``text``, the value of the field ``name``, spells.
+    """Return the word among ``words`` that ``text``, the value of the field ``name``, stands for.
 
     Raises:
         UnknownWord: if there is none.

@@ -1,4 +1,4 @@
-"""Numbers, entries and configurations as JSON."""
+"""The JSON types of numbers, log entries and configurations, which several formats share."""
 
 from __future__ import annotations
 

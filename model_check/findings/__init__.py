@@ -1,4 +1,4 @@
-"""Findings: how a violation is identified, how severe it is, and whether it is known already.
+"""Findings: how a violation is identified, how severe it is, and whether it is new.
 
 **Identity.** Another seed changes a run's servers, terms and indexes, an edit changes line numbers,
 and a new release may reword messages. So the `signature` of a violation has none of these. It has
@@ -10,15 +10,16 @@ has the keys for failed steps.
 **Severity.** `cost` ranks the consequences that runs can show, such as a lost entry, and `severity`
 sorts findings into a few classes. A `cause` is a group of findings with one presumed bug.
 
-**Baselines.** A baseline is a user's list of the signatures of known findings (`baseline_file`). An
-entry *covers* each violation with the same rule and key that has at least the entry's conditions.
-Entries come from shortened runs, which have only the conditions that the bug needs. So a second bug
-that breaks the same rule is reported as soon as it occurs in a run that lacks such a condition.
+**Baselines.** A baseline is a user's list of the signatures of accepted findings (`baseline_file`).
+An entry *covers* each violation with the same rule and key that has at least the entry's
+conditions. Entries come from shortened runs, which have only the conditions that the bug needs. So
+a second bug that breaks the same rule is reported as soon as it occurs in a run that lacks such a
+condition.
 
 Two policies apply a baseline:
 
 - `monitor`, for servers that the checker steps. It compares each step with the baseline, so a run
-  goes on after a known violation, and no rule is ever turned off.
+  goes on after an accepted violation, and no rule is ever turned off.
 - `races` and `rates`, for a library that runs on its own threads, whose runs cannot be shortened.
 
 Two things need no file of the user's: `base` is the comparison with an earlier build, and `known`

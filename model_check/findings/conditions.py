@@ -9,7 +9,7 @@ has some by chance, so there are three filters:
 - `without_background` widens the record of a finding that a rare condition identifies.
 - `essential` keeps the conditions by which findings are grouped into *causes*, or presumed bugs.
 
-A baseline, the user's file of known findings, stores the names below, so they never change.
+A baseline, the user's file of accepted findings, stores the names below, so they never change.
 """
 
 from __future__ import annotations

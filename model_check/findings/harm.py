@@ -1,9 +1,9 @@
-"""The harm that a violating run really shows, where that is less than its property suggests.
+"""Names the consequence that a run really shows, where that is milder than its property suggests.
 
-A property is violated as soon as harm is possible. For example, `LinearizableReads` is violated by
-a read index that misses only a no-op, although no client got stale data. Such a run is still a
-finding, but is named for what it shows. For each such property, a function in `_JUDGES` goes
-through the run's steps again; `visibility` has those for properties of one server's state. A
+A property is violated as soon as a consequence is possible. For example, `LinearizableReads` is
+violated by a read index that misses only a no-op, although no client got stale data. Such a run is
+still a finding, but is named for what it shows. For each such property, a function in `_JUDGES`
+goes through the run's steps again; `visibility` has those for properties of one server's state. A
 `Stall`, a lack of progress, is named by the goal that the cluster has missed.
 """
 

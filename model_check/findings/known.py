@@ -31,6 +31,6 @@ def known_text(matches: Sequence[KnownMatch]) -> str:
 
 
 def unknown_first(matches: Sequence[KnownMatch]) -> tuple[bool, ...]:
-    """Return a sort key for causes: unknown ones, unconfirmed ones, known bugs, and the rest."""
+    """Return a sort key: new causes first, then unconfirmed matches, known bugs, and the rest."""
     is_confirmed = all(match.is_confirmed for match in matches)
     return bool(matches), is_confirmed, all(match.kind != "bug" for match in matches)

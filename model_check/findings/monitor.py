@@ -1,10 +1,8 @@
-"""Tells known violations from new violations while a run goes on.
+"""Tells accepted and old violations from new violations while a run goes on.
 
-A *signature* identifies a violation across runs: the rule, a key, what had happened in the run, and
-the kind of step. A *baseline* is the user's list of the signatures of known findings. A search asks
-this monitor about each violation, and continues the run if the baseline accepts it, or if the
-*base*, the build from before a change, shows it too. The violation is then called *known*, or
-*old*.
+A search asks this monitor about each violation, and continues the run if the user's baseline lists
+its `Signature`, or if the *base*, the build from before a change, shows it too. The violation is
+then called *accepted*, or *old*.
 
 A violation is a *breach* of a rule (a condition on one step of one server), a violated property of
 the cluster, a failed server (`TOTALITY`), a `Stall` (`PROGRESS`), or a broken *promise*: a

@@ -16,7 +16,7 @@ class SettingValue:
     """A setting with its value at each server."""
 
     option: str
-    """Its name in ``--option`` and in saved runs."""
+    """The setting's name in ``--option`` and in saved runs."""
     name: str
     """The library's own name for it; empty for a choice of the application."""
     default: str

@@ -2,10 +2,10 @@
 
 A signature has no term, index or server. It has the violated rule, a stable key, the *conditions*
 that the run had met (such as ``restart``), and the kind of the violating step. A *baseline* is the
-user's list of the signatures of known findings; each is an *entry*.
+user's list of the signatures of accepted findings; each is an *entry*.
 
 `Signature.generalized` makes an entry from one finding. An entry that is too narrow reports the
-known bug again on another seed, and an entry that is too wide hides a new bug. So it compares the
+same bug again on another seed, and an entry that is too wide hides a new bug. So it compares the
 finding with the other violations that searches have seen, and first chooses the conditions to keep,
 and then the fields of the step. The `unusual` conditions are those that few bugs need, and the
 `essential` conditions are those that tell bugs apart. `TOTALITY` names a crash, and `PROGRESS` a
@@ -236,7 +236,7 @@ class Signature:
 
 
 Baseline: TypeAlias = tuple[Signature, ...]
-"""The signatures of known findings. Other code refers to an entry by its index."""
+"""The signatures of the accepted findings. Other code refers to an entry by its index."""
 
 
 def covering(baseline: Iterable[Signature], signature: Signature) -> frozenset[int]:

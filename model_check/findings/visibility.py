@@ -1,9 +1,9 @@
 """Whether another server or a client can see a violation of a property about one server's state.
 
-Such a property is violated before any harm is done: a server forgets a vote long before it votes
-again. Each function of `UNSEEN_REASONS` takes the steps of a run whose last step violates the
-property. It returns why the run shows no harm, or None if the server has contradicted itself in its
-messages.
+Such a property is violated before it has a consequence: a server forgets a vote long before it
+votes again. Each function of `UNSEEN_REASONS` takes the steps of a run whose last step violates the
+property. It returns why the run shows no consequence, or None if the server has contradicted itself
+in its messages.
 """
 
 from __future__ import annotations

@@ -2,7 +2,8 @@
 
 A *run* is a sequence of *moves*: events at servers, and deliveries or losses of messages. The same
 code drives a *core* (a pure step function such as `raft_ref.step`) and another implementation
-behind an *adapter* (a process that takes one step at a time).
+behind an *adapter* (a process that takes one step at a time). A server's reaction to a move is a
+*step*. A *rule* is a condition on one step, and a *property* is a condition on the whole cluster.
 
 - `run` holds the state of a run, `links` its network, and `servers` the interface to the
   implementation; `core` implements that interface for a core.

@@ -52,7 +52,7 @@ class AgeReduction(Generic[MessageT]):
         self._before_each, self._steps = before_each, 0
 
     def in_new_cluster(self, run: Run[MessageT]) -> Run[MessageT] | None:
-        """``run`` in a new cluster, if it is in an old one."""
+        """Return ``run`` replayed in a new cluster, if it started in an old cluster."""
         return None if run.servers.setup.age is None else self._replay_at(None, run)
 
     def at_lowest_age(self, run: Run[MessageT]) -> Run[MessageT] | None:

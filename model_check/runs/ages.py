@@ -13,8 +13,8 @@ and the search prefers the kinds of steps that it has seldom seen at a boundary.
 simplified by trying a new cluster, and then the boundaries from the lowest up. A number below `OLD`
 (64) counts as *small*.
 
-`model_check.plan.aged` uses ages, too: it replays the runs of known bugs across 2**32, or across
-2**16 if the implementation refuses that.
+`model_check.plan.aged` uses ages, too: it replays the runs of mutants across 2**32, or across 2**16
+if the implementation refuses that.
 """
 
 from __future__ import annotations

@@ -1,8 +1,4 @@
-"""The interface of a chooser: a strategy that decides what happens next in a simulated cluster.
-
-A *run* is one execution of the cluster. A *move* is one event at a server, such as a timeout, or
-the delivery or loss of one message.
-"""
+"""The interface of a chooser: a strategy that decides what happens next in a simulated cluster."""
 
 from __future__ import annotations
 

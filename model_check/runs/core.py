@@ -78,7 +78,7 @@ class Swarm:
 
 
 def bounds_with(shape: Bounds, features: frozenset[str]) -> Bounds:
-    """``shape`` with those of ``features`` that go together. Its voters, batch size and window
+    """Return ``shape`` with the ``features`` that go together. Its voters, batch size and window
     count only with a feature that uses them."""
     on = supported(features)
     changes = not MEMBERSHIP.isdisjoint(on)

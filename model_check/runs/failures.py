@@ -20,8 +20,8 @@ from model_check.kernel.monitor import TOTALITY
 MOST_KINDS = 8
 """The maximum number of failures to report whose texts differ in one word, which may be data."""
 MOST_FAILURES = 64
-"""The maximum number of all kinds of failure to report. It ends a search whose texts are mostly
-data, and is so high that a library's known crashes hide no new one."""
+"""The maximum number of kinds of failure to report. It ends a search whose failure texts are mostly
+data, and is high enough that a library's known crashes hide no new crash."""
 RESTART_COST = 50
 """The time lost to a process that has exited, as an equivalent number of steps."""
 HANG_COST = 4_000

@@ -4,7 +4,7 @@ A fixed list of messages would fit only one implementation. `GoalDriver` instead
 delivers whatever two servers send each other until the goal holds. All other messages stay in
 flight, so a caller can build scenarios such as Figure 8 of the Raft paper.
 
-A *move* is one event, delivery or loss. Times such as ``since`` are positions in the list of moves.
+Times such as ``since`` are positions in the list of moves.
 
 An election is `start_election`, followed by `ask`, or by `canvass` to leave the votes in flight.
 `replicate`, `commit` and `inform` are the goals for logs. All of them build on `exchange`.
@@ -129,7 +129,7 @@ class GoalDriver(Generic[MessageT]):
             self._flush_unless_slow(node)
 
     def write(self, node: NodeId) -> bool:
-        """Complete a write, or else apply an entry that waits. Returns whether there was one."""
+        """Complete a write, or else apply a waiting entry. Return whether either was pending."""
         if move := self._next_work(node):
             self._take(move)
         return move is not None

@@ -7,8 +7,6 @@ A *link* is a pair of sender and receiver. There are three kinds of network:
 - ``replayable``: messages arrive in any order, and a delivered message may arrive again.
 
 Sending or removing a message does not scan the others, since there may be thousands.
-
-A *move* is one event at a server, or the delivery or loss of one message.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Replays a failing run without some of its moves, to see whether the same violation remains.
 
-This is the test step of shrinking a counterexample; `model_check.runs.shorten` chooses which
-*moves* (events, deliveries and losses) to leave out.
+This is the test step of shrinking a counterexample; `model_check.runs.shorten` chooses which moves
+to leave out.
 
 Without one move, later messages have other terms and indexes: without the first of two timeouts,
 the RequestVote of term 2 has term 1. So a delivery identifies its message by the move that sent it,
@@ -264,8 +264,7 @@ class MoveRemoval(Generic[MessageT]):
     def _accept_if_same_violation(
         self, old: Run[MessageT], run: Run[MessageT], record: _ReplayRecord[MessageT]
     ) -> Run[MessageT] | None:
-        """Record and return ``run`` if it has the violation of ``old``, and is not a bug that the
-        user has listed as known."""
+        """Record and return ``run`` if it has the violation of ``old``, and is not accepted."""
         if not run.can_replace(old):
             return None
         self._last, self._failed = record, set()

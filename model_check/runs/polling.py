@@ -4,7 +4,7 @@ Such a Raft, as in Kafka, differs from the paper's in two ways. Its messages nee
 rest, since a server may fetch again on each answer. And a lost fetch stays lost until its sender's
 `RequestTimeout`, however many heartbeats the leader sends.
 
-A *poll* is a fetch, or an answer without entries. A *move* is one event, delivery or loss.
+A *poll* is a fetch, or an answer without entries.
 """
 
 from __future__ import annotations

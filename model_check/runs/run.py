@@ -2,9 +2,8 @@
 
 A *move* is an event at a server, or the delivery or loss of a message. A search asks
 `Run.moves_for` and `Run.deliverable` what is possible, and executes its choice with `Run.take`. The
-server's reaction, a *step*, is checked against the *properties* (safety conditions on the cluster)
-and the *rules* (conditions on one step of one server). A run can be copied, to try several
-continuations.
+server's reaction, a *step*, is checked against the properties and the rules. A run can be copied,
+to try several continuations.
 """
 
 from __future__ import annotations
@@ -152,7 +151,7 @@ class Run(Generic[MessageT]):
         self.stall: Stall | None = None
         """The lack of progress that a fault-free phase at the end of the run has found."""
         self.steps: list[MonitoredStep] | None = [] if only in MAY_NOT_CONVINCE else None
-        """The steps so far, in a run whose harm is judged. Elsewhere they would fill the memory."""
+        """The steps so far, if the run's consequence must be judged; else None, to save memory."""
         self.requests: RequestRecord[MessageT] = RequestRecord()
         self.network = servers.setup.network
         self._observers: dict[type[RunObserver], Any] = {}
@@ -235,8 +234,8 @@ class Run(Generic[MessageT]):
         return is_unconvincing(self.violated, self.steps or ())
 
     def can_replace(self, other: Run[MessageT]) -> bool:
-        """Whether this run has the violation of ``other``, with no less harm, and is no finding
-        that the user has listed as known."""
+        """Whether this run has the violation of ``other``, with a consequence that is no milder,
+        and the baseline does not accept it."""
         if self.label != other.label or self.is_known():
             return False
         if self.stall and self.stall.is_limit:  # as after a feature was turned off

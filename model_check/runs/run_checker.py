@@ -1,10 +1,7 @@
 """Checks one simulated run, step by step, against all properties and rules.
 
-A *property* is a safety condition on the cluster, such as Election Safety. A *rule* is a condition
-on one step of one server, such as "vote at most once in a term". A broken rule is not reported if
-the *baseline*, the user's list of known findings, accepts it. A *promise* is a guarantee in a
-library's own documentation. The library's adapter checks it, and reports a breach among the outputs
-of a step.
+A broken rule is not reported if the baseline accepts it. An adapter checks its library's documented
+*promises* itself, and reports a breach among the outputs of a step.
 """
 
 from __future__ import annotations
@@ -75,7 +72,7 @@ class RunChecker:
         }
 
     def wrong_answer(self, step: MonitoredStep) -> str | None:
-        """As `violated`, but checks only the answers to clients. That property, `CLIENT_ANSWERS`,
+        """Like `violated`, but check only the answers to clients. That property, `CLIENT_ANSWERS`,
         is the last of the properties if it is enabled."""
         item = self._properties[-1] if self._properties else None
         if not isinstance(item, ClientAnswers) or not (fact := item.fact(cast("RaftStep", step))):

@@ -41,11 +41,11 @@ class RoutedMessage(Hashable, Protocol):
 
     @property
     def source(self) -> NodeId:
-        """Its sender."""
+        """The message's sender."""
 
     @property
     def destination(self) -> NodeId:
-        """Its receiver."""
+        """The message's receiver."""
 
 
 MessageT = TypeVar("MessageT", bound=RoutedMessage)
@@ -90,7 +90,7 @@ class Checks:
     milestones: tuple[RaftMilestone, ...]
     """The events that measure coverage, such as a commit."""
     baseline: Baseline = ()
-    """The known findings that the user has accepted."""
+    """The findings that the user has accepted."""
     base: Callable[[], BaseOfRun] | None = None
     """Creates, for each run, the object that tells whether an earlier build shows a violation
     too."""
@@ -130,7 +130,7 @@ class Servers(ABC, Generic[MessageT]):
     """A cluster with fixed features."""
 
     setup: Setup
-    """Its features and its network. The bounds on runs do not apply."""
+    """The cluster's features and network. The bounds on runs do not apply."""
     checks: Checks
     initial: tuple[NodeState, ...]
     events: frozenset[type]
@@ -253,7 +253,7 @@ class Servers(ABC, Generic[MessageT]):
         """The arrival of a message, as the rules see it."""
 
     def arrival_from(self, sender: NodeState, message: MessageT) -> ObservedEvent:
-        """As `arrival`, with what the ``sender`` declares about the kind of the message."""
+        """Like `arrival`, with what the ``sender`` declares about the kind of the message."""
         return self.arrival(message)
 
     @abstractmethod

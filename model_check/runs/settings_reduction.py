@@ -4,10 +4,9 @@ A random run has many unusual settings, and its bug seldom needs more than one o
 set back to its default, and stays there if the run still ends in the same violation. A setting that
 must stay is given one value at all servers if possible, since few users run a mixed cluster.
 
-With other settings, the servers send other messages. The *moves* (events and deliveries) are
-adapted as when shortening removes a move (`model_check.runs.move_removal`). If that fails, a
-second attempt adds the moves that the new settings call for, such as a write before a message may
-leave.
+With other settings, the servers send other messages. The moves are adapted as when shortening
+removes a move (`model_check.runs.move_removal`). If that fails, a second attempt adds the moves
+that the new settings call for, such as a write before a message may leave.
 """
 
 from __future__ import annotations

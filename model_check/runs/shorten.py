@@ -1,9 +1,9 @@
 """Shrinks a random run that shows a violation to a short counterexample (delta debugging).
 
-This module decides which *moves* (events and deliveries) to try leaving out, from large pieces to
-single moves. `MoveRemoval` replays each attempt, which succeeds if the same violation remains.
-Features are turned off too, and `AgeReduction` lowers the run's *age*, its starting term and index.
-`SettingsReduction` returns a library's settings to their defaults.
+This module decides which moves to try leaving out, from large pieces to single moves. `MoveRemoval`
+replays each attempt, which succeeds if the same violation remains. Features are turned off too, and
+`AgeReduction` lowers the run's *age*, its starting term and index. `SettingsReduction` returns a
+library's settings to their defaults.
 
 The result is *1-minimal*: without any one move the violation is gone, whether the later moves are
 replayed literally or adapted to the gap (a delivery then takes the most similar message). A
@@ -388,7 +388,7 @@ def _length(run: Run[MessageT]) -> int:
 
 
 def _between_timeouts(run: Run[MessageT], parts: list[Burst]) -> Iterator[range]:
-    """The positions from one election timeout to a later one, the longest piece first."""
+    """The ranges of positions from one election timeout to a later timeout, the longest first."""
     moves = moves_before_healing(run)
     starts = (part.start for part in parts if 0 < part.start < len(moves))
     cuts = [

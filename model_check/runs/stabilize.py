@@ -1,8 +1,7 @@
 """Runs a simulated cluster until it is quiet: its deliveries, disk writes and applies are done.
 
-A *move* is one event at a server, or the delivery or loss of one message. `stabilizing` yields the
-moves that finish pending work, `take_moves` executes any moves up to a goal or a limit, and
-`stabilize` combines the two.
+`stabilizing` yields the moves that finish pending work, `take_moves` executes any moves up to a
+goal or a limit, and `stabilize` combines the two.
 """
 
 from __future__ import annotations
@@ -29,7 +28,7 @@ class Stabilized(Enum):
     REACHED = auto()
     """The caller's goal is reached."""
     LIMIT = auto()
-    """A move is left after the last one allowed. Servers may answer each other for ever."""
+    """The limit was reached with moves left. Servers may answer each other for ever."""
     VIOLATED = auto()
     """The run violates a property or a rule, or a server has failed."""
 

@@ -27,12 +27,12 @@ only if a run of the cluster breaks the rule. A search looks for such a run, the
 a shortest run to that step first, then all others.
 
 **A broken rule is escalated.** It may break no property within the bounds. So a search beyond the
-bounds follows the known runs in which breaking the same rule violates a property.
+bounds follows the mutants' runs in which breaking the same rule violates a property.
 
-**Without exhaustive exploration**, `play` takes known and random runs on the implementation, and
-`servers` lets the searches of `model_check.runs` run on it. Both check every step. So does
-`stateful`, in which hypothesis chooses the runs. With `simulation`, the adapter takes runs by
-itself, and only the surprising runs are replayed and checked.
+**Without exhaustive exploration**, `play` takes the mutants' runs and random runs on the
+implementation, and `servers` lets the searches of `model_check.runs` run on it. Both check every
+step. So does `stateful`, in which hypothesis chooses the runs. With `simulation`, the adapter takes
+runs by itself, and only the surprising runs are replayed and checked.
 
 Read `setup`, then the packages `protocol`, `confirming`, `exploring` and `play`, whose docstrings
 give the order of their modules. `coverage` decides whether finding nothing means anything, and

@@ -1,10 +1,9 @@
-"""How much of a campaign could be played, and whether finding no violation means anything.
+"""Counts how much of the played runs could be carried out, and decides whether a pass means much.
 
-It means little if no leader was elected, no entry was committed, or most deliveries were skipped.
-Likewise if no election was contested, or servers removed entries on messages that no rule reads.
-A campaign is inconclusive then, and its report says why. An exploration is inconclusive if no
-leader was elected. If it committed no entry, its report only has a warning, since the bounds may
-exclude every commit.
+Played runs without a finding are inconclusive if no leader was elected, no entry was committed,
+most deliveries were skipped, no election was contested, or servers removed entries on messages that
+no rule reads. An exploration is inconclusive if no leader was elected. If it committed no entry,
+its report only has a warning, since the bounds may exclude every commit.
 """
 
 from __future__ import annotations
@@ -112,7 +111,7 @@ def describe_shortfalls(found: Iterable[Shortfall]) -> str:
 
 
 def shortfalls(cover: Coverage, hidden: frozenset[str]) -> tuple[Shortfall, ...]:
-    """The reasons why a campaign without findings is inconclusive."""
+    """Yield the reasons why played runs without a finding are inconclusive."""
     return tuple(each for each in _shortfalls(cover, hidden) if each is not None)
 
 

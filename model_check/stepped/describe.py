@@ -1,4 +1,4 @@
-"""Text for the actions, messages and states of a run, of our own servers and of foreign ones."""
+"""Describes the actions, messages and states of a run in words, for the core and for adapters."""
 
 from __future__ import annotations
 
@@ -117,10 +117,10 @@ def server_name(server: NodeId | None) -> str:
 
 
 MOST_ENTRIES = 20
-"""Of more entries, reads or outputs, only a few at each end are listed."""
+"""The longest list of entries, reads or outputs that is shown whole. Others show both ends."""
 AT_EACH_END = 4
 MOST_CHARACTERS = 200
-"""Those of a command, a kind or a field that are shown."""
+"""The maximum number of characters that are shown of a command, a kind or a field."""
 
 
 def _text(written: object) -> str:

@@ -1,7 +1,7 @@
-"""The words for a violation in verdicts, diagrams and pages.
+"""Names a violation in words, for verdicts, diagrams and pages.
 
-Reports name a crash or a broken promise by a property, such as ``Totality``. Those names are no
-terms of Raft, so text for people says what happens instead.
+JSON reports name a crash or a broken promise by a property, such as ``Totality``. Those names are
+not terms of Raft, so the text says what happens instead.
 """
 
 from __future__ import annotations

@@ -53,7 +53,7 @@ def kinds_read_by(rule_id: str) -> tuple[str, ...]:
 
 
 def rules_without_messages(space: Setup, sent: Iterable[str]) -> tuple[str, ...]:
-    """Return the ids of the rules of ``space`` that read none of the kinds that were ``sent``."""
+    """Return the ids of the rules of ``space`` that read only kinds that were never ``sent``."""
     seen = core_kinds(sent)
     ids = [rule.id for rule in reported_rules(space.bounds.features)] if space.rules else []
     return tuple(

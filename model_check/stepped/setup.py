@@ -1,4 +1,4 @@
-"""An implementation to check, and the properties and rules that its adapter lets one check."""
+"""The setup for checking a stepped Raft, and the properties and rules that its adapter can show."""
 
 from __future__ import annotations
 
@@ -44,16 +44,16 @@ class ForeignSetup:
 
     adapter: Adapter
     space: Setup
-    """``max_entries`` of its bounds has no effect: the implementation decides how many entries a
-    message has. Their features are those of the adapter; see `declaring`. Their voters and its age
-    replace those of the adapter."""
+    """The bounds, network and checks. The bounds' features are the adapter's (see `declaring`),
+    while their voters and age override the adapter's. ``max_entries`` has no effect: the
+    implementation decides how many entries a message has."""
     profile: Profile = PAPER
     escalates: bool = True
     """Whether to look for a run in which a broken rule also violates a property."""
     confirmed_walks: int = 20
     """How many random runs are repeated, each on a new process, if an exploration found nothing."""
     baseline: Baseline = ()
-    """The known findings, which played and guided runs pass over."""
+    """The accepted findings, which played and guided runs pass over."""
     base: BaseComparison | None = None
     """The comparison with an earlier build, whose violations such runs pass over, too."""
 
@@ -124,8 +124,8 @@ def foreign_checker(space: Setup, profile: Profile, hidden: frozenset[str]) -> R
 
 
 def reported_rules(features: frozenset[str]) -> list[Rule]:
-    """The rules that a report counts, and names if they are unobservable or not exercised. Those on
-    snapshots bind every server, but nothing is missing for one that takes none."""
+    """Return the rules that a report counts, and names if they are unobservable or not exercised.
+    The rules on snapshots are omitted if the Raft takes no snapshots."""
     return [
         each for each in rules_of(features) if each.group != "snapshot" or "snapshots" in features
     ]
@@ -160,8 +160,8 @@ def schedule_of(setup: ForeignSetup, run: ForeignReplay) -> Schedule:
 def judgeable(
     properties: Iterable[Property], hidden: frozenset[str]
 ) -> tuple[tuple[Property, ...], dict[str, tuple[str, ...]]]:
-    """Split ``properties`` into those that can be checked although some fields are hidden, and the
-    names of the others, each with the hidden fields that it needs."""
+    """Return the ``properties`` that can be checked despite the ``hidden`` fields, and the names of
+    the other properties, each with the hidden fields that it needs."""
     lacking = {item: tuple(sorted(_hidden_fields(item, hidden))) for item in properties}
     judged = tuple(item for item, fields in lacking.items() if not fields)
     return judged, {item.name: fields for item, fields in lacking.items() if fields}

@@ -1,4 +1,4 @@
-"""Text for the difference between two states of a server."""
+"""Describes in words how a step has changed the state of a server."""
 
 from __future__ import annotations
 

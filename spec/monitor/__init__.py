@@ -1,7 +1,6 @@
 """The rule monitor: checks what servers do against the rules of `spec.rules`, step by step.
 
-There is one way to check a step, whoever asks: `check --rules`, the conformance oracle (played and
-explored), traces and test vectors.
+`check --rules`, `conform`, traces and test vectors all check a step in the same way.
 
 1. `spec.observation` turns a step into an `ObservedStep`: the state before and after, the event,
    the outputs, and the evidence that the monitor keeps of earlier messages.

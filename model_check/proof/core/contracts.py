@@ -1,8 +1,11 @@
-"""Contracts: two functions of the core that search a log have the results of `configurations`.
+"""Lets the proof replace calls of two core functions by formulas for their results.
 
-A step with membership changes calls them a dozen times, and solvers could hardly show each time
-that they agree with the rules. So that is proved once, for any log. A contract is only used once
-every solver has proved it; otherwise its function is interpreted like any other.
+`Log.configuration_index` and `members_as_of` search a log for its last configuration. A step with
+membership changes calls them a dozen times, and interpreting each search is too hard for the
+solvers. So each function has a *contract*: a formula from `configurations` that equals its result.
+
+`side_cases` proves each contract once, for any log. Until every solver has proved a contract, the
+function is interpreted like any other.
 """
 
 from __future__ import annotations
@@ -21,12 +24,15 @@ from raft_ref.types import Log, Members
 
 
 class CoreContract(NamedTuple):
-    """The result of a function whose last arguments are a log and an index."""
+    """The formula for a function of ``(log, index)``, or of ``(config, log, index)``."""
 
     owner: object
+    """The class or module that has the function."""
     takes_config: bool
     shape: schema.Shape
+    """The type of the function's result."""
     result: Callable[[ConfigView, SymValue, Sym], SymValue]
+    """Builds the formula from the config, the log and the index."""
 
 
 CONTRACTS = {
@@ -35,23 +41,27 @@ CONTRACTS = {
     ),
     "members_as_of": CoreContract(members, True, schema.Record(Members), members_in),
 }
-"""By the name of the function."""
+"""The contract of each function, by the function's name."""
 
 
 def contract_summaries(
     names: Iterable[str], config: ConfigView, is_log: Callable[[SymValue], Sym]
 ) -> Iterator[tuple[object, CallSummary]]:
-    """Some of these functions as they are in force now, each with what stands for it."""
+    """Yield each named function with the summary that the interpreter uses in place of its body.
 
-    def summary(own: CoreContract, given: Sequence[SymValue]) -> Callable[[], SymValue] | None:
-        if len(given) != 2 + own.takes_config or (
-            own.takes_config and given[0] is not config.value
-        ):
+    The function is looked up now, since a mutant may have replaced it. A summary returns None for
+    arguments that the contract does not cover, and the call is then interpreted.
+    """
+
+    def summary(contract: CoreContract, given: Sequence[SymValue]) -> Callable[[], SymValue] | None:
+        if len(given) != (3 if contract.takes_config else 2):
+            return None
+        if contract.takes_config and given[0] is not config.value:
             return None
         log, index = given[-2:]
         if not isinstance(index, Sym) or index.is_bool or is_log(log) is not TRUE:
             return None
-        return partial(own.result, config, log, index)
+        return partial(contract.result, config, log, index)
 
     for name in names:
         yield getattr(CONTRACTS[name].owner, name, None), partial(summary, CONTRACTS[name])

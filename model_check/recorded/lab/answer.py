@@ -1,9 +1,8 @@
 """Builds the short answer that ``raft-ref lab`` prints by default, from its full report.
 
-``raft-ref lab`` checks a student's solution of the Raft lab of MIT's course 6.5840. The answer has
-the verdict, the *causes*, the limits of the check, advice, and a command that shows the problem
-again. A cause is a rule that the recorded messages (the *wire*) break, or a failure such as a
-panic. A seed can repeat its run only in *virtual* time, on a simulated clock.
+The answer has the verdict, the *causes*, the limits of the check, advice, and a command that shows
+the problem again. A cause is a rule that the recorded messages (the *wire*) break, or a failure
+such as a panic. A seed can repeat its run only in *virtual* time, on a simulated clock.
 """
 
 from __future__ import annotations

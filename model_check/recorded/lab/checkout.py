@@ -1,8 +1,7 @@
 """Finds the Raft in a student's checkout, the packages that it imports, and what its tests demand.
 
-``raft-ref lab`` checks a student's solution of the Raft lab of MIT's course 6.5840. Besides that
-solution, a checkout has the *harness*: the course's own test code, which differs from year to year.
-Both are recognised by patterns in their Go source.
+Besides the student's solution, a checkout has the *harness*: the course's own test code, which
+differs from year to year. Both are recognised by patterns in their Go source.
 
 Checkouts have been laid out for GOPATH, with relative imports, and as modules of any name, and
 students move them. So an import is resolved by looking for its directory.

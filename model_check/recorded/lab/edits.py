@@ -1,8 +1,7 @@
 """Instruments the copy of a student's Go source, so that its runs can be recorded and disturbed.
 
-``raft-ref lab`` checks a student's solution of the Raft lab of MIT's course 6.5840. The edits make
-a copy of that code call the *hook*, our Go package in ``hook/``, which records messages and injects
-faults.
+The edits make the copy call the *hook*, our Go package in ``hook/``, which records messages and
+injects faults.
 
 The lab's interface is wrapped by renaming a declaration, whatever its body is: ``Call`` becomes
 ``raftrefCall``, and a new ``Call`` goes through the hook. The other calls of the hook only observe
@@ -67,7 +66,7 @@ class BuildKind:
     """Whether one of the course's tests drives the Raft. If not, the hook does, with random
     faults."""
     is_virtual: bool
-    """Whether it runs in virtual time, where the clock jumps whenever all goroutines sleep."""
+    """Whether the copy runs in virtual time, which jumps whenever all goroutines sleep."""
     copies_loop_variables: bool = False
     """Whether the code expects new loop variables in each iteration, and Go is too old for that."""
 

@@ -1,10 +1,9 @@
 """Explains why a run of a student's Raft failed: a panic, a deadlock, a test, or a wrong apply.
 
-``raft-ref lab`` checks a student's solution of the Raft lab of MIT's course 6.5840. It compiles a
-*hook* into that code, which records all messages in a file (the *wire*), and writes *notes* about
-problems that it sees. The hook also plays the *service*, the state machine that reads the apply
-channel. This module turns the notes and Go's tracebacks into a failure that names the student's own
-lines.
+``raft-ref lab`` compiles a *hook* into the student's code. The hook records all messages in a file
+(the *wire*), and writes *notes* about problems that it sees. The hook also plays the *service*, the
+state machine that reads the apply channel. This module turns the notes and Go's tracebacks into a
+failure that names the student's own lines.
 
 The *harness* is the course's own test code. The field ``e`` of a record is its type, and a *life*
 numbers a server's time between two restarts.
@@ -52,7 +51,7 @@ class GoroutineStack(NamedTuple):
     """The state as Go prints it, such as ``running`` or ``chan send``."""
     text: str
     locations: tuple[str, ...]
-    """Its frames in the solution, from the innermost."""
+    """The stack frames in the student's code, from the innermost."""
 
 
 def failure_of(run: EndedRun, solution: Collection[str]) -> LabFailure | None:

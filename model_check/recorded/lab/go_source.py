@@ -77,7 +77,7 @@ class GoFile:
 
     @property
     def package(self) -> str:
-        """The name of its package; empty if it has none."""
+        """The name of the file's package; empty if it has none."""
         found = self.find(r"\bpackage\s+(\w+)")
         return found[1] if found else ""
 

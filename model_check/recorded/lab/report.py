@@ -1,9 +1,8 @@
 """The result of ``raft-ref lab``, as classes that are also the schema of its JSON report.
 
-``raft-ref lab`` checks a student's solution of the Raft lab of MIT's course 6.5840. It runs that
-Raft many times under faults, records the messages of each run in a file (a *wire*), and checks them
-against the rules of Raft. The report has the verdict, totals over all runs, and the run that
-decided it.
+The command runs a student's Raft many times under faults, records the messages of each run in a
+file (a *wire*), and checks them against the rules of Raft. The report has the verdict, totals over
+all runs, and the run that decided it.
 """
 
 from __future__ import annotations

@@ -1,13 +1,13 @@
 """Makes all runs of a student's built Raft, and decides the verdict.
 
-``raft-ref lab`` checks a student's solution of the Raft lab of MIT's course 6.5840. A *hook* that
-is compiled into it records each run's messages (the *wire*), and writes *notes*: ``stall`` if the
-servers reach no agreement, ``forgetful`` if they persist nothing, ``cut`` if the recording ends
-early. A run is one of the course's tests, or is *steered*: the hook injects random faults.
+A *hook* that is compiled into the Raft records each run's messages (the *wire*), and writes
+*notes*: ``stall`` if the servers reach no agreement, ``forgetful`` if they persist nothing, ``cut``
+if the recording ends early. A run is one of the course's tests, or is *steered*: the hook injects
+random faults.
 
 Before steered runs comes a *calm* run, without faults. It shows whether the Raft works at all, and
-whether its messages are understood. The runs end at the first run that fails, cannot be judged,
-or breaks a rule in a way that can do harm.
+whether its messages are understood. The runs end at the first run that fails, cannot be judged, or
+breaks a rule in a way that may have a consequence.
 
 The verdict on a wire has ``findings`` (broken rules), ``reasons`` why it could not be checked in
 full, and a ``reading`` of the recognised messages. *Virtual* time is a simulated clock, on which a
@@ -102,7 +102,7 @@ class CheckedLabRun(NamedTuple):
 
     @property
     def is_harmful(self) -> bool:
-        """Whether it fails, or has a finding that can do harm."""
+        """Whether the run fails, or has a finding that may have a consequence."""
         return bool(self.failure) or not all(map(is_harmless, self.wire.findings))
 
 

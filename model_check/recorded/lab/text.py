@@ -1,9 +1,8 @@
 """Formats the full report of ``raft-ref lab`` as text, which ``--verbose`` prints.
 
-``raft-ref lab`` checks a student's solution of the Raft lab of MIT's course 6.5840. A *finding* is
-a rule of Raft that the recorded messages (the *wire*) break. A *failure* is another bad end of a
-run, such as a panic. The *reading* says which of the student's RPC fields were taken for which of
-Raft's.
+A *finding* is a rule of Raft that the recorded messages (the *wire*) break. A *failure* is another
+bad end of a run, such as a panic. The *reading* says which of the student's RPC fields were taken
+for which of Raft's.
 """
 
 from __future__ import annotations

@@ -1,5 +1,4 @@
-"""Generates client requests for a Raft cluster, and records their history for a linearizability
-check.
+"""Generates client requests, and records their history for a linearizability check.
 
 The workload is Maelstrom's lin-kv: read, write and compare-and-set (cas) on a key-value store. No
 value is written twice to a key, so a read identifies its write. A key takes only a few dozen
@@ -70,7 +69,7 @@ class LinKvClients:
         self._last_id: Counter[str] = Counter()
         self._writes = 0
         self._latest: dict[int, int] = {}
-        """By key, the last value whose write was acknowledged."""
+        """The last value whose write was acknowledged, for each key."""
         self.writes_done, self.last_success = 0, 0.0
         self.errors: Counter[str] = Counter()
         """The number of errors by code and text, apart from a missing key and a failed

@@ -67,7 +67,7 @@ class MaelstromCluster:
         self.notes: dict[str, str] = {}
         """The first example of each kind of unexpected message."""
         self.unanswered: Counter[str] = Counter()
-        """By node, the number of client requests since its last reply to anybody."""
+        """For each node, the number of client requests since its last reply to anybody."""
         self.cut_short = ""
         """Why the run has ended early, if it has."""
 

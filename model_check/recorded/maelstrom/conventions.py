@@ -49,8 +49,7 @@ class RunConventions:
         self._has_zero: set[str] = set()
         self._leaders: set[tuple[str, int | None]] = set()
         self._notices: dict[str, set[tuple[str, int | None]]] = defaultdict(set)
-        """By method, its senders: each with the term if the message was a notice, and else with
-        None."""
+        """Each method's senders, each with the term if its message was a notice, else None."""
         self._first_term: int | None = None
         self._term_positions: set[int] | None = None
         """The places in an entry that is an array at which its term may be."""

@@ -21,7 +21,7 @@ from raft_ref.files.loggers import plain
 LEADER_REQUESTS = ("append", "heartbeat", "snapshot")
 
 YES = r"granted|accept(ed)?|success(ful)?|succeeded|approved|yes"
-"""The words in a message type that mean success, as `NO` has those that mean refusal."""
+"""The words in a message type that mean success. `NO` has the words that mean refusal."""
 NO = r"denied|deny|reject(ed|ion)?|refused?|fail(ed|ure)?|nack|nak|nok|no"
 _REPLY = re.compile(
     rf"{YES}|{NO}|ok|ack|res|resp|rsp|response|reply|result|answer|return|err|error|appended|voted"
@@ -43,7 +43,7 @@ class MessageMeaning(NamedTuple):
 
     method: str
     fields: dict[str, Any]
-    """Its body, without wrappers."""
+    """The message's body, without wrappers."""
     kind: str
     """The `MethodKind` of the request, or of the request that it answers; empty if unknown."""
     is_reply: bool = False
@@ -57,11 +57,11 @@ class MessageMeaning(NamedTuple):
 
     @property
     def is_of_leader(self) -> bool:
-        """Whether it is a request that only leaders send."""
+        """Whether the message is a request that only leaders send."""
         return not self.is_reply and self.kind in LEADER_REQUESTS
 
     def is_request_of(self, *kinds: str) -> bool:
-        """Whether it is a request of one of these kinds."""
+        """Whether the message is a request of one of these kinds."""
         return not self.is_reply and self.kind in kinds
 
 

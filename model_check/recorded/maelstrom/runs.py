@@ -1,5 +1,4 @@
-"""Runs clusters of Maelstrom nodes under network faults, and decides the verdict of ``raft-ref
-maelstrom``.
+"""Runs clusters of Maelstrom nodes under network faults, and decides the verdict.
 
 Each run starts a new cluster, and saves its files in a directory of its own. Its recorded Raft
 messages (the *wire*) are checked against Raft's rules, and its clients' history for

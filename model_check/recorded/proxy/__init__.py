@@ -1,5 +1,4 @@
-"""A proxy that records the Raft messages between the members of an etcd cluster: ``raft-ref record
-etcd``.
+"""A proxy that records the Raft messages of an etcd cluster: ``raft-ref record etcd``.
 
 The recording is called a *wire*, and ``raft-ref wire`` checks it. Each member advertises a port of
 the proxy, and listens on another. The proxy copies bytes, and decodes them on the side. A message

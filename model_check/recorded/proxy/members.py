@@ -33,7 +33,7 @@ class MemberProcess:
 
     name: str
     was_running: bool = False
-    """Whether it may have run before the recording began."""
+    """Whether the process may have run before the recording began."""
     connections: int = 0
     """The number of its connections through the proxy that it has not closed."""
     has_ended: bool = False
@@ -49,7 +49,7 @@ class ProxiedMember:
     peer: Address
     """The address on which the member itself listens."""
     is_spare: bool = False
-    """Whether it is outside the initial cluster, and may join later."""
+    """Whether the member is outside the initial cluster, and may join later."""
     process: MemberProcess = field(init=False)
     """The running process, or the next process if the member is down."""
 
@@ -125,7 +125,7 @@ async def _stay_connected(address: Address) -> None:
 
 
 async def connect(address: Address) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
-    """Open a connection. Raises `OSError`, of which `TimeoutError` is one."""
+    """Open a connection to the member. Raises `OSError`, which includes `TimeoutError`."""
     async with asyncio.timeout(CONNECT_SECONDS):
         reader, writer = await asyncio.open_connection(*address)
     if writer.get_extra_info("sockname") == writer.get_extra_info("peername"):

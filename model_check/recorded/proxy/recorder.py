@@ -1,5 +1,4 @@
-"""Writes the etcd messages that pass the proxy as a *wire*: the recording that ``raft-ref wire``
-checks.
+"""Writes the etcd messages that pass the proxy as a *wire*, which ``raft-ref wire`` checks.
 
 Each member ID is one server of the recording. So a member that is removed, and added again with an
 empty directory, is a new server, and is not reported for losing its log. A *life* numbers one run

@@ -53,7 +53,7 @@ class ClusterProgram:
     root: Path
     """The directory below which each run gets its working directory."""
     is_virtual: bool
-    """Whether it was built to run in virtual time."""
+    """Whether the program was built to run in virtual time."""
     folders: tuple[str, ...] = ()
     """The folders that it may expect in its working directory, for its logs."""
 

@@ -2,11 +2,11 @@
 
 A trace is a *partial observation* of a run: lines may be missing, and a line may show only some
 fields of a server's state. A trace conforms if Raft allows at least one run that agrees with
-everything it shows. So a missing field or line can hide a fault, but never causes a false
-accusation.
+everything it shows. So a missing field or line can hide a fault, but never causes a false positive.
 
 **Files.** `files` finds the lines of a trace among others, and keeps an account of what was read
-(`reading`). Lines that are spelt otherwise than the format says are rewritten (`wire.spelling`).
+(`reading`). Lines that are spelt differently than the format says are repaired
+(`model_check.encoding.spelling`).
 
 **Steps.** A reader turns lines into a `Trace` of steps (`whole`, `steps`). Each step has a cause,
 and what was observed of the server's state, messages and applied entries. `order` puts the steps of

@@ -50,7 +50,7 @@ class Belief:
     commit_index: Index = 0
     evidence: Evidence = NO_EVIDENCE
     undecided: str | None = None
-    """Why a step that led here could not be checked completely; None if all could."""
+    """The reason why an earlier step could not be checked completely; None if all steps could."""
     is_commit_guessed: bool = False
     """Whether no rule could check that the commit index is so high; it may be lower."""
     base: Index = 0
@@ -76,7 +76,7 @@ class Belief:
         )
 
     def reporting(self, members: Members | None) -> NodeState:
-        """The state with the members that the server reports. One that joins may know none yet."""
+        """Return the state with the reported ``members``. A joining server may know none yet."""
         state = self.state
         if members is None or (not members.voters and self.role == "follower"):
             return state
@@ -86,7 +86,7 @@ class Belief:
 
 
 def first_belief(step: TraceStep, chains: Chains) -> Belief:
-    """The state of a server at its start: as observed, otherwise that of a new server."""
+    """Return a server's first state: as ``step`` shows it, or else the state of a new server."""
     seen, empty = step.observed, chains.beginning()
     log = rebased_log(empty, _given(seen.base, LogBase(0, 0)), seen.log, chains)
     log = log or _log_as_observed(empty, seen, 0, chains)
@@ -178,7 +178,7 @@ def _log_as_observed(log: Chain, seen: ObservedFields, term: Term, chains: Chain
 
 
 def contradiction(belief: Belief) -> str | None:
-    """Why no server that obeys the rules is ever in this state; None if one may be."""
+    """Return why no server that obeys the rules can be in this state; None if it is possible."""
     log = belief.log
     if belief.commit_index > log.last_index:
         return f"the commit index is {belief.commit_index}, but the log ends at {log.last_index}"

@@ -60,8 +60,8 @@ from spec.rules.vote import vote_once, vote_requested
 X = TypeVar("X")
 
 MAX_PREFIXES = 64
-"""If a request has no more entries than this, a follower may have taken any number of them. Of a
-longer one, only those numbers are tried that the trace suggests."""
+"""If a request has at most this many entries, a follower may have taken any prefix of them. For a
+longer request, only the prefixes that the trace suggests are tried."""
 
 GUESSED_ROLES: tuple[RoleName, ...] = ("follower", "candidate", "leader")
 """The roles to try if a line shows none. Pre-candidate is omitted, because a follower may do
@@ -81,7 +81,7 @@ class StepContext:
     """Computes `upcoming`. It is called only on demand, because it reads all steps of the
     server."""
     entry: Callable[[Index, Term], Entry | None]
-    """By index and term: the entry that was observed anywhere in the trace."""
+    """Returns the entry with this index and term, if any line of the trace has shown it."""
     chains: Chains
     has_late_outputs: bool = False
     """Whether its messages may have been made earlier, so that they say nothing of this step."""
@@ -162,7 +162,7 @@ def _votes(
 
 
 def _commits(context: StepContext, before: Belief, log: Chain) -> Iterator[Index]:
-    """The possible commit indexes, none above the one that is observed next."""
+    """The possible commit indexes, up to the commit index that the trace shows next."""
     next_observed, least = context.upcoming.commit_index, before.commit_index
     highest = log.last_index if next_observed is None else min(log.last_index, next_observed)
     if isinstance(context.event, Restart):
@@ -233,7 +233,7 @@ def _shorter_than_unshown(context: StepContext, before: Belief, base: LogBase) -
 
 
 def _bases(context: StepContext, before: Belief, log: Chain) -> Iterator[Index]:
-    """The possible snapshot indexes of ``log``, none above the one that is observed next."""
+    """The possible snapshot indexes of ``log``, up to the index that the trace shows next."""
     shown, request = context.step.observed.base, context.received
     if isinstance(shown, LogBase):
         yield shown.index

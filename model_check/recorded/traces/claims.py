@@ -1,5 +1,4 @@
-"""Claims: the guarantees that a trace gives about its own logging. They determine which violations
-the trace can prove.
+"""*Claims* are a trace's guarantees about its own logging, which decide what the trace can prove.
 
 By default, any line of a trace may be missing, and a step of Raft may show as several: a thread
 may write to disk, send or apply later than the step that caused it. So a step that seems to break a

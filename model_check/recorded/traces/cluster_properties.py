@@ -134,7 +134,7 @@ class ClusterProperties:
     _bases: NumberedDict[Index, Term] = field(default_factory=NumberedDict)
     _applied: NumberedDict[Index, Entry] = field(default_factory=NumberedDict)
     _elected: list[LeaderOfTerm] = field(default_factory=list)
-    """In ascending order of terms."""
+    """The leaders, in ascending order of their terms."""
     _last: dict[NodeId, LastCertain] = field(default_factory=dict)
 
     def update(
@@ -398,8 +398,8 @@ def _shared_length(before: Chain | None, after: Chain) -> Index:
 def _committed_in(seen: ObservedFields) -> Iterator[tuple[Index, Entry]]:
     """The entries in a line that are certainly committed, with their indexes.
 
-    The commit index may show before the log that it is about. But from its first entry of the
-    current term on, a log is that of the leader (Log Matching, §5.3).
+    A line may show a new commit index beside an old log. But from its first entry of the current
+    term on, a log equals the leader's (Log Matching, §5.3).
     """
     if isinstance(seen.log, UnsetType) or isinstance(seen.commit_index, UnsetType):
         return
@@ -410,7 +410,7 @@ def _committed_in(seen: ObservedFields) -> Iterator[tuple[Index, Entry]]:
 
 
 def _difference(one: LogPosition, other: LogPosition) -> str | None:
-    """How two logs differ that have entries of the same index and term."""
+    """Describe how two logs differ, although they have entries with the same index and term."""
     if one.entry.members != other.entry.members:
         return f"it is {entry_text(one.entry)} in one and {entry_text(other.entry)} in the other"
     if one.entry != other.entry:

@@ -1,4 +1,4 @@
-"""Matches each received message with a sent one, to detect messages that were never sent."""
+"""Matches each message that arrives in a trace with a sent message, to detect invented messages."""
 
 from __future__ import annotations
 
@@ -60,7 +60,7 @@ class Delivery:
     """Whether any server has run before the trace. Pre-votes of that time leave no mark, not even
     on a server in term 0."""
     _sent: SpillingDict[MessageKey, frozenset[Message]] = field(default_factory=SpillingDict)
-    """By key: the messages that were sent; empty if it is not known with which entries."""
+    """The sent messages for each key; empty if their entries are unknown."""
     _links: set[tuple[NodeId, NodeId]] = field(default_factory=set)
     """The source and destination of each of them."""
     routine: Blocks[bytes, bool] = field(default_factory=Blocks)

@@ -1,4 +1,4 @@
-"""Steps of traces and states of servers in words."""
+"""Describes the steps of a trace and the states of its servers in words."""
 
 from __future__ import annotations
 

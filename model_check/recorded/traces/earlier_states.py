@@ -1,4 +1,4 @@
-"""The earlier states of a server, to which a crash that loses writes may take it back."""
+"""Remembers a server's earlier states in a trace, to which a crash that loses writes may return."""
 
 from __future__ import annotations
 

@@ -148,12 +148,12 @@ class EstimatedServer:
 
     @property
     def may_decide_alone(self) -> bool:
-        """Whether it may be a quorum by itself."""
+        """Whether the server may be a quorum by itself."""
         alone = frozenset({self.server})
         return any(self._known(each).members.is_quorum(alone) for each in self.beliefs)
 
     def stands_as_voter(self, term: Term) -> bool:
-        """Whether it is a candidate in ``term`` that has a vote in its own configuration."""
+        """Whether the server is a candidate in ``term``, and a voter in its own configuration."""
         return all(
             (each.role, each.current_term) == ("candidate", term)
             and self._known(each).members.is_voter(self.server)
@@ -305,8 +305,8 @@ def _with_read(evidence: Evidence, event: ObservedEvent) -> Evidence:
 
 
 def _with_shown_commit(evidence: Evidence, before: Belief, shown: Iterable[Index]) -> Evidence:
-    """``evidence`` with the commit index that later reads must reflect lowered to the highest one
-    that lines have shown. An estimated index could cause a false positive."""
+    """Return ``evidence`` with the commit index that later reads must reflect lowered to the
+    highest index that a line has shown. An estimated index could cause a false positive."""
     reads, earlier = evidence.reads, before.evidence.reads
     if reads is None or earlier is None:
         return evidence
@@ -315,8 +315,9 @@ def _with_shown_commit(evidence: Evidence, before: Belief, shown: Iterable[Index
 
 
 def _with_shared_logs(beliefs: Sequence[Belief]) -> Iterable[Belief]:
-    """The beliefs, with one chain for a log that a snapshot has replaced in some of them and only
-    compacted in others. Otherwise, no later line would ever reduce them to one."""
+    """Return ``beliefs`` with one shared chain for a log that a snapshot has replaced in some
+    beliefs, and only compacted in others. Otherwise no later line could ever merge these
+    beliefs."""
     if len({each.log.beginning for each in beliefs}) == 1:
         yield from beliefs
         return
@@ -368,7 +369,7 @@ def _reason(undecided: tuple[Rule, NotDecidable]) -> str:
 def allowed_changes(
     server: EstimatedServer, context: StepContext, checker: RuleChecker
 ) -> list[str]:
-    """How Raft would have allowed the server to change in a step, in words."""
+    """Describe in words how Raft would have allowed the server to change in a step."""
     unseen = replace(
         context.step,
         observed=NOTHING_OBSERVED,

@@ -1,7 +1,7 @@
 """Checks a trace, and enables the fallbacks that it needs.
 
-A *departure* is an allowed deviation from a rule. A *fallback* is a departure that is enabled
-automatically if it removes a violation; see `spec.monitor.fallbacks`.
+A *fallback* is a deviation from a rule that is allowed automatically if it removes a violation; see
+`spec.monitor.fallbacks`.
 """
 
 from __future__ import annotations
@@ -25,8 +25,8 @@ def judge_with_fallbacks(
     deadline: Deadline | None = None,
     on_progress: Callable[[int], None] = lambda _: None,
 ) -> TraceVerdict:
-    """The verdict of `judge_trace`, which is rerun as long as enabling another fallback removes a
-    violation or a potential violation."""
+    """Return the verdict of `judge_trace`, rerun as long as a further fallback removes a violation
+    or a potential violation."""
     deadline = deadline or Deadline()
     judged = cache(lambda each: judge_trace(trace, each, deadline, on_progress, fallbacks))
 

@@ -24,7 +24,7 @@ from raft_ref.files.text import abridged, listed, printable
 
 TraceFormat: TypeAlias = Literal["raft-ref", "etcd"]
 OnBytesRead: TypeAlias = Callable[[int, int | None], None]
-"""Gets the bytes that were read so far, and those of all files; None with a pipe among them."""
+"""Gets the bytes read so far, and the size of all files, which is None if a file is a pipe."""
 
 _RECORDS_PER_UPDATE = 1024
 _LONGEST_PATH = 300

@@ -61,10 +61,10 @@ def _replaces_unknown(belief: Belief, request: AppendEntries | InstallSnapshot) 
 def _leader_without_vote(
     step: TraceStep, servers: frozenset[NodeId], beliefs: Iterable[Belief]
 ) -> str | None:
-    """The reason if a request arrives from a leader that has no vote.
+    """Return the reason for doubt if a request arrives from a leader that has no vote.
 
-    A server may follow it: it accepts requests from leaders that are not in its own configuration
-    (§6). But then ``servers`` are no longer those that have a vote.
+    A server may follow a leader outside its own configuration (§6). But then ``servers`` is no
+    longer the set of voters.
     """
     request: AppendEntries | InstallSnapshot
     match step.cause:

@@ -93,7 +93,7 @@ class Past:
     _snapshots: deque[Receive] = field(default_factory=lambda: deque(maxlen=MAX_SNAPSHOTS))
     """The last snapshots, likewise."""
     _roles: dict[tuple[Term, RoleName], list[Belief]] = field(default_factory=dict)
-    """By term and role, the last possible states in it; the latest come last."""
+    """The server's last possible states in each term and role; the latest come last."""
     _stored: Chain | None = None
     """The part of its log that a crash must leave; None if no message has promised any."""
 
@@ -189,11 +189,11 @@ class Past:
         yield from ((noted, event) for event in (*self._received, *self._snapshots))
 
     def _old_leaders(self, step: TraceStep, since: Sequence[Belief]) -> Iterator[Belief]:
-        """The server as the leader of an earlier term, with the log of a later one.
+        """The server as the leader of an earlier term, but with the log of a later term.
 
-        A thread may send to one follower until it notices that the term has ended. Then its
-        requests have the old term, and the entries and the commit index of today. These are right,
-        too: logs match, and what is committed stays committed.
+        A thread may send to one follower until it notices that the term has ended. Its requests
+        then have the old term, with the present entries and commit index. That is safe: logs match,
+        and committed entries stay committed.
         """
         for term in {term_of(sent.message) for sent in step.sent}:
             if (term, "leader") in self._roles:
@@ -246,7 +246,7 @@ def may_only_be_late(rule: Rule, step: ObservedStep) -> bool:
 
 
 def is_late(message: ObservedMessage, term: Term) -> bool:
-    """Whether a server in ``term`` sends a request that it made as the leader of an earlier one."""
+    """Whether a server in ``term`` sends a request that it made as an earlier term's leader."""
     is_request = isinstance(message, AppendEntries | ElidedEntries | InstallSnapshot)
     return is_request and term_of(message) < term
 

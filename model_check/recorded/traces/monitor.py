@@ -1,4 +1,4 @@
-"""Checks one step of a trace after another against the rules, and follows each server."""
+"""Checks a trace's steps in order against the rules, and tracks each server's possible states."""
 
 from __future__ import annotations
 
@@ -141,7 +141,7 @@ class TraceMonitor:
     def check_plain(
         self, step: PlainStep, previous: TraceStep
     ) -> TraceViolation | InconclusiveStep | None:
-        """As `check`, but try the fast path (`routine`) first. ``previous`` supplies the fields
+        """Like `check`, but try the fast path (`routine`) first. ``previous`` supplies the fields
         that ``step`` omits; see `PlainStep.after`."""
         if not self._takes_routine(step, previous):
             return self.check(step.after(previous))
@@ -166,7 +166,7 @@ class TraceMonitor:
         return True
 
     def _shown_by_lines(self, step: TraceStep, broken: BrokenRule | None) -> TraceViolation | None:
-        """The violation of a rule that lines show by themselves; None if it is a potential one."""
+        """Return the violation if the lines alone prove it; None if it is only potential."""
         if broken is None:
             return None
         found = TraceViolation(step, broken.rule.id, str(broken.mismatch), mismatch=broken.mismatch)
@@ -289,13 +289,13 @@ class TraceMonitor:
         return None if was_undecided else inconclusive.undecided_rule(step, passing)
 
     def _add_sent(self, step: TraceStep, allowed: Sequence[CheckedStep]) -> None:
-        """Add the messages of a step to those that may arrive, and to what was promised."""
+        """Record a step's messages: they may now arrive, and they bind their sender."""
         for sent in step.sent:
             self.delivery.add(sent, possible_messages(sent, allowed))
             self.servers[step.server].promise(sent.message)
 
     def _check_broken(self, context: StepContext) -> TraceViolation | InconclusiveStep | None:
-        """The violation in a step that no rule allows; None if it is a potential one."""
+        """Return the violation in a step that the rules reject; None if it is only potential."""
         step, server = context.step, self.servers[context.server]
         broken = server.broken_rule(context)
         reason = None

@@ -1,4 +1,4 @@
-"""The order in which the steps of a trace are checked."""
+"""Sorts the steps of a trace for checking, so that each message is sent before it arrives."""
 
 from __future__ import annotations
 
@@ -30,18 +30,16 @@ _Message: TypeAlias = PlainMessage | MessageKey
 
 
 def in_order(trace: Trace) -> Iterator[TraceStep]:
-    """The steps of a trace: those of each server in their order, and each message sent before it
-    arrives.
+    """The steps of a trace: each server's steps in order, and each message sent before it arrives.
 
-    Otherwise they keep the order of their lines, which threads or several files may have mixed. A
-    message that was never sent is not waited for.
+    Otherwise the steps keep the order of their lines, which threads or several files may have
+    mixed. A message that was never sent is not waited for.
     """
     return (step for *_, step, _ in _StepMerger(trace, has_plain=False))
 
 
 def in_order_with_plain(trace: Trace) -> Iterator[NextStep]:
-    """As `in_order`, but steps for the fast path stay in their compact form if the trace allows
-    it."""
+    """Like `in_order`, but steps for the fast path stay compact if the trace allows it."""
     return iter(_StepMerger(trace, has_plain=trace.steps.stay_packed))
 
 

@@ -1,9 +1,9 @@
-"""The outputs of a step, completed from the log that the server is believed to have.
+"""Completes the outputs of a step in a trace from the log that its server is believed to have.
 
-A trace may show only the number of the entries that a message has, or only the index of an entry
-that is applied. It may also begin with a log whose entries it does not show; a snapshot stands for
-these, though the server itself may still have them, send them and apply them. The same goes for
-the entries that it compacts, except that these are known, and compared.
+A trace may show only the number of entries in a message, or only the index of an applied entry. It
+may also begin with a log whose entries it does not show. A snapshot stands for these entries,
+although the server may still hold, send and apply them. The same goes for entries that the server
+compacts, except that those are known, and are compared.
 """
 
 from __future__ import annotations

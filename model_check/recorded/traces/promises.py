@@ -1,10 +1,9 @@
-"""Checks that a server keeps the term, vote and entries that it has acknowledged to others (its
-*promises*). This check is valid even if lines are missing.
+"""Checks that a server keeps the term, vote and entries that it has acknowledged to others.
 
-A vote, an acknowledgement, a candidacy and the leadership of a term are promises to other servers.
-They must be durable before the message leaves that makes them (Figure 2, "updated on stable storage
-before responding to RPCs"). What no message has promised may be lost in a crash, and the crash
-itself may have no line. So this is what every later line of the server must agree with.
+A vote, an acknowledgement, a candidacy and the leadership of a term are *promises* to other
+servers. A promise must be durable before its message leaves (Figure 2, "updated on stable storage
+before responding to RPCs"). So every later line of the server must agree with it, even if lines are
+missing. Any other state may be lost in a crash, and the crash itself may have no line.
 """
 
 from __future__ import annotations
@@ -39,7 +38,7 @@ from spec.rules.vote import vote_once
 
 @dataclass(slots=True)
 class Promises:
-    """The promises of a server in the latest term in which it made one."""
+    """A server's promises in the latest term in which it has made any."""
 
     term: Term = 0
     voted_for: NodeId | None = None
@@ -48,11 +47,11 @@ class Promises:
     shown_vote: Term = 0
     """The last term in which a state has shown a vote."""
     changed_votes: frozenset[NodeId | None] = frozenset()
-    """The votes that a departure has put in place of the promised one. A crash may keep either."""
+    """The votes that a deviation has put in place of the promised vote. A crash may keep any."""
 
     def add(self, message: ObservedMessage, *, counts_itself: bool) -> None:
-        """Add the promise that a message of the server makes, if it makes one. A request promises
-        the server's own vote only if the server ``counts_itself`` in the election."""
+        """Record the promise that a ``message`` of the server makes, if any. A request promises the
+        server's own vote only if the server ``counts_itself`` in the election."""
         match message:
             case RequestVote() | AppendEntries() | ElidedEntries() | InstallSnapshot():
                 request = message.request if isinstance(message, ElidedEntries) else message

@@ -111,7 +111,7 @@ class PropertyChecks:
         return self._first_proven(step, self.cluster.show(step))
 
     def _changing_vote(self, change: ChangedVote) -> frozenset[Departure]:
-        """The departures that explain why a line shows another vote than the promised one."""
+        """The deviations that explain why a line shows a vote other than the promised vote."""
         term, voter, old, new = change
         among = *FALLBACKS, *self.profile.departures
         return changing_a_vote(term, voter, self.cluster.leader_of(term), old, new, among)

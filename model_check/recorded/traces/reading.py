@@ -32,9 +32,9 @@ class Reading:
     ignored_fields: tuple[str, ...] = ()
     """The fields that are not the format's, such as those of a logger."""
     doubt: str | None = None
-    """Why something that was not understood may hide a violation, if it may."""
+    """The reason why input that was not understood may hide a violation; otherwise None."""
 
     @property
     def logs(self) -> dict[str, str]:
-        """By the name of a file: its `FileRead.log`."""
+        """The `FileRead.log` of each file, by the file's name."""
         return {each.name: each.log for each in self.files}

@@ -3,7 +3,7 @@
 The order of the lines of different servers says nothing about time. A commit precedes a read only
 if a chain of lines of one server, and of messages between servers, leads from it to the read
 (Lamport's *happened before*), or if the trace claims to be chronological. Only what lines say is
-used, never an estimated state. So no missing line can cause an accusation.
+used, never an estimated state. So no missing line can cause a false positive.
 """
 
 from __future__ import annotations
@@ -43,13 +43,13 @@ class TracedReads:
         self._delivery, self._is_chronological = delivery, trace.is_chronological
         self._logs, self._has_plain = trace.reading.logs, trace.steps.stay_packed
         self._commits: dict[NodeId, list[ShownCommit]] = {}
-        """By server: the highest commit in its earlier lines, and all in those of its last step."""
+        """Each server's highest commit in its earlier lines, and all commits in its last step."""
         self._heard: dict[NodeId, ShownCommit] = defaultdict(lambda: _NO_COMMIT)
-        """By server: the highest commit that precedes its next step."""
+        """For each server, the highest commit that precedes its next step."""
         self._sent: SpillingDict[MessageKey, ShownCommit] = SpillingDict()
-        """By message: the highest commit that precedes its first copy."""
+        """For each message, the highest commit that precedes its first copy."""
         self._sent_plain: Blocks[bytes, ShownCommit] = Blocks()
-        """The same for the messages that routine steps may have, by their block and key."""
+        """Like `_sent`, for the messages of routine steps, by their block and key."""
         self._pending: dict[NodeId, dict[ReadId, ShownCommit]] = defaultdict(dict)
 
     def check(self, step: TraceStep) -> TraceViolation | InconclusiveStep | None:
@@ -77,7 +77,7 @@ class TracedReads:
     def check_routine(
         self, step: PlainStep, previous: TraceStep
     ) -> TraceViolation | InconclusiveStep | None:
-        """As `check`. No later line of a routine step shows a higher commit than its first."""
+        """Like `check`, for a routine step, whose first line shows its highest commit."""
         server, place, received = previous.server, previous.place, step.received
         heard, index = self._heard[server], step.commit_index
         if received is not None:
@@ -153,7 +153,7 @@ def _shown(index: Index, place: Place) -> ShownCommit:
 
 
 def _shown_commits(step: TraceStep) -> Iterator[ShownCommit]:
-    """The commits that the lines of a step show; one for each message, even if it shows none."""
+    """The commits that the lines of ``step`` show, with an item for each message in any case."""
     seen = step.observed
     if not isinstance(seen.commit_index, UnsetType):
         yield _shown(seen.commit_index, step.place)
@@ -167,7 +167,7 @@ def _shown_commits(step: TraceStep) -> Iterator[ShownCommit]:
 
 
 def _shown_to_clients(step: TraceStep) -> Iterator[ShownCommit]:
-    """Those commits that an answer to a client may have told; one for each message, too."""
+    """Like `_shown_commits`, for the commits that an answer to a client may have revealed."""
     yield from (_shown(0, each.place) for each in step.sent)
     if step.observed.role == "leader":
         yield from (_shown(each.index, each.place) for each in step.to_state_machine)

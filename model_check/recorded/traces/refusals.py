@@ -1,4 +1,4 @@
-"""Finds the built-in departures (allowed deviations from a rule) that may explain a violation.
+"""Finds the built-in deviations that may explain a violation.
 
 If a line does not show a field, the rules choose its value. So a departure may come to light later,
 and under another rule: a leader commits by a smaller quorum without showing its commit index, and

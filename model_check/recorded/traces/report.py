@@ -1,9 +1,8 @@
 """The JSON report of ``raft-ref trace``.
 
-A trace is a log of the steps that real servers took; the command checks that Raft allows each step.
-The trace's first line names the servers, and may make *claims*, for example that no line is
-missing. Without claims, a step that seems to break a rule is usually only a *potential violation*.
-The report also accounts for all input that was skipped or not understood.
+A trace's first line names the servers, and may make *claims*, for example that no line is missing.
+Without claims, a step that seems to break a rule is usually only a *potential violation*. The
+report also accounts for all input that was skipped or not understood.
 """
 
 from __future__ import annotations
@@ -97,7 +96,7 @@ class TraceFilePart(ReportPart, frozen=True, kw_only=True):
 
 
 class ReadingPart(ReportPart, frozen=True, kw_only=True):
-    """The lines that were read, and those that were not understood."""
+    """The lines that were read, and the lines that were not understood."""
 
     files: Sequence[TraceFilePart]
     """The files, in the order in which they were read."""
@@ -128,7 +127,7 @@ class MalformedTraceReport(TraceFilesReport, frozen=True, kw_only=True):
 
 
 class TraceReport(TraceFilesReport, frozen=True, kw_only=True):
-    """The trace was judged."""
+    """The result of checking a trace that could be read."""
 
     verdict: TraceJudgement
     profile: str

@@ -69,7 +69,7 @@ DISK_RULES: Mapping[type, Rule] = {
     RequestVoteReply: vote_durable,
     AppendEntriesReply: ack_durable,
 }
-"""By kind of message: the rule on what must be durable when it leaves."""
+"""For each kind of message, the rule on what must be durable when it leaves."""
 
 
 class BrokenRule(NamedTuple):
@@ -78,7 +78,7 @@ class BrokenRule(NamedTuple):
     rule: Rule
     mismatch: Mismatch
     is_proven: bool
-    """Whether it breaks the rule whatever lines are missing."""
+    """Whether the step breaks the rule no matter which lines are missing."""
 
 
 @dataclass(slots=True)
@@ -89,8 +89,8 @@ class TracedServer:
     checker: RuleChecker
     estimated: EstimatedServer
     is_certain: bool
-    """Whether it is certainly in one of the estimated states: no line is missing, and no step was
-    a potential violation. Otherwise, only what lines say by themselves can prove a violation."""
+    """Whether the server is certainly in one of the estimated states: no line is missing, and no
+    step was a potential violation. Otherwise only the lines themselves can prove a violation."""
     durable: tuple[PersistentState, ...]
     """The states that its disk may hold. They differ only in the log, if lines do not show that.
     Empty if nothing is known, since ``persist`` lines may be missing."""
@@ -149,7 +149,7 @@ class TracedServer:
 
     @property
     def is_exact(self) -> bool:
-        """Whether it is certain, and each of its lines shows a whole step."""
+        """Whether the server's state `is_certain`, and each of its lines shows a whole step."""
         return self.is_certain and self.claims.is_synchronous
 
     def allowed_steps(self, context: StepContext) -> list[CheckedStep]:
@@ -260,11 +260,10 @@ class TracedServer:
                 pass
 
     def behind_its_log(self, seen: ObservedFields) -> BrokenRule | None:
-        """The broken rule if the server restarts in a term below that of its last entry; otherwise
-        None.
+        """Return the broken rule if the server restarts in a term below its last entry's term.
 
-        The violation is proven only if the term is below that of the snapshot, which is committed.
-        Other entries may just have been written before the term, which promises nothing.
+        The violation is proven only if the term is also below the snapshot's term, which is
+        committed. Other entries may just have been written before the term, which promises nothing.
         """
         term, base = seen.current_term, seen.base
         if isinstance(term, UnsetType):

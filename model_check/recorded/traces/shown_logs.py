@@ -1,8 +1,8 @@
-"""The log that a line shows, given the log before it.
+"""Computes a server's log from a line of a trace and the log before that line.
 
-A `Chain` keeps the entries that a server compacts. They tell what its late messages may have
-contained, and let all servers go on sharing their prefixes. A chain gets another beginning only
-where a snapshot covers entries that it did not hold.
+A log is a `Chain`, which keeps the entries that its server compacts. They tell what the server's
+late messages may have contained, and let all servers go on sharing their prefixes. A chain gets a
+new beginning only where a snapshot covers entries that the chain did not hold.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Checks and descriptions that need only one step of a trace, and the ways to take it."""
+"""Checks and describes a single step of a trace, without the steps before it."""
 
 from __future__ import annotations
 
@@ -56,13 +56,13 @@ def passes_through(step: TraceStep, checked: CheckedStep) -> bool:
 
 
 def describe_intermediate(step: TraceStep) -> str:
-    """Why the states observed within a step are not possible."""
+    """Describe why the states observed within ``step`` are impossible."""
     shown = "; ".join(dict.fromkeys(map(describe_observed_fields, step.intermediate)))
     return f"no step that Raft allows from the state before passes through {shown}"
 
 
 def describe_impossible_log(step: TraceStep) -> str:
-    """Why the log observed after a step is not possible."""
+    """Describe why the log observed after ``step`` is impossible."""
     seen = step.observed
     shown = replace(
         NOTHING_OBSERVED,
@@ -79,7 +79,7 @@ def describe_impossible_log(step: TraceStep) -> str:
 def violated_property(
     step: CheckedStep, *, has_all_applied: bool, replaced: frozenset[str] = frozenset()
 ) -> PropertyViolation | None:
-    """The first property of single steps that ``step`` violates, except the ``replaced`` ones."""
+    """Return the first property of single steps that ``step`` violates, unless ``replaced``."""
     observed = step.observed
     # StateMachineOrder needs the entries applied before, which a rule knows as evidence.
     order = apply_order.predicate(observed) if has_all_applied else None

@@ -1,7 +1,7 @@
-"""The state machine of a server, as its ``apply`` and ``restore`` lines show it.
+"""Checks the order in which a server's state machine applies entries and loads snapshots.
 
-A thread may apply and load long after the steps that caused it, so these lines are compared with
-each other, and not with the step to which they happen to belong.
+A trace shows these in ``apply`` and ``restore`` lines. A thread may apply and load long after the
+steps that caused it, so the lines are compared with each other, and not with their steps.
 """
 
 from __future__ import annotations
@@ -20,10 +20,10 @@ from spec.rules.apply import apply_committed, apply_order
 
 @dataclass(slots=True)
 class TracedStateMachine:
-    """How far the state machine of one server has come."""
+    """Tracks how far the state machine of one server has applied the log."""
 
     last: EntryApplied | SnapshotLoaded | None = None
-    """Its last line since the server started or restarted."""
+    """The state machine's last line since the server started or restarted."""
     reached: Index = 0
     """The highest index that it may have reached, if no such line is missing."""
     known: Index = 0

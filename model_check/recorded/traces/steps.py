@@ -1,4 +1,4 @@
-"""The steps of servers that a trace shows, as far as they were observed."""
+"""The types for the steps of a trace, in which any field may be unobserved."""
 
 from __future__ import annotations
 
@@ -169,7 +169,7 @@ class MessageArrival:
 
 @dataclass(frozen=True, slots=True)
 class UnmodelledEvent:
-    """Something happens that the rules do not cover."""
+    """An event that the rules do not cover."""
 
     feature: str
 
@@ -282,7 +282,7 @@ class TraceStep:
     intermediate: tuple[ObservedFields, ...] = ()
     """States within the step, when only some of its changes were made."""
     last_line: Place | None = None
-    """The place of its last line; None if it has only one."""
+    """The place of the step's last line; None if the step has only one line."""
     restored: tuple[SnapshotLoaded, ...] = ()
     written_until: Place | None = None
     """With a torn write: the steps after this line may have replaced entries only in memory."""

@@ -1,6 +1,5 @@
 """The default and the verbose output of ``raft-ref trace``.
 
-A trace is a log of the steps that real servers took; the command checks that Raft allows each step.
 The first line of a trace may make *claims*, for example that no line is missing. Without the claim,
 a step that seems to break a rule is only a *potential violation*, and the verdict is inconclusive;
 a rule that needs a missing claim is *unjudged*.

@@ -1,8 +1,8 @@
-"""Decides whether a vote may have changed by a leader's request that no line has shown so far.
+"""Decides whether a leader's request that the trace has not shown may explain a changed vote.
 
-Some departures clear or move a vote once the leader of the term is heard. That request may lack a
-line, have it in a file that is checked later, or be of an unknown kind. A changed vote then proves
-a violation only if the messages and claims of the whole trace rule out every such leader.
+Some deviations clear or move a vote once the server hears from the leader of the term. That request
+may have no line, be in a file that is checked later, or be of an unknown kind. So a changed vote
+proves a violation only if the trace's messages and claims rule out every such leader.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""The verdict on a trace."""
+"""The result of checking a trace: its verdict, with the violation or the reason for doubt."""
 
 from __future__ import annotations
 
@@ -79,7 +79,7 @@ class TraceVerdict:
 
     @property
     def reason(self) -> str | None:
-        """Why the verdict is not known; None if it is."""
+        """The reason why the trace is inconclusive; otherwise None."""
         if self.violation is not None:
             return None
         if self.potential_violations:

@@ -1,4 +1,4 @@
-"""A whole trace: the steps of all its servers, and what it says about itself."""
+"""A whole trace after reading: the steps of all its servers, and its claims."""
 
 from __future__ import annotations
 
@@ -69,7 +69,7 @@ class TraceSteps:
         self.times_shown = dict.fromkeys(
             ("current_term", "voted_for", "role", "commit_index", "log"), 0
         )
-        """By field of a server's state: the number of steps in which it was observed."""
+        """For each field of a server's state, the number of steps that show it."""
         self.shows_bases = False
         """Whether a state shows a snapshot, other than at a start."""
         self.has_reads = False
@@ -113,7 +113,7 @@ class TraceSteps:
         return self.has_packed and not self.has_elided
 
     def __iter__(self) -> Iterator[TraceStep]:
-        """In the order of their lines."""
+        """Yield the steps in the order of their lines."""
         return merge(*map(unpacked, self.by_server.values()), key=lambda step: step.place)
 
     def __len__(self) -> int:
@@ -133,7 +133,7 @@ class Trace:
     learners: frozenset[NodeId] = frozenset()
     """The servers without a vote that have steps in the trace."""
     claims: Mapping[NodeId, Claims] = field(default_factory=dict)
-    """By server, the claims of the trace; `ALL_CLAIMS` for servers that it does not name."""
+    """The trace's claims about each server; `ALL_CLAIMS` for servers that it does not name."""
     torn: tuple[Place, ...] = ()
     """Last lines of files that were cut off in the middle, and left out."""
     features: frozenset[str] = frozenset()
@@ -146,7 +146,7 @@ class Trace:
     """Remarks on how it was read, as sentences."""
     reading: Reading = field(default_factory=Reading)
     has_unique_ids: bool = False
-    """Whether the servers require that a removed one is never added again."""
+    """Whether the implementation requires that a removed server is never added again."""
     copies: Mapping[Place, ReadRequestId] = field(default_factory=dict)
     """The arrivals of replies that answer an earlier request for a read index than they seem to."""
 

@@ -48,12 +48,12 @@ class StoredVote:
     profile: Profile
     term: Term = 0
     unread: set[tuple[Term, NodeId]] = field(default_factory=set)
-    """Its term and the sender, for each unreadable message that may have changed its vote."""
+    """The term and the sender of each unreadable message that may have changed the vote."""
     _votes: dict[Term, NodeId | None] = field(default_factory=dict)
     _changes: set[tuple[Term, NodeId | None, NodeId | None]] = field(default_factory=set)
-    """The term, the old vote and the new one, wherever a departure may have changed its vote."""
+    """The term, the old vote and the new vote, wherever a deviation may have changed the vote."""
     _heard: dict[Term, tuple[NodeId, bool]] = field(default_factory=dict)
-    """By term: the leader that it has heard, and whether it may have been a candidate then."""
+    """By term: the leader that the server has heard, and whether it may have been a candidate."""
 
     def store(self, stored: ObservedFields, beliefs: Iterable[Belief], first: Term) -> None:
         """Record a completed write. A vote that is logged without its term is recorded only if just
@@ -139,13 +139,13 @@ class StoredLog:
     _end: Index = 0
     _base: LogBase = _NO_BASE
     _least_term: Term = 0
-    """The highest term shown since it started. It rejects the requests of earlier ones."""
+    """The server's highest term since it started. It rejects the requests of earlier terms."""
     _offered: dict[tuple[Term, Chain], Chain] = field(default_factory=dict)
-    """By term and beginning: as much of the leader's log as the server may have taken."""
+    """By term and log's beginning: the most of a leader's log that the server may have taken."""
     _replaced: dict[tuple[Term, Chain], Index] = field(default_factory=dict)
-    """By term and log: the last index that stayed when a step truncated or replaced that log."""
+    """The last index that stayed when a step truncated or replaced a log, by term and log."""
     _led: dict[Term, tuple[Chain, ...]] = field(default_factory=dict)
-    """By term: its last logs as leader, to which it may have appended without showing it."""
+    """By term: the server's last logs as leader, to which it may have appended unseen."""
     _has_unread: bool = False
     """Whether a message has arrived whose effect on the log is not known."""
 
@@ -221,7 +221,7 @@ class StoredLog:
             self._offered, self._replaced, self._led, self._has_unread = {}, {}, {}, False
 
     def _forget(self, term: Term) -> None:
-        """Forget the logs from before ``term``, and those that the snapshot has replaced."""
+        """Forget the logs from before ``term``, and the logs that the snapshot has replaced."""
         self._offered = {
             key: log
             for key, log in self._offered.items()

@@ -2,8 +2,8 @@
 
 Such a recording is called a *wire*. It shows no server's state, so the checks look for messages
 that contradict each other. For example, a follower acknowledges entry 7, and with no other leader
-in between asks for votes with a log that ends at entry 5: it has lost entries. The entry point is
-`verdict.check_wire`, which takes the records and returns the verdict.
+in between asks for votes with a log that ends at entry 5: it has lost entries. A *life* numbers one
+run of a server, from a start to a crash. The entry point is `verdict.check_wire`.
 
 The first pass, `recording`, translates the implementation's messages into those of Figure 2:
 

@@ -1,5 +1,4 @@
-"""Collects from recorded messages what each server acknowledges, and what it later reveals of its
-log.
+"""Collects from a recording what each server acknowledges, and what it later reveals of its log.
 
 An acknowledgement makes an entry *required*: the server must keep it (§5.3, §5.4.1). A vote, a
 pre-vote request or a rejection is a *claim* about how far its log goes. The module `losses`
@@ -83,9 +82,9 @@ class TermActivity:
     """The highest acknowledgement of a request with entries (True) and of a heartbeat (False): the
     index, its term, the line of the request, and the line of the reply."""
     votes: dict[tuple[ServerLabel, int, int], LogClaim] = field(default_factory=dict)
-    """Its first vote for each candidate, lastLogIndex and lastLogTerm."""
+    """The server's first vote for each candidate, lastLogIndex and lastLogTerm."""
     pre_votes: dict[tuple[int, int, int], LogClaim] = field(default_factory=dict)
-    """Its first pre-vote request for each life, lastLogIndex and lastLogTerm."""
+    """The server's first pre-vote request for each life, lastLogIndex and lastLogTerm."""
     rejections: dict[int, LogClaim] = field(default_factory=dict)
     """By life, the one-way rejection of the lowest index."""
     resumed_with: RequiredEntry | None = None
@@ -99,7 +98,7 @@ class ServerActivity:
 
     terms: dict[int, TermActivity] = field(default_factory=lambda: defaultdict(TermActivity))
     offered: dict[int, int] = field(default_factory=dict)
-    """By the term of entries, the highest index that has reached it."""
+    """For each term, the highest index of an entry of that term that has reached the server."""
     covered: int = NO_TERM
     """The index up to which any entry may have reached it, by a snapshot or from an unknown log."""
     missing_previous_line: int = 0
@@ -112,12 +111,12 @@ class ServerActivity:
     snapshot: TappedCall | None = None
     """The last snapshot that has reached it."""
     accepted: TappedReply | None = None
-    """Its last successful reply to an AppendEntries."""
+    """The server's last successful reply to an AppendEntries."""
     furthest: TappedReply | None = None
-    """Its successful reply with the highest index since its latest start."""
+    """The server's successful reply with the highest index since its latest start."""
     before_start: dict[int, list[RequiredEntry]] = field(default_factory=dict)
-    """The entries required of it at its latest start, for the last terms in which it acknowledged
-    or led."""
+    """The entries that the server had to hold at its latest start, for the last terms in which it
+    acknowledged or led."""
     newest_term: int = NO_TERM
     """The highest term of a leader's request that has reached it and may replace entries."""
     acknowledged_term: int = NO_TERM

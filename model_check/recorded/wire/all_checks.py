@@ -1,5 +1,4 @@
-"""Replays a recording of Raft messages (a *wire*), and passes each event to the checks that need
-it.
+"""Replays a recording of Raft messages, and passes each event to the checks that need it.
 
 This is the second pass; `recording` has already parsed the messages. The rules themselves are in
 the imported modules. A recording has one of two styles:
@@ -7,8 +6,7 @@ the imported modules. A recording has one of two styles:
 - Calls: a request is sent, delivered and handled, and its reply returns to the sender.
 - One-way messages, as in etcd: a response is sent and delivered like a request.
 
-A *life* numbers one run of a server, from a start to a crash. A recording has a *late start* if the
-cluster may have exchanged messages before it began.
+A recording has a *late start* if the cluster may have exchanged messages before it began.
 """
 
 from __future__ import annotations

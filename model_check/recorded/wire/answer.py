@@ -1,10 +1,9 @@
-"""Builds the short answer that ``raft-ref wire`` prints by default. ``lab`` and ``maelstrom`` share
-parts.
+"""Builds the short answer that ``raft-ref wire`` prints by default.
 
-That command checks *wires*: recordings of a Raft cluster's messages. An answer has a headline, the
-*causes* (violated rules with their evidence), the *caveats* (whatever weakens the verdict), advice,
-and a command that repeats the check. A caveat is a label and a text, followed by ever briefer
-wordings for when space is short.
+An answer has a headline, the *causes* (violated rules with their evidence), the *caveats* (whatever
+weakens the verdict), advice, and a command that repeats the check. A caveat is a label and a text,
+followed by ever briefer wordings for when space is short. ``lab`` and ``maelstrom`` share some of
+this code.
 """
 
 from __future__ import annotations
@@ -150,7 +149,7 @@ def describe_reached(reached: Mapping[str, int]) -> str:
 
 
 def wire_replay(file: str, fields: str | None) -> tuple[str, ...]:
-    """The command that checks a recording again; none if it came from a pipe."""
+    """Return the command that checks a recording again; empty if the recording came from a pipe."""
     words = "raft-ref", "wire", file, *(("--fields", fields) if fields else ())
     return words if os.path.isfile(file) else ()
 

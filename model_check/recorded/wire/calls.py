@@ -50,8 +50,8 @@ class TappedRequest(_Tapped, tag=6):
     life: int
     receiver: ServerLabel
     is_after_crash: bool
-    """Whether it was sent after its sender's recorded crash, by a thread that was still running. It
-    can justify what its receiver does, but is no evidence against its sender."""
+    """Whether the request was sent after its sender's recorded crash, by a thread that was still
+    running. It can justify what its receiver does, but is no evidence against its sender."""
     term: int
     index: int
     """The index that it names: lastLogIndex, prevLogIndex, lastIncludedIndex, or in a response the
@@ -60,14 +60,14 @@ class TappedRequest(_Tapped, tag=6):
     """The term of the entry at `index`."""
     commit: int | None
     has_commit_term: bool
-    """Whether it also has the term of the committed entry, so that the receiver can compare that
-    entry with its own log."""
+    """Whether the request also has the term of the committed entry, so that the receiver can
+    compare that entry with its own log."""
     snapshot_index: int | None
     runs: tuple[tuple[int, int], ...]
-    """Its entries, as inclusive ranges of their serial numbers in the `EntryTable`, which are not
-    log indexes."""
+    """The request's entries, as inclusive ranges of their serial numbers in the `EntryTable`. These
+    numbers are not log indexes."""
     end: int
-    """The index of its last entry; ``index`` if it has none."""
+    """The index of the request's last entry; ``index`` if it has no entries."""
     end_term: int
     hint: int | None = None
     """In a one-way rejection, the highest index at which the two logs may match."""
@@ -90,7 +90,7 @@ class TappedReply(_Tapped, tag=1):
     call: TappedCall
     line: int
     is_binding: bool
-    """Whether it is evidence against its server: the server had not crashed, and the reply
+    """Whether the reply is evidence against its server: the server had not crashed, and the reply
     certainly belongs to this call."""
     term: int
     """A lower bound of the server's term: many servers reply with their term before the request."""

@@ -1,10 +1,9 @@
-"""Checks that no server commits, applies or acknowledges more than its messages justify (§5.3,
-§5.4).
+"""Checks that no server commits, applies or acknowledges more than its messages justify.
 
-The input is a *wire*: a recording of a cluster's messages. `ClusterKnowledge` computes the most
-that each server can know from the messages that have reached it. This module reports a server that
-goes beyond that bound. For example, a leader of three servers sends leaderCommit=5, although no
-follower has acknowledged more than index 4 to it: COMMIT-QUORUM.
+`ClusterKnowledge` computes the most that each server can know from the messages that have reached
+it (§5.3, §5.4). This module reports a server that goes beyond that bound. For example, a leader of
+three servers sends leaderCommit=5, although no follower has acknowledged more than index 4 to it:
+COMMIT-QUORUM.
 
 A server has three bounds. ``told`` is the highest commit index that it has heard of. ``confirmed``
 is the highest index at which it can know its own entry to be committed. ``justified`` is the

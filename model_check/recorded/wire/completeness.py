@@ -1,10 +1,9 @@
-"""Checks Leader Completeness on a recording of messages (a *wire*): every leader has the entries
-that were committed in earlier terms (§5.4).
+"""Checks on recorded messages that each leader has the entries committed in earlier terms (§5.4).
 
 For example, the leader of term 2 sends leaderCommit=5, and its entry 5 has term 2. The leader of
-term 3 violates the property if its requests show another term at index 5, or if it was elected with
-lastLogIndex=4. The leaders' logs, as far as their requests show them, come from `EntryTree`. Its
-``term_at`` returns an entry's term and a line of the recording that shows it.
+term 3 violates Leader Completeness if its requests show another term at index 5, or if it was
+elected with lastLogIndex=4. The leaders' logs, as far as their requests show them, come from
+`EntryTree`. Its ``term_at`` returns an entry's term and a line of the recording that shows it.
 """
 
 from __future__ import annotations

@@ -8,10 +8,9 @@ its sender once was in a term, not that it still is. A handler takes effect at s
 call, so it is compared with the terms shown before the call began.
 
 In a *one-way* protocol such as etcd's, a response does not name its request. A request is *timely*
-if it arrives before its receiver has shown a later term, and otherwise *stale*. A *life* numbers
-one run of a server, from a start to a crash. ``late_start`` is set if the cluster may be older than
-the recording. A term's requests to a server may then be missing, unless the server
-``was_seen_below`` that term.
+if it arrives before its receiver has shown a later term, and otherwise *stale*. ``late_start`` is
+set if the cluster may be older than the recording. A term's requests to a server may then be
+missing, unless the server ``was_seen_below`` that term.
 """
 
 from __future__ import annotations
@@ -57,7 +56,7 @@ class ShownTerms:
     started: int = 0
     has_async_disk: bool = False
     followed: TappedReply | None = None
-    """Its last success in reply to a leader, in any life."""
+    """The server's last successful reply to a leader, in any life."""
     unstored: list[int] = field(default_factory=list)
     """The terms in which it has asked for votes, perhaps before storing its own vote."""
     timely: dict[tuple[ServerLabel, int, bool], int] = field(default_factory=dict)
@@ -66,8 +65,8 @@ class ShownTerms:
     stale: dict[tuple[ServerLabel, int, bool], tuple[TappedCall, tuple[int, int]]] = field(
         default_factory=dict
     )
-    """By the same key, the last request that arrived after it had shown a later term, and that
-    term."""
+    """By the same key, the last request that arrived after the server had shown a later term, and
+    that term."""
     before_calls: dict[int, tuple[int, int]] = field(default_factory=dict)
     """The value of `shown` when each open call began, by the line of the call."""
 

@@ -1,5 +1,4 @@
-"""The record types of a *wire*: a recording of a Raft cluster's messages, which ``raft-ref wire``
-checks.
+"""The record types of a *wire*: the recording of Raft messages that ``raft-ref wire`` checks.
 
 Each line of the file is a JSON object whose field ``e`` names its type. A remote call has up to
 four records: ``send``, ``deliver``, ``handled`` and ``return``. A one-way message has the first
@@ -24,7 +23,7 @@ ServerLabel: TypeAlias = int | str
 
 class _WireRecord(Struct, tag_field="e", kw_only=True, omit_defaults=True, gc=False):
     t: float | None = None
-    """The time in milliseconds. Only hints use it: the order of the lines is that of time."""
+    """The time in milliseconds. Only hints use it; the checks rely on the order of the lines."""
 
 
 class UpRecord(_WireRecord, tag="up", kw_only=True):
@@ -34,17 +33,17 @@ class UpRecord(_WireRecord, tag="up", kw_only=True):
     life: int
     """A new number for each start of any server."""
     async_disk: bool = False
-    """Whether it may show a term before storing it, in a reply that grants or acknowledges
+    """Whether the server may show a term before storing it, in a reply that grants or acknowledges
     nothing."""
     voter: bool | None = None
     """False if it has no vote at its first start: it is a learner, or no member yet."""
     running: bool = False
-    """Whether it was already running when the recording began."""
+    """Whether the server was already running when the recording began."""
     async_snapshots: bool | None = None
-    """Whether it may answer an InstallSnapshot before it has installed and stored the snapshot."""
+    """Whether the server may answer an InstallSnapshot before it has installed and stored it."""
     keeps_role: bool | None = None
-    """Whether it may resume its role after a restart. If so, it stores its entries before it sends
-    them."""
+    """Whether the server may resume its role after a restart. If so, it stores its entries before
+    it sends them."""
 
 
 class ClusterRecord(_WireRecord, tag="cluster", kw_only=True):

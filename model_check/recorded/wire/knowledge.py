@@ -1,10 +1,9 @@
 """Computes the highest index that each server can know to be committed (§5.3, §5.4).
 
-The input is a *wire*: a recording of a cluster's messages. This module reports nothing; `commits`
-reports the servers that exceed these bounds. For example, a follower accepts a request that ends at
-index 4 and has leaderCommit=6. It has been *told* of commit 6, but only its entries up to 4 are
-*confirmed*. A leader is *justified* in committing an entry of its term that a quorum has
-acknowledged.
+This module reads recorded messages, and reports nothing; `commits` reports the servers that exceed
+these bounds. For example, a follower accepts a request that ends at index 4 and has leaderCommit=6.
+It has been *told* of commit 6, but only its entries up to 4 are *confirmed*. A leader is
+*justified* in committing an entry of its term that a quorum has acknowledged.
 
 The bounds favour the server. A request counts from its delivery, while its call is still *open*,
 since its effect may show before its reply. A reply counts from its arrival. Adding
@@ -48,9 +47,9 @@ class CommitKnowledge:
     justified: int
     """The highest index that it was allowed to commit as a leader."""
     heard: dict[int, int] = field(default_factory=dict)
-    """By term, the commit index that it has heard of from leaders up to that term."""
+    """For each term, the commit index that the server has heard from leaders up to that term."""
     matched: dict[int, int] = field(default_factory=dict)
-    """By term, the last index of the requests that it has not refused."""
+    """For each term, the last index of the requests that the server has not refused."""
     open_calls: dict[int, TappedRequest] = field(default_factory=dict)
     """The leaders' requests that it has received but not answered, by the line of the delivery."""
     newest_term: int = NO_TERM

@@ -1,5 +1,4 @@
-"""Prevents false positives when a recording of Raft messages (a *wire*) begins in a running
-cluster.
+"""Prevents false positives when a recording of Raft messages begins in a running cluster.
 
 The checks run as usual. When evidence seems to be missing, they ask here whether it can predate the
 recording. For example, the first line is a heartbeat of term 3 with prevLogIndex=40. The votes for

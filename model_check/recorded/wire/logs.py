@@ -1,5 +1,4 @@
-"""Reconstructs the leaders' logs from a recording of messages (a *wire*), and reports
-contradictions.
+"""Reconstructs the leaders' logs from recorded messages, and reports contradictions.
 
 A request *shows* part of its leader's log: prevLogIndex=4, prevLogTerm=1 and one entry of term 3
 show term 1 at index 4, and that term 3 begins at index 5. The entries of one term form a contiguous
@@ -81,7 +80,7 @@ class EntryTree:
         """The terms and lives of crashed leaders whose last requests contradict the tree."""
         self._starts: dict[int, RunStart] = {}
         self._lowest: dict[int, tuple[int, int]] = {}
-        """By term: the lowest index at which any leader has shown it, and the line."""
+        """For each term, the lowest index at which any leader has shown that term, and the line."""
         self._commands: PackedTable[_Commands] = PackedTable(_Commands)
         """The commands that were sent for each index."""
         self._checked: dict[tuple[int, int], tuple[int, int]] = {}

@@ -1,9 +1,9 @@
 """Works out whose votes and acknowledgements count, at each point of a leader's log (§6).
 
-The input is a *wire*: a recording of a cluster's messages. The checks of elections and commits ask
-this module whether some servers are a quorum. A configuration takes effect *on append*, as in the
-paper, or *on apply*, as in etcd. Messages show neither moment. So a quorum of any configuration is
-accepted which the server can have used, and which is safe to use.
+The checks of recorded elections and commits ask this module whether some servers are a quorum. A
+configuration takes effect *on append*, as in the paper, or *on apply*, as in etcd. Messages show
+neither moment. So a quorum of any configuration is accepted which the server can have used, and
+which is safe to use.
 
 For example, entry 5 adds d to the voters a, b and c. On append, entry 6 needs three of the four. On
 apply, a and b suffice, since the leader may not have applied entry 5 yet; `replaced_voters` checks

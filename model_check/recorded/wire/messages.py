@@ -3,7 +3,7 @@
 For example, ``Raft.AppendEntries`` with ``{"Term": 2, "PrevIdx": 4, ...}`` becomes a
 `TappedRequest` of the kind `append`. A message's *shape* says which of its fields has which *role*,
 such as prevLogIndex. The *one-way* messages of etcd raft and raft-rs have fixed fields, and their
-responses are read like requests. A *life* numbers one run of a server, from a start to a crash.
+responses are read like requests.
 """
 
 from __future__ import annotations

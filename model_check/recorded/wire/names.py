@@ -1,5 +1,4 @@
-"""Patterns for the names that Raft implementations give to the methods and fields of Figures 2 and
-13.
+"""Patterns for the names that implementations give to the methods and fields of Figures 2 and 13.
 
 They let `shapes` parse recorded messages without configuration. A *role* is the meaning of a field:
 ``PrevLogIndex``, ``prev_idx`` and ``prefixLen`` all have the role ``prev_log_index``.

@@ -82,7 +82,7 @@ class OneWayMessage(NamedTuple):
 
 
 class OneWayShape(NamedTuple):
-    """How to read the messages of one method that have certain fields."""
+    """Says how to read the messages that have one method and one set of fields."""
 
     kind: str
     names: Mapping[str, str]

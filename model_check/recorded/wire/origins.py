@@ -1,5 +1,4 @@
-"""Infers where an implementation's terms and indexes begin, from a recording of its messages (a
-*wire*).
+"""Infers where an implementation's terms and indexes begin, from its recorded messages.
 
 The *origin* of an index field is its value for an empty log: 0 in the paper, and -1 if the first
 entry has index 0. Some logs also begin with a *placeholder*, a dummy entry whose term is below any

@@ -1,5 +1,4 @@
-"""The result of checking recordings of Raft messages (*wires*), which ``raft-ref wire`` writes as
-JSON.
+"""The result of checking recordings of Raft messages, which ``raft-ref wire`` writes as JSON.
 
 A `WireReport` has a `WireVerdict` for each recorded run. A verdict lists the violated rules with
 the messages that prove them, and says how the implementation's fields were read. The docstrings are

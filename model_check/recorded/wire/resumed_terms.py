@@ -29,7 +29,7 @@ class _LedTerm:
     """The requests that a leader has sent in its term."""
 
     first: TappedRequest
-    """Its first request in the latest life in which it has led."""
+    """The server's first request in the latest life in which it has led."""
     furthest: TappedRequest | None = None
     """The request that shows its last entry of that term."""
 

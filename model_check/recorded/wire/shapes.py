@@ -55,7 +55,7 @@ class NotUnderstood(Exception):
 
 @dataclass(slots=True)
 class ValueShape:
-    """How to read the values with certain names and types."""
+    """Says how to read the values that have one set of field names and types."""
 
     kind: str
     getters: dict[str, FieldGetter] = field(default_factory=dict)

@@ -1,8 +1,7 @@
 """Formats the full report of ``raft-ref wire`` as text, which ``--verbose`` prints.
 
-That command checks *wires*: recordings of a Raft cluster's messages. A *finding* is a violated
-rule, with the quoted messages that prove it. The *reading* says which of the implementation's
-fields were taken for which of Raft's. A *row* is a label and a text.
+A *finding* is a violated rule, with the quoted messages that prove it. The *reading* says which of
+the implementation's fields were taken for which of Raft's.
 """
 
 from __future__ import annotations

@@ -39,8 +39,10 @@ _Outcome: TypeAlias = tuple[int, ...] | Literal["same crash"] | None
 
 
 class _CrashReplay(TolerantReplay):
-    """A replay with ``further`` commands after the run's last one; with -1, with one less. If the
-    crashing step takes a command, the further commands count as part of that step."""
+    """A replay with ``further`` commands after the run's last command; -1 removes that command.
+
+    If the crashing step takes a command, the further commands count as part of that step.
+    """
 
     def __init__(
         self, crash: Occurrence, servers: Servers[Any], check: Callable[[], None], further: int = 0
@@ -122,8 +124,8 @@ def _outcomes(
     usual: _Outcome,
     check: Callable[[], None],
 ) -> set[_Outcome]:
-    """Return the outcomes with other values of ``setting``, whose own value gives the ``usual``
-    one. A range of values is bisected while its ends differ."""
+    """Return the outcomes with other values of ``setting``, whose own value gives the outcome
+    ``usual``. A range of values is bisected while the outcomes at its ends differ."""
 
     def outcome(value: int) -> _Outcome:
         if value not in tried:

@@ -56,8 +56,8 @@ def effect_of(
 def shortened_to_last_step(
     occurrence: Occurrence, servers: Servers[Any], before_each: Callable[[], None]
 ) -> Occurrence:
-    """Return ``occurrence`` with fewer moves before its last one, which keeps its violation and its
-    effect on ``servers``. Earlier violations are ignored."""
+    """Return ``occurrence`` with fewer moves before its last move, which keeps its violation and
+    its effect on ``servers``. Earlier violations are ignored."""
     effect, steps = effect_of(occurrence, servers, before_each), 0
     size = len(occurrence.moves) // 2
     while effect and size:

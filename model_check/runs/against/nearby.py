@@ -1,11 +1,11 @@
 """Searches for a violation on the *base*, the build before a change, near a run of the changed one.
 
 A change of timing or batching opens other ways to an old bug: the base may need one more round
-trip, heartbeat or write to get as far. So each try takes the run's *moves* (events, deliveries and
-losses), and inserts such moves where a message is missing or a server lags behind its state in the
-run. If the base is the faster build, a delivery may take its server beyond that state. Later tries
-may lose such a message. The base may also need one write or heartbeat less to get as far, and be
-past the bug after it. So each of those moves is also left out alone.
+trip, heartbeat or write to get as far. So each try takes the run's moves, and inserts such moves
+where a message is missing or a server lags behind its state in the run. If the base is the faster
+build, a delivery may take its server beyond that state. Later tries may lose such a message. The
+base may also need one write or heartbeat less to get as far, and be past the bug after it. So each
+of those moves is also left out alone.
 
 The search must not wander off to an old bug that merely breaks the same rule. So it adds no
 request, election timeout, crash or duplicate, and the violation must be at the same server.

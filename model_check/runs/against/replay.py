@@ -1,10 +1,10 @@
 """Takes a run of one build of a Raft implementation on another build, the *base*.
 
 The builds may batch or time their messages differently. So a delivery takes the most similar
-message that the base has sent, and a *move* (an event, a delivery or a loss) that is impossible
-there is left out. A replay that needed neither is *literal*. The purpose is to learn whether the
-base has the run's violation too: a broken rule or property of Raft, a broken *promise* of the
-library's documentation, a crash (`TOTALITY`) or a lack of progress (`PROGRESS`).
+message that the base has sent, and a move that is impossible there is left out. A replay that
+needed neither is *literal*. The purpose is to learn whether the base has the run's violation too: a
+broken rule or property of Raft, a broken *promise* of the library's documentation, a crash
+(`TOTALITY`) or a lack of progress (`PROGRESS`).
 """
 
 from __future__ import annotations

@@ -68,8 +68,8 @@ class SimilarRuns:
         """The shortened runs to new violations, each with whether it is minimal, by the violation's
         name."""
         self._repetitions: dict[StepEffect | None, Counter[Signature]] = {}
-        """By their effect, the conditions of the occurrences that were old once shortened, each
-        with the number of later occurrences that had them."""
+        """For each effect of a step: the conditions of the occurrences that were old once
+        shortened, each with the number of later occurrences that had these conditions."""
         self._is_suspended = False
         """Whether every violation counts as new, so that a run is shortened as without a base."""
         self._varies_all = False
@@ -147,11 +147,11 @@ class SimilarRuns:
         return True
 
     def _shortened_whole(self, occurrence: Occurrence) -> tuple[Run[Any], bool] | None:
-        """Shorten the run to ``occurrence`` past the earlier violations that only variations show
-        on the base; None if it still ends at one.
+        """Shorten the run to ``occurrence``, removing earlier violations that the base shows only
+        in variations of the run. Return None if the run still ends at such a violation.
 
-        Those with another key or on another kind of event are simply passed over. To tell the
-        others from the occurrence, each attempt needs a search on the base.
+        Violations with another key, or on another kind of event, are simply passed over. To tell
+        the others from the occurrence, each attempt needs a search on the base.
         """
         self._sought = replace(kind_of(occurrence.signature), step=_event_of(occurrence))
         try:
@@ -164,8 +164,9 @@ class SimilarRuns:
             self._sought, self._varies_all = None, False
 
     def _shortened_to_last_step(self, occurrence: Occurrence) -> tuple[Run[Any], bool] | None:
-        """Shorten the run to ``occurrence`` past earlier violations with its key and kind of event,
-        whose being old says nothing of this one; None if the run cannot be repeated."""
+        """Shorten the run to ``occurrence``, passing earlier violations with the same key and kind
+        of event: they may be old while the occurrence is new. Return None if the run cannot be
+        repeated."""
         if (changed := self._changed.like(occurrence.servers)) is None:
             return None
         short = shortened_to_last_step(occurrence, changed, self._deadline.check)

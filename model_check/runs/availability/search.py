@@ -63,7 +63,7 @@ class LastingFaultSearch(Generic[MessageT]):
     def __init__(self, before_each: Callable[[], None], base: BaseComparison | None = None) -> None:
         self._before_each, self._base = before_each, base
         self.steps = 0
-        """The work so far, without that of examining stalls."""
+        """The number of steps so far, not counting the examination of stalls."""
         self.survived = Counter[str]()
         """The number of scenarios with progress, by the kind of their fault."""
         self.undecided = Counter[str]()

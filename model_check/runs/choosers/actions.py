@@ -46,7 +46,7 @@ class Do(Enum):
     PROPOSE = auto()
     """A client sends the server a new command."""
     ENQUEUE = auto()
-    """As `PROPOSE`, for long series: if the disk's queue is long, a write also completes."""
+    """Like `PROPOSE`, for long series: if the disk's queue is long, a write also completes."""
     BURST = auto()
     """The server is briefly isolated, and gets `ScriptedEnvironment.burst_size` commands."""
     READ = auto()

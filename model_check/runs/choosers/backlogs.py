@@ -6,9 +6,6 @@ it takes an election or a compaction: dozens of steps. So this module inserts *e
 lists of actions around one *slow* server. For example, a leader's disk pauses, the leader appends
 an entry and is cut off, and its successor overwrites the entry while the write is still
 outstanding.
-
-A *move* is one event at a server, or the delivery or loss of one message. A *step* is a server's
-reaction to a move.
 """
 
 from __future__ import annotations

@@ -1,8 +1,7 @@
 """Mixes an adapter's custom events into the moves that another chooser makes for a random run.
 
 A *custom event* is a call or a fault that only one library has, such as a failing write. A server's
-state may list it as *due* (the library waits for this call) or *offered* (it matters now). A *move*
-is one event, delivery or loss.
+state may list it as *due* (the library waits for this call) or *offered* (it matters now).
 
 As in swarm testing, each run enables a random subset of the events, and some runs none. The total
 rate does not grow with the number of events, so they do not crowd out standard events. A custom

@@ -1,7 +1,6 @@
 """The network faults of a random run: partitions, and messages that arrive late or twice.
 
-A *link* is a pair of sender and receiver. A *move* is one event at a server, or the delivery or
-loss of one message. `model_check.runs.choosers.environment` decides when each fault happens.
+`model_check.runs.choosers.environment` decides when each fault happens.
 """
 
 from __future__ import annotations

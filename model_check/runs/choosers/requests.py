@@ -35,8 +35,8 @@ from spec.extensions.reads.evidence import ALL_ROUNDS
 VALUES = 3
 """The number of distinct commands that a run's `Bounds` declare. It does not limit the run."""
 REPEATED = 0.1
-"""The share of the commands that equal the last one in the log, which a server may take for a
-retry. All others are new."""
+"""The share of commands that repeat the log's last command, which a server may take for a retry.
+All other commands are new."""
 
 KINDS: Mapping[str, tuple[type, ...]] = {
     "request": (ClientRequest,),

@@ -1,4 +1,4 @@
-"""Finds out what harm a bug can do: from a broken rule to a run that violates a safety property.
+"""Finds the consequences of a bug: from a broken rule to a run that violates a safety property.
 
 A *rule* is a condition on one step of one server, such as "vote only for an up-to-date log". A
 *property* is a condition on the cluster, such as Leader Completeness. The shortest run that breaks
@@ -15,8 +15,8 @@ right server must be elected after it. `search` looks for such a run on the same
 - It returns to the states that are closest to a violation, such as a state in which a server that
   lacks a committed entry could win an election (`model_check.runs.consequences.risk`).
 
-`monitor` checks a run that continues after a broken rule. `dependence` tests which broken rules the
-harm of a run needs, by repeating it with each repaired (`repaired_run`, `corrections`). `causes`
+`monitor` checks a run that continues after a broken rule. `dependence` tests which broken rules a
+run's violation needs, by repeating it with each repaired (`repaired_run`, `corrections`). `causes`
 and `cause_names` decide which findings have the same *cause*, that is, probably come from one bug.
 
 The search uses up to five servers. It avoids the rules of other causes, so that a harmless fault is

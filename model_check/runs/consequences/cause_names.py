@@ -61,7 +61,8 @@ class CauseNames:
 
     def _without_chance(self, signature: Signature) -> Signature:
         """Return ``signature`` without its unusual conditions, if it follows a breach of a related
-        rule that needs none. They would tie that rule's bug to a bug which does need them."""
+        rule that needs no such condition. They would wrongly tie that rule's bug to a bug that does
+        need them."""
         follows_ordinary = any(
             AFTER + rule in signature.needs and _group(rule) == _group(signature.violates)
             for rule in self._ordinary_rules

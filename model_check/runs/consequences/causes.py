@@ -1,9 +1,8 @@
 """Groups the findings that one bug causes, by the rules that each finding is blamed on.
 
 A *finding* is a run that ends in a broken rule, a violated safety property, a crash (`TOTALITY`) or
-a stall (a lack of progress). A *rule* is a condition on one step of one server, and a *breach* is a
-step that breaks it. A *liveness rule* is a rule that safety does not need. The ``action`` of a
-breach is the number of its step in the run, from 1.
+a stall (a lack of progress). A *breach* is a step that breaks a rule. A *liveness rule* is a rule
+that safety does not need. The ``action`` of a breach is the number of its step in the run, from 1.
 
 One bug often gives several findings: it breaks several rules at the same server, often in the same
 step, and later violates a property. `model_check.runs.consequences.dependence` tests which

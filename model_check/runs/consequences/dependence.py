@@ -197,7 +197,7 @@ def _needed_for(
 def _needed_for_property(
     recorded: RecordedRun, faults: Sequence[_Fault], name: str
 ) -> list[_Fault]:
-    """Return the faults that a violation of safety needs. It needs none of a liveness rule."""
+    """Return the faults that a violation of safety needs, which excludes liveness rules."""
 
     def is_violated(run: RepairedRun) -> bool:
         return _first_violation(recorded.initial, run.steps, recorded.checker, [name]) is not None

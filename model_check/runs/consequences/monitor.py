@@ -1,8 +1,8 @@
-"""The step checker for runs that look for the consequences of a known bug.
+"""The step checker for runs that look for the consequences of a bug that a search has found.
 
-An ordinary run ends when a server breaks a *rule*, a condition on a single step. Here the rules
-that the bug breaks are only counted, so that the run can go on to violate a safety property. The
-checker also records commits, leaders and votes, by which the search chooses its next moves.
+An ordinary run ends when a server breaks a rule. Here the rules that the bug breaks are only
+counted, so that the run can go on to violate a safety property. The checker also records commits,
+leaders and votes, by which the search chooses its next moves.
 """
 
 from __future__ import annotations

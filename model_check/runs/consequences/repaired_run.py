@@ -44,7 +44,7 @@ class RecordedRun(NamedTuple):
 
 
 class NoRepair(Exception):
-    """No legal step was found in place of a faulty one, as when a rule demands an action."""
+    """No legal step was found to replace a faulty step, as when a rule demands an action."""
 
 
 class RepairedRun:
@@ -62,7 +62,7 @@ class RepairedRun:
         self.breaches: set[tuple[int, str]] = set()
         """The breaches that remain, each as the number of its action and its rule."""
         self.with_other_messages: set[int] = set()
-        """The numbers of the actions whose messages are not the recorded ones."""
+        """The numbers of the actions whose messages differ from the recorded messages."""
         self._repaired = {(breach.action, breach.rule.id) for breach in repaired}
         self._monitor = RunMonitor(recorded.initial, recorded.checker)
         self._messages: dict[Message, Message | None] = {}

@@ -1,7 +1,6 @@
 """The randomized search for runs in which a given bug leads to a violated safety property.
 
-The bug is identified by the *rules* that it breaks: conditions on a single step of one server. Each
-attempt of the search has three parts:
+The bug is identified by the rules that it breaks. Each attempt of the search has three parts:
 
 - It follows a *guide*, a recorded run that breaks those rules, or it resumes a kept run.
 - It plays a few random *strategies*, such as "commit an entry" or "elect a server that lacks it".
@@ -10,9 +9,6 @@ attempt of the search has three parts:
 
 On the way, runs are kept in buckets by how close their state is to a violation. As in a fuzzer, the
 buckets that are close, short and seldom tried are resumed most often.
-
-A *move* is one event at a server, or the delivery or loss of one message. A *step* is a server's
-reaction to a move.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """A directed attempt to split a cluster whose servers may count the wrong members.
 
-Members most often go wrong when entries are replaced. The harm then needs two changes in a row,
+Members most often go wrong when entries are replaced. A violation then needs two changes in a row,
 each hidden from the server that it removes, which random strategies seldom arrange.
 """
 

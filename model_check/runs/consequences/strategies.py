@@ -1,9 +1,9 @@
-"""Strategies that steer a buggy Raft cluster into states in which its bug may do harm.
+"""Strategies that steer a buggy Raft cluster into states in which its bug may have a consequence.
 
 A *strategy* is a short, randomized sequence of events and deliveries, such as "elect another
 leader" or "replicate to one follower". The search for the consequences of a bug plays them after it
-has seen a server break a *rule*, a condition on a single step. Most strategies build up state that
-could be lost. Others trigger the bug again, by a step like the step that broke the rule.
+has seen a server break a rule. Most strategies build up state that could be lost. Others trigger
+the bug again, by a step like the step that broke the rule.
 
 They act through a `GoalDriver`, which silently gives up a goal that is out of reach.
 """

@@ -3,7 +3,7 @@
 A *strategy* is a short, randomized sequence of timeouts, deliveries and restarts. The strategies
 here try to lose a committed entry, to elect two leaders in one term, or to get a stale read. They
 use only faults that Raft must tolerate, so they fail on correct servers. The search for the
-consequences of a bug plays them to show what harm the bug can do.
+consequences of a bug plays them to show what the bug can lead to.
 
 They act through a `GoalDriver`, which silently gives up a goal that is out of reach. The base class
 has the helpers: ``_estimator`` says who lacks a commit or could win an election, ``_weight`` is

@@ -4,19 +4,18 @@
 records each violation and lets the run go on. So a run with a second vote and then two leaders
 shows both VOTE-ONCE and ElectionSafety.
 
-A violation is a broken *rule* (a condition on one step of one server), a violated safety property,
-a broken *promise* of the library's documentation, a crash, or a *stall*: a lack of progress in a
-fault-free phase at the end of a run. Its *label* is its name, with the kind of a crash. Its
-*signature* adds the conditions of the run, such as a restart. The user's *baseline* lists the
-signatures of known bugs, which are not reported. Nor are the violations that the *base*, an earlier
-build, shows too.
+A violation is a broken rule, a violated safety property, a broken *promise* of the library's
+documentation, a crash, or a *stall*: a lack of progress in a fault-free phase at the end of a run.
+Its *label* is its name, with the kind of a crash. Its *signature* adds the conditions of the run,
+such as a restart. The user's *baseline* lists the signatures of accepted findings, which are not
+reported. Nor are the violations that the *base*, an earlier build, shows too.
 
 A bug shows in many runs. For each label, the search keeps as *witness* the run that is easiest to
 explain and to shorten. It also keeps runs with other signatures (`variants`), since a second bug
 may break the same rule.
 
-A run is *harmed* once it violates one of the `CASCADING_VIOLATIONS`, as by two leaders in a term.
-Even correct servers then break rules, so the run's later signatures are not collected.
+A run is *corrupted* once it violates one of the `CASCADING_VIOLATIONS`, as by two leaders in a
+term. Even correct servers then break rules, so the run's later signatures are not collected.
 """
 
 from __future__ import annotations
@@ -44,8 +43,8 @@ from spec.properties import PROPERTY_NAMES
 from spec.rules import RULES_BY_ID
 
 KEPT_AFTER_KNOWN = 0.2
-"""The probability that a run is still kept for extension after it has met a known bug that other
-runs avoid. It is not zero, since a new bug may need the same conditions."""
+"""The probability that a run is still kept for extension after it has met an accepted finding that
+other runs avoid. It is not zero, since a new bug may need the same conditions."""
 MOVES_PER_COLLECTION = 50_000
 """The total length of the runs between two garbage collections. Callers turn automatic collection
 off for speed, but scripted runs leave reference cycles."""
@@ -82,7 +81,7 @@ class ContinuingChecker(RunChecker):
 
     def violated(self, step: MonitoredStep, states: Sequence[NodeState]) -> str | None:
         """Check ``step``. Return the first property or rule that it newly violates, or else a
-        `CASCADING_VIOLATIONS` property that a known bug violates, or None."""
+        `CASCADING_VIOLATIONS` property whose violation is accepted, or None."""
         violated, broken = self._violated_properties(step, states), self.rules.observe(step)
         promises = self.newly_broken_promises(step)
         if not (violated or broken or promises):
@@ -166,8 +165,8 @@ class ContinuingSearch(GuidedSearch[MessageT]):
         return frozenset()
 
     def _keep(self, discovery: Detailed, environment: Environment[MessageT]) -> None:
-        """Keep a run for extension, but seldom if it has met a known bug that other runs can avoid,
-        because its baseline entry ``needs`` a condition such as a restart."""
+        """Keep a run for extension, but seldom if it has met an accepted finding that other runs
+        can avoid, because its baseline entry ``needs`` a condition such as a restart."""
         known = environment.run.checker.known
         is_avoidable = any(known.baseline[entry].needs for entry in known.seen_in_raft)
         if not is_avoidable or self._chance.random() < KEPT_AFTER_KNOWN:
@@ -180,7 +179,7 @@ class ContinuingSearch(GuidedSearch[MessageT]):
 
     def _goes_on_after(self, run: Run[MessageT]) -> bool:
         """Record the violations of the last step, and return whether the run continues. It ends at
-        a crash, and when a known bug has done harm."""
+        a crash, and when an accepted finding has corrupted the cluster."""
         if run.failure is not None:
             return False
         checker = cast(ContinuingChecker, run.checker)

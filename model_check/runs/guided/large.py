@@ -7,9 +7,6 @@ so it runs once, and all continuations start from copies of the run taken at var
 
 The important sizes are tried with every seed: each continuation runs at the largest size, and the
 first also at each *round* size, a power of two or ten. The remaining steps go to random sizes.
-
-A *move* is one event at a server, or the delivery or loss of one message. A *step* is a server's
-reaction to a move.
 """
 
 from __future__ import annotations

@@ -7,9 +7,6 @@ kept run; the others start fresh. Every step is checked against Raft's rules and
 
 Some runs have a *burst*, in which one event is repeated many times. Some end with a fault-free
 *healing* phase, in which the cluster must make progress again, or else has *stalled*.
-
-A *move* is one event at a server, or the delivery or loss of one message. A *step* is a server's
-reaction to a move.
 """
 
 from __future__ import annotations
@@ -78,9 +75,9 @@ RIVAL_STEPS = 400
 BURST_SHARE = 0.25
 """The share of the later runs that have a burst."""
 STEPS_PER_SIZE = 64
-"""The steps of the search that raise the largest burst by one: after 6,400 steps, it is 100."""
+"""The search's steps per repetition in the largest burst: after 6,400 steps, it may have 100."""
 MOST_KEPT = 400
-"""The maximum number of kept runs. A further run replaces a random one of them."""
+"""The maximum number of kept runs. A further run replaces a kept run at random."""
 MOST_IDLE = 200
 """The number of consecutive tries without a possible move after which a run ends."""
 TOURNAMENT_SIZE = 8
@@ -122,7 +119,7 @@ class SearchCoverage:
     violations fills this field and the next two."""
     variants: VariantRuns = field(default_factory=VariantRuns)
     known: set[int] = field(default_factory=set)
-    """The positions of the entries in the user's list of known bugs that matched a violation."""
+    """The indexes of the baseline's entries that have covered a violation."""
 
 
 class NextRun(NamedTuple, Generic[MessageT]):

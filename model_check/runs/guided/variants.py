@@ -39,7 +39,7 @@ class VariantRun(NamedTuple):
 
     def taken_on(self, servers: Servers[MessageT]) -> Run[MessageT] | None:
         """Replay the run on ``servers``. Return it if it ends in the same violation, and is not a
-        crash or a stall that is listed as known; otherwise None."""
+        crash or a stall that the baseline accepts; otherwise None."""
         run = Run.of(servers, self.actions, only=self.signature.violates)
         run = with_phase_of(self.stall, run)
         return run if run.violated == self.signature.violates and not run.is_known() else None

@@ -7,4 +7,7 @@ of servers that run. `phase` takes the steps, and `timers` chooses its timeouts 
 `transfers`. If a goal is still `unmet` at the phase's `limits`, and none of the `exemptions`
 applies, `finding` describes the stall by its `symptoms`. `replay` repeats a run with a stall.
 In the phases of `lasting`, one fault stays.
+
+A *core* is a step function in Python, whose whole state is visible (``is_white_box``). A library is
+seen only through its adapter, so less is demanded of it.
 """

@@ -1,16 +1,13 @@
 """The progress goals for membership changes: a leader does not refuse them for ever.
 
-A *healing phase* is the fault-free end of a test run, in which the cluster must reach a list of
-goals. A Raft may refuse some changes on principle, such as a change that leaves very few voters. So
-each goal offers several changes in turn, and the leader must accept any one of them. For example,
-"add a server" is met by adding S4 as a learner or as a voter.
+A Raft may refuse some changes on principle, such as a change that leaves very few voters. So each
+goal offers several changes in turn, and the leader must accept any one of them. For example, "add a
+server" is met by adding S4 as a learner or as a voter.
 
-A *core* is a step function in Python, whose whole state is visible (``is_white_box``). A library
-is seen only through its adapter, so less is demanded of it.
-
-A joint configuration must be left first. After that, a core goes through stages: it must add a
-server unless it has a learner (``grow``), ``promote`` a learner, and remove a server (``shrink``).
-A library must accept just one change. While servers are down, only a core is asked: to remove one.
+A joint configuration must be left first. After that, a core (``is_white_box``) goes through stages:
+it must add a server unless it has a learner (``grow``), ``promote`` a learner, and remove a server
+(``shrink``). A library must accept just one change. While servers are down, only a core is asked:
+to remove one.
 """
 
 from __future__ import annotations

@@ -9,10 +9,9 @@ So a recovered cluster is disturbed in one of these ways, and then healed again:
 - A server is cut off while the others change its membership, write, and compact their logs.
 - The leader fails, and leaves survivors with unequal logs, terms and roles.
 
-A *move* is one event at a server, or the delivery or loss of one message. The methods yield moves;
-take each before asking for the next. An *exchange* delivers messages and completes writes among
-some servers until they are quiet. If followers pull entries, as in Kafka, it also fires the
-`RequestTimeout` by which a server repeats a lost request.
+The methods yield moves; take each before asking for the next. An *exchange* delivers messages and
+completes writes among some servers until they are quiet. If followers pull entries, as in Kafka, it
+also fires the `RequestTimeout` by which a server repeats a lost request.
 """
 
 from __future__ import annotations

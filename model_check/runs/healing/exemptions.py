@@ -1,9 +1,8 @@
 """The reasons why a cluster that misses a progress goal is not reported.
 
-A *healing phase* is the fault-free end of a test run, in which the cluster must reach a list of
-goals. Each reason exempts only the goals that it explains. In the `NOT_OWED` cases, Raft itself
-promises no progress. In the cases of `REMEDIES`, the cluster has stalled and the checker cannot
-tell whose fault that is, so the check is inconclusive.
+Each reason exempts only the goals that it explains. In the `NOT_OWED` cases, Raft itself promises
+no progress. In the cases of `REMEDIES`, the cluster has stalled and the checker cannot tell whose
+fault that is, so the check is inconclusive.
 
 An *adapter* wraps a library and plays its application, so a stall may be the adapter's fault. That
 cannot be so for a pure step function (``is_white_box``). An adapter can rule out some reasons by
@@ -86,8 +85,11 @@ def exemption(cluster: RunningCluster, unmet: UnmetGoal, begins: int) -> str | N
 
 def possibly_pulling(run: Run[Any]) -> frozenset[NodeId]:
     """Return the servers that may wait for the answer to a fetch of an unknown kind, if replication
-    has stalled in ``run``. Return no servers if the adapter declares that it has no such
-    fetches, or if the user has listed the stall as known."""
+    has stalled in ``run``.
+
+    Return no servers if the adapter declares that it has no such fetches, or if the baseline
+    accepts the stall.
+    """
     stall, known = run.stall, run.checker.known
     if stall is None or stall.key not in ("not-committed", "not-caught-up"):
         return frozenset()

@@ -1,12 +1,10 @@
 """Turns a failed healing phase into a finding: truncates the run, and explains the stall.
 
-A *healing phase* is the fault-free end of a test run, in which the cluster must reach a list of
-goals. Its time passes in *periods* of one election timeout. A *stalled* cluster, which misses a
-goal, mostly repeats itself, so the finding shows the run only up to the end of the first
-repetition.
+Time passes in *periods* of one election timeout. A *stalled* cluster, which misses a goal, mostly
+repeats itself, so the finding shows the run only up to the end of the first repetition.
 
-A *move*, which the output calls an action, is one event or delivery. The servers in ``stall.down``
-stay disconnected throughout the phase, since the others must recover without them.
+The servers in ``stall.down`` stay disconnected throughout the phase, since the others must recover
+without them.
 """
 
 from __future__ import annotations

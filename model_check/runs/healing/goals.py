@@ -1,8 +1,4 @@
-"""The progress goals that a cluster must reach once faults have ended, in their order.
-
-A *healing phase* is the fault-free end of a test run, in which the cluster must reach a list of
-goals. A *core* is a step function in Python, whose whole state is visible (``is_white_box``). A
-library is seen only through its adapter, so less is demanded of it.
+"""The progress goals that a cluster must reach in a healing phase, once faults have ended.
 
 The goals that need no client come first, since a new command or read would hide that a lost message
 is never sent again:
@@ -143,8 +139,10 @@ class Goals(RunningCluster, Generic[MessageT]):
 
     def _open_call(self) -> UnmetGoal | None:
         """Return a goal for a call that is still open, although the library promises that it ends.
-        This goal is checked last, and the calls of known bugs are chosen last, so that they hide no
-        other stall."""
+
+        This goal is checked last, and calls that the baseline accepts are chosen last, so that they
+        hide no other stall.
+        """
         open_calls, baseline = self.run.servers.open_calls, self.run.checker.known.baseline
         calls = [(node, call) for node in sorted(self.up) for call in open_calls(self.state(node))]
         if not calls:

@@ -1,9 +1,7 @@
-"""Chooses which runs of a random search end with a healing phase, and which servers stay down.
+"""Chooses which runs of a random search end with a fault-free phase, and which servers stay down.
 
-A *healing phase* is the fault-free end of a test run, in which the cluster must reach a list of
-goals. A cluster that recovers may be disturbed, and then gets another phase. A cluster that misses
-a goal has *stalled*. Each phase draws a *workload*: the requests that the recovered cluster must
-serve.
+A cluster that recovers may be disturbed, and then gets another phase. A cluster that misses a goal
+has *stalled*. Each phase draws a *workload*: the requests that the recovered cluster must serve.
 
 Healing has its own random generator and budget, so it does not change the runs of the search.
 """
@@ -146,8 +144,8 @@ class RunHealer(Generic[MessageT]):
         return healing
 
     def _is_reported(self, run: Run[MessageT]) -> bool:
-        """Whether the stall of ``run`` adds nothing to the earlier ones. To wait out a frequent
-        stall each time would use up the budget in which a rare one is found."""
+        """Whether the stall of ``run`` adds nothing to the earlier stalls. Waiting out a frequent
+        stall each time would use up the budget for finding a rare stall."""
         assert run.stall is not None
         known = run.checker.known
         signature = known.of_stall(run.stall)

@@ -3,8 +3,8 @@
 Time passes in *periods*, each of which stands for an election timeout, until the cluster has
 reached its goals or has *stalled*. The module `phase` describes the order of events in a period.
 
-A *move* is one event, delivery or loss. A *goal* is something that a correct Raft must achieve,
-such as an elected leader. Before `PhaseHealer.result` reports a stall, it rules out bad timing:
+A *goal* is something that a correct Raft must achieve, such as an elected leader. Before
+`PhaseHealer.result` reports a stall, it rules out bad timing:
 
 1. If terms or logs still change, requests time out more often.
 2. If there is no leader, each server times out several times in a row.

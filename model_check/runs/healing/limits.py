@@ -1,7 +1,6 @@
 """The time and the number of steps that a cluster gets to recover, before it counts as stalled.
 
-A *healing phase* is the fault-free end of a test run, in which the cluster must reach a list of
-goals. Its time passes in *periods*, each of which stands for one election timeout.
+In a healing phase, time passes in *periods*, each of which stands for one election timeout.
 
 A correct leader may go back and then forward by one entry for each heartbeat, and a candidate may
 have to reach the term of a silent voter by itself. A small cluster gets enough periods for all of

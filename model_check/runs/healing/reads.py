@@ -1,10 +1,7 @@
 """The progress goals for reads: every pending read ends, and each member answers a new read.
 
-A *healing phase* is the fault-free end of a test run, in which the cluster must reach a list of
-goals. Followers get a new read only if the implementation has follower reads.
-
-A *core* is a step function in Python, whose whole state is visible (``is_white_box``). A library
-is seen only through its adapter, so less is demanded of it.
+Followers get a new read only if the implementation has follower reads. Less is demanded of a
+library than of a core (``is_white_box``), whose whole state is visible.
 """
 
 from __future__ import annotations

@@ -1,8 +1,7 @@
 """Replays a saved run in which a core, a Raft step function in Python, has stopped making progress.
 
-A *healing phase* is the fault-free end of a test run, in which the cluster must reach a list of
-goals. Once the bug is fixed, that phase has other messages, and may be longer. So only the actions
-before the phase are repeated, and the phase is run anew.
+Once the bug is fixed, the final fault-free phase has other messages, and may be longer. So only the
+actions before the phase are repeated, and the phase is run anew.
 """
 
 from __future__ import annotations

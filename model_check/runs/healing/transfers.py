@@ -1,8 +1,7 @@
 """The progress goal for leadership transfers: in a healthy cluster, the target takes over.
 
-A *healing phase* is the fault-free end of a test run, in which the cluster must reach a list of
-goals. A transfer that fails is requested again. It has failed, too, if the target is elected only
-after an election timeout, since a transfer exists to save that time (dissertation §3.10).
+A transfer that fails is requested again. It has failed, too, if the target is elected only after an
+election timeout, since a transfer exists to save that time (dissertation §3.10).
 
 A library may refuse a transfer at once, and its voters may refuse the target, for reasons that its
 adapter does not show, such as priorities. A *core*, whose whole state is visible, may refuse only

@@ -1,7 +1,6 @@
 """A goal that a cluster has not reached yet, with the request that would lead to it.
 
-A *healing phase* is the fault-free end of a test run, in which the cluster must reach a list of
-goals. The phase sends the request of the first unmet goal, and reports that goal if its time runs
+A healing phase sends the request of the first unmet goal, and reports that goal if its time runs
 out.
 """
 
@@ -18,7 +17,7 @@ class UnmetGoal(NamedTuple):
     """A goal that is not reached."""
 
     key: GoalKey
-    """The goal's stable name, by which a list of known findings refers to it."""
+    """The goal's stable name, by which a baseline refers to it."""
     words: str
     """The message for the user, such as "S2 does not apply entry 5"."""
     server: NodeId | None = None

@@ -1,9 +1,12 @@
-"""The code shared by all checks of an implementation, from a reply to a confirmed finding.
+"""Turns an adapter's replies into steps, and a violating run into a confirmed finding.
 
-In reading order: a `reader` turns a reply into a `step`. `servers` makes such steps those of a
-system's nodes, and `live_servers` takes them on a running process. A run that violates something is
-a `finding`. It counts once a new process repeats it (`confirm`); if not, `difference` says what
-changed. `result` is the base of all results. `fallbacks` repeats a check with the
-departures that it needs.
-`failures` tells failed steps apart, and `losses` says what a crash may lose.
+All checks of a stepped Raft share this code. In reading order:
+
+- `reader` turns a reply into a `step`. `failures` labels failed steps, and `losses` says what a
+  crash may lose.
+- `servers` presents the servers to the kernel as nodes; `live_servers` steps them on a process.
+- A run with a violation is a `finding`. It is reported only if a new process repeats it
+  (`confirm`); otherwise `difference` and `determinism` say what changed.
+- `result` has the base class of all results. `fallbacks` repeats a check with the allowed
+  deviations that it needs.
 """

@@ -1,4 +1,4 @@
-"""Replays a saved run past the violations that a *baseline*, the user's known findings, accepts."""
+"""Replays a saved run, and continues past the violations that the user's baseline accepts."""
 
 from __future__ import annotations
 

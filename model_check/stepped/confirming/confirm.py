@@ -1,6 +1,6 @@
-"""Confirming a run: the servers of a new process must take each of its steps in the same way.
+"""Confirms a run by repeating it on a new adapter process, where each step must be the same.
 
-No finding counts before that, so a faulty adapter is never taken for a faulty implementation.
+No finding is reported before that, so a faulty adapter is never taken for a faulty Raft.
 """
 
 from __future__ import annotations
@@ -86,7 +86,8 @@ def confirm(
 
 
 def outcome_change(before: ForeignOutcome, now: ForeignOutcome, *, is_exact: bool) -> str:
-    """How two outcomes of an event differ; empty if they do not."""
+    """Describe how two outcomes of the same event differ; empty if they are the same. With
+    ``is_exact``, two failures must also be of the same kind."""
     if now.failure is not None:
         is_same = before.failure is not None and (
             not is_exact or kind_of_failure(before.failure) == kind_of_failure(now.failure)

@@ -74,7 +74,7 @@ class NotRepeated(AdapterFailed):
 
     inputs: RunInputs | None = None
     is_certain: bool = True
-    """Whether only nondeterminism can explain it, and no fault such as that of a fingerprint."""
+    """Whether only nondeterminism can explain the difference, and not a faulty fingerprint."""
 
 
 @dataclass(eq=False)

@@ -1,4 +1,4 @@
-"""The fields in which two replies to the same request differ."""
+"""Describes the fields in which an adapter's two replies to the same request differ."""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Checking an implementation with the fallbacks that it needs (`spec.monitor.fallbacks`)."""
+"""Repeats a check with each built-in deviation that explains one of its findings.
+
+Such a deviation is a *fallback*: it is allowed only once a run needs it. A fallback *clears* a
+finding if the finding's run is legal with it. See `spec.monitor.fallbacks`.
+"""
 
 from __future__ import annotations
 
@@ -56,7 +60,8 @@ def with_fallbacks(
     fallbacks: Fallbacks,
     judged: Callable[[R], ForeignResult],
 ) -> R:
-    """The result of ``judge``, which is repeated as long as another fallback clears a finding."""
+    """Run the check ``judge``, and repeat it as long as a further fallback clears one of its
+    findings. ``judged`` extracts the findings from its result."""
     choice, result = FallbackChoice(setup.profile, fallbacks), judge(setup)
     while setup.space.rules:
         last = judged(result)

@@ -1,5 +1,4 @@
-"""A finding about an implementation: a run that violates something, and the first rule broken in
-it."""
+"""A finding about a stepped Raft: a run with a violation, and the first rule that it breaks."""
 
 from __future__ import annotations
 
@@ -56,13 +55,14 @@ class Finding:
 
     @property
     def labels(self) -> tuple[str, ...]:
-        """Its `label`; then the rule broken first, if that is another."""
+        """The `label`, followed by the id of the first broken rule if that is a different name."""
         rules = () if self.breach is None or self.is_broken_rule else (self.breach.rule.id,)
         return self.label, *rules
 
 
 def finding_in(run: ForeignReplay, breach: RuleViolation | None) -> Finding | None:
-    """The violation that ends ``run``; without one, its first ``breach`` of a rule, if any."""
+    """Return the finding of ``run``: the violation that ends it, or else its first ``breach`` of a
+    rule. None if it has neither."""
     if run.violation is not None:
         return Finding(run, breach)
     return None if breach is None else Finding(cut_after(run, breach), breach)

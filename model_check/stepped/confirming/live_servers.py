@@ -1,4 +1,4 @@
-"""The servers of a running adapter process, on which runs are confirmed."""
+"""Takes steps on the servers of a running adapter process, without a cache, to confirm a run."""
 
 from __future__ import annotations
 
@@ -33,8 +33,8 @@ class LiveServers:
         self._replies: deque[EventReply] = deque()
 
     def expect(self, known: RunInputs) -> None:
-        """Announce that the next steps are those of a run that has happened, so that they need no
-        round trip each. Its last step is taken alone, since a server may fail on it."""
+        """Announce that the next steps repeat a recorded run, so that they can be sent without
+        waiting for each reply. The run's last step is sent alone, since a server may fail on it."""
         self._known, self._unsent = known, iter(known.events[:-1])
 
     def reset(self) -> None:

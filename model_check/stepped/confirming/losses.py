@@ -33,7 +33,7 @@ class RunLosses:
     def follow(
         self, node: NodeId, before: ObservedState, event: ForeignEvent, outcome: ForeignOutcome
     ) -> ForeignOutcome:
-        """Note the next step. Return its ``outcome``; that of a restart with `Acknowledged`."""
+        """Record the next step, and return its ``outcome``, with `Acknowledged` for a restart."""
         known, servers = self._losable[node], len(self._losable)
         self._losable[node], outcome = _followed(known, node, before, event, outcome, servers)
         return outcome

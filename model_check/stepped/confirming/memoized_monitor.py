@@ -1,7 +1,7 @@
-"""A monitor of the rules that checks each step of a foreign server once.
+"""Checks the rules on a run's steps, and caches the verdict of each step.
 
-Played runs, attempts at shortening and searches for consequences repeat most of their steps. The
-key is all that the rules read, so a fingerprint that omits something does no harm here.
+Played runs, shortening and searches for consequences repeat most of their steps. The cache's key
+has everything that the rules read, so it does not rely on the adapter's fingerprints.
 """
 
 from __future__ import annotations

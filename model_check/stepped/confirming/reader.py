@@ -1,4 +1,4 @@
-"""Reading an adapter's replies as the states and steps of its servers."""
+"""Translates an adapter's replies into the states and steps of its servers."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ _TAKEN: BoundedCache[Hashable, tuple[tuple[ForeignOutcome, MonitoredStep], objec
 
 @lru_cache(maxsize=1 << 8)
 def _shared(names: frozenset[str]) -> frozenset[str]:
-    """One object for equal sets. Each step looks it up in caches, which compare identity first."""
+    """Return one object for equal sets, since each step's cache lookups compare identity first."""
     return names
 
 
@@ -141,7 +141,7 @@ class StepReader:
         return tuple(messages)
 
     def read_from(self, cluster: Cluster, node: NodeId, reply: EventReply) -> ForeignStep:
-        """As `read`; ``reply`` is the last one of ``cluster``.
+        """Like `read`, for the last ``reply`` of ``cluster``, which reports an invalid reply.
 
         Raises:
             AdapterFailed: if the reply violates the protocol.

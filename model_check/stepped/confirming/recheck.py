@@ -1,7 +1,7 @@
-"""A second check of a run, by the kernel's network and monitor.
+"""Checks a run a second time, with the kernel's own network and monitor.
 
-A `model_check.runs.run.Run` only names what it violates. A finding is what this check makes of
-the same actions, so a defect of that class or of its judge cannot accuse an implementation.
+A search's `model_check.runs.run.Run` only names its violation. The finding is built by this
+independent check of the same actions, so a bug in `Run` cannot cause a false positive.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""The results of checking an implementation: what all have, and that of a single run."""
+"""The base class for the results of checking a stepped Raft, and the result of replaying a run."""
 
 from __future__ import annotations
 
@@ -67,7 +67,7 @@ class ForeignResult(ABC):
 
 @dataclass(frozen=True, kw_only=True)
 class ReplayResult(ForeignResult):
-    """The result of one given run. Its finding, if it has one, is at its end."""
+    """The result of replaying one given run. If there is a finding, the run ends with it."""
 
     run: ForeignReplay
     breach: RuleViolation | None
@@ -75,9 +75,9 @@ class ReplayResult(ForeignResult):
     uncut: ForeignReplay
     """The run with the actions after that, too."""
     undeclared: str = ""
-    """Why the adapter lacks the custom event at which the run has stopped, if it has."""
+    """If the run has stopped at a custom event that the adapter lacks: the explanation."""
     undecided_healing: str = ""
-    """Why the healing phase cannot be judged, if it cannot."""
+    """The reason why the final fault-free phase could not be checked; otherwise empty."""
     availability_limits: tuple[AvailabilityLimit, ...] = ()
     """The stalls under lasting faults in the run that are no findings."""
 

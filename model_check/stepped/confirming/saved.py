@@ -1,6 +1,6 @@
-"""Replaying a saved run up to the finding for which it was saved.
+"""Replays a saved run up to the finding for which it was saved.
 
-A search goes on past the findings that it has. So the run to a later one may pass earlier ones.
+A search continues after a finding, so a saved run may pass other violations before its own.
 """
 
 from __future__ import annotations
@@ -26,8 +26,11 @@ R = TypeVar("R")
 def up_to_finding(
     name: str, play: Callable[[ForeignSetup], R], first: R, replayed: Callable[[R], ReplayResult]
 ) -> R:
-    """The result of ``play`` that shows the violation of ``name``, without the checks that end the
-    run before it. If there is none, the ``first`` result, in which everything was checked."""
+    """Return a result of ``play`` that shows the violation of ``name``.
+
+    The run is played again without each check that ends it earlier. If it never reaches that
+    violation, return the ``first`` result, in which everything was checked.
+    """
     if name not in {*PROPERTY_NAMES, *RULES_BY_ID, TOTALITY, PROGRESS} and not is_promise(name):
         return first
     result, setup = first, replayed(first).setup
@@ -48,8 +51,12 @@ def up_to_finding(
 
 
 def at_last_breach(name: str, result: ReplayResult) -> ReplayResult:
-    """``result`` with the last violation of the rule ``name``, if it has the first. A baseline may
-    have accepted the earlier ones. If ``name`` is the label of a promise, with its breach."""
+    """Return ``result`` with the breach of ``name`` for which its run was saved.
+
+    For a rule, that is the last breach, since a baseline may have accepted the earlier breaches.
+    ``name`` may also be the label of a promise. A result with another finding is returned
+    unchanged.
+    """
     run = result.uncut
     if is_promise(name) and (found_promise := promise_finding(run, result.setup, name)):
         # A later violation is a consequence, for which the user has extended the run.

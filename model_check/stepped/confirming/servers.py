@@ -1,4 +1,7 @@
-"""Foreign servers as the nodes of a system, whichever way their steps are taken."""
+"""Presents the servers behind an adapter as nodes of a system that the kernel can check.
+
+Subclasses decide how a step is taken: on a running process, or from a table of learnt steps.
+"""
 
 from __future__ import annotations
 
@@ -80,7 +83,7 @@ class ForeignServers(Node[ObservedState, ForeignEvent, ForeignOutput, ForeignMes
 
 
 class ForeignMonitor(PropertyMonitor[ObservedState, ForeignEvent, ForeignOutput, ForeignMessage]):
-    """Checks the properties and milestones of the core on foreign servers."""
+    """Checks the core's properties and milestones on the servers behind an adapter."""
 
     def observe(
         self, node: NodeId, before: ObservedState, event: ForeignEvent, outcome: ForeignOutcome

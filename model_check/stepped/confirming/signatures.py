@@ -1,4 +1,4 @@
-"""The signatures of a finished run; see `model_check.findings`."""
+"""Computes the signatures of a finished run, by which baselines and known bugs identify it."""
 
 from __future__ import annotations
 
@@ -54,6 +54,7 @@ def signatures_in(
 
 
 def signatures_of(finding: Finding, checker: RuleChecker) -> RunSignatures:
-    """The signatures of a finding; after `earlier_harm`, those of the cause of that harm."""
+    """Return the signatures of ``finding``. If its run has violated a property earlier
+    (`earlier_harm`), they are the signatures of that violation's cause."""
     run = finding.run
     return signatures_in(run, checker, earlier_harm(run.initial, [*monitored_steps(run)], checker))

@@ -1,4 +1,4 @@
-"""A step of a foreign server: as its adapter reports it, and as an engine and the rules see it."""
+"""Translates a step that an adapter has reported into the types that engines and rules read."""
 
 from __future__ import annotations
 
@@ -104,7 +104,7 @@ def step_in_outcome(outcome: ForeignOutcome) -> ForeignStep:
 
 
 def kind_of_failure(failure: str) -> str:
-    """The first line of a failure's description: failures with the same one are of one kind."""
+    """Return the first line of a failure's description. Failures of one kind have equal lines."""
     return failure.partition("\n")[0]
 
 
@@ -192,7 +192,7 @@ def _is_campaign_call(event: ForeignEvent) -> bool:
 
 
 def _sends(learnt: ForeignStep, waited: tuple[ForeignMessage, ...]) -> list[ForeignSend]:
-    """The messages that leave, and those that begin to wait."""
+    """Return the messages that leave in a step, and the new messages that wait for a write."""
     waiting = learnt.state.waiting
     if waiting[: len(waited)] == waited:
         waiting = waiting[len(waited) :]
@@ -216,7 +216,7 @@ _S = TypeVar("_S", bound=NodeState)
 
 
 def in_core_terms(step: Step[_S, ForeignEvent, ForeignOutput]) -> MonitoredStep:
-    """A step of a foreign server in the types of the core, without messages of unknown kinds."""
+    """Translate an adapter's step into the core's types, dropping messages of unknown kinds."""
     return monitored_step(step.node, step.before, step.event, step.after, step.outputs)
 
 

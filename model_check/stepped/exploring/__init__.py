@@ -1,7 +1,10 @@
-"""Learning what an implementation's servers do, and exploring the cluster on what was learnt.
+"""Explores a stepped Raft exhaustively, on a table of the steps of its single servers.
 
-In reading order: `learner` fills a `table` with the steps of single servers, `foreign_node` makes
-them the nodes of a system to explore, and `exploration` runs the whole check. It uses
-`potential_violations` and `witness` to find broken rules, and `escalation` to find what a broken
-rule leads to. `replay` repeats a saved schedule. `table_file` keeps a table on disk.
+A step is *learnt* when the adapter has been asked for it once, and its result is in the table. In
+reading order:
+
+- `learner` fills the `table`, which `table_file` keeps on disk.
+- `foreign_node` presents the table to an engine, and `exploration` runs the whole check.
+- `potential_violations` and `witness` find broken rules, and `escalation` their consequences.
+- `replay` repeats a saved schedule.
 """

@@ -1,6 +1,6 @@
-"""Escalation: from a broken rule to a run that also violates a property.
+"""Searches for a run in which a rule that was found broken also leads to a violated property.
 
-This is `model_check.runs.consequences` for one finding of a campaign or of an exploration.
+This applies `model_check.runs.consequences` to one finding of played runs or of an exploration.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from spec.rules import SAFETY_RULES
 
 STEPS = 30_000
 FURTHER_STEPS = 2_000
-"""After a violation, these look for the one that the known bugs of the rule lead to."""
+"""The steps left after a first violation, to reach the violation that the rule's mutants show."""
 
 
 def escalation(

@@ -1,4 +1,4 @@
-"""Exploring a foreign implementation exhaustively within bounds: the check, and its result."""
+"""Explores every state of a stepped Raft within bounds, and confirms the findings."""
 
 from __future__ import annotations
 
@@ -74,7 +74,7 @@ class Conformance(ForeignResult):
     """The number of further kinds of failed steps."""
     local_states: int
     adapter_calls: int
-    """The number of steps learnt from the adapter, without those that the table file had."""
+    """The number of steps learnt from the adapter, as opposed to loaded from the table file."""
 
     @property
     def verdict(self) -> ConformanceVerdict:
@@ -325,7 +325,7 @@ class _ConformanceCheck:
         return [*violating, *with_broken_rule, *failed, *self._promise_runs]
 
     def _findings(self, *, confirmed: bool) -> tuple[Finding, ...]:
-        """The findings that are confirmed, or those that are not."""
+        """Return either the confirmed findings, or the unconfirmed findings."""
         runs = (run for run in self._runs_in_order() if (run in self._confirmed) == confirmed)
         return tuple(map(self._finding, runs))
 
@@ -357,10 +357,8 @@ class _ConformanceCheck:
 
 
 def _random_runs(system: ForeignSystem, count: int) -> Iterator[ForeignReplay]:
-    """Random runs of the cluster, always the same ones.
-
-    Confirming them shows that the servers do together what was learnt of each alone.
-    """
+    """Random runs of the cluster, from a fixed seed. Confirming them shows that the servers behave
+    together as each did alone when its steps were learnt."""
     chance = random.Random(count)  # noqa: S311 - no secret
     for _ in range(count):
         state, actions = system.initial(), []

@@ -1,4 +1,7 @@
-"""Foreign servers as nodes of a system, explored within the same bounds as our own core."""
+"""Lets an engine explore the servers behind an adapter, within the same bounds as the core.
+
+Each step comes from a table. A step that the table lacks is first learnt from the adapter.
+"""
 
 from __future__ import annotations
 
@@ -91,7 +94,8 @@ class ForeignNode(ForeignServers):
         yield from (event for event in state.due if can_occur(event, state))
 
     def _feature_events(self, node: NodeId, state: ObservedState) -> Iterator[ExtensionEvent]:
-        """As for the core. Where the adapter does not say whether a timer runs, it may."""
+        """Yield the same events of extensions as for the core. A timer that the adapter does not
+        report is assumed to run."""
         role = state.role
         if isinstance(role, Follower) and (role.in_contact or "in_contact" not in self._provided):
             yield ContactLost()

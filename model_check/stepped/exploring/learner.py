@@ -1,8 +1,8 @@
-"""Learning the steps of foreign servers.
+"""Asks an adapter for the steps of single servers, and stores them in a table.
 
-To learn what an event does in some state, a server is reset, the events that led to that state are
-caused again, and then the event itself. This works only if a server is a deterministic function of
-its events. That is verified, not assumed: every repeated step must have the same outcome as before.
+To learn what an event does in some state, the learner resets a server, repeats the events that led
+to that state, and then causes the event. This works only if a server is a deterministic function of
+its events. So every repeated step is verified to have the same outcome as before.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ from raft_ref import NodeId
 
 _Past: TypeAlias = list[tuple[ForeignEvent, ForeignStep]]
 _PastOf: TypeAlias = Callable[[NodeId, ObservedState], _Past]
-"""As `Table.history`."""
+"""Returns the events and steps that led a server to a state, like `Table.history`."""
 
 
 class Learner:
@@ -72,7 +72,7 @@ class Learner:
         self._workers = workers or os.cpu_count() or 1
         self._pool = ThreadPoolExecutor(self._workers)
         self.calls = 0
-        """The number of steps learnt from the adapter, without those that the table file had."""
+        """The number of steps learnt from the adapter, as opposed to loaded from the file."""
 
     def __enter__(self) -> Learner:
         return self
@@ -102,7 +102,7 @@ class Learner:
         return self.table[key]
 
     def learn(self, keys: Iterable[LocalEvent]) -> None:
-        """Learn those of the steps ``keys`` that are not in the table, within ``max_steps``.
+        """Learn the steps in ``keys`` that the table lacks, up to ``max_steps``.
 
         The states in which they begin must be in the table.
 

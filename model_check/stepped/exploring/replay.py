@@ -1,4 +1,4 @@
-"""Replaying a schedule on a new process."""
+"""Replays a saved schedule on a new adapter process, and checks its steps."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
-"""The steps of foreign servers that were learnt: what each event does in each state.
+"""The table of learnt steps: what each event does in each state of a server behind an adapter.
 
 A table can be kept in a `table_file`. Every step is written as soon as it is learnt, so an
-interrupted exploration loses nothing, and the next one continues where it ended.
+interrupted exploration loses nothing, and the next exploration continues where it ended.
 """
 
 from __future__ import annotations

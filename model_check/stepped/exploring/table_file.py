@@ -1,6 +1,7 @@
-"""The SQLite file in which a table of learnt steps is kept.
+"""Keeps a table of learnt steps in an SQLite file.
 
-It is a cache: one that cannot be trusted is begun again. No other file is ever changed.
+The file is a cache: a table that cannot be trusted is emptied. A file that is not such a table is
+never changed.
 """
 
 from __future__ import annotations
@@ -20,7 +21,7 @@ StepRow: TypeAlias = tuple[int, int, int, str, bytes | None, str | None]
 """The columns of ``steps``."""
 
 _IDENTITY = "CREATE TABLE identity (name TEXT PRIMARY KEY, value TEXT NOT NULL)"
-"""The same in all versions, so that a table is recognized by it."""
+"""This table is the same in all versions, so it identifies a file as ours."""
 _STEPS = """CREATE TABLE steps (
     id INTEGER PRIMARY KEY,
     node INTEGER NOT NULL,
@@ -116,7 +117,7 @@ class TableFile:
         self._connection.close()
 
     def _begin(self) -> None:
-        """In one transaction, so that no old step is ever found under the new identity."""
+        """Empty the file in one transaction, so that no old step appears under a new identity."""
         with self._connection as connection:
             connection.execute("BEGIN")
             for name, definition in (("identity", _IDENTITY), ("steps", _STEPS)):

@@ -1,4 +1,7 @@
-"""Looking for a witness of a potential rule violation: a run of the cluster that contains it."""
+"""Searches for a run of the cluster (a *witness*) that really takes a step which breaks a rule.
+
+`potential_violations` finds such steps on single servers, where they may be unreachable.
+"""
 
 from __future__ import annotations
 

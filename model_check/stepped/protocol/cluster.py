@@ -1,4 +1,4 @@
-"""The servers behind an adapter: how to start them, and what they do on each event."""
+"""Starts the servers behind an adapter, causes events at them, and returns the replies."""
 
 from __future__ import annotations
 
@@ -70,7 +70,7 @@ from raft_ref.features import MEMBERSHIP
 
 @dataclass(frozen=True, kw_only=True)
 class Adapter:
-    """How to start an adapter."""
+    """The command and the options that start an adapter."""
 
     command: tuple[str, ...]
     servers: int
@@ -78,7 +78,7 @@ class Adapter:
     step_timeout: float
     """Seconds within which each request must be answered."""
     voters: int | None = None
-    """How many of the servers are members at the start; by default, all."""
+    """The number of servers that are members at the start; by default, all."""
     age: ClusterAge | None = None
     """The term and index at which the cluster starts; by default, it is new."""
     settings: ChosenSettings = ()
@@ -128,8 +128,8 @@ class Adapter:
         return Cluster(self)
 
     def identity(self, init: InitOk) -> dict[str, str]:
-        """The identity of the implementation and its setup: what was learnt about it is valid only
-        as long as none of this changes. Files that the command names count with their contents."""
+        """Return what identifies the implementation and its setup. Learnt steps are valid only
+        while it stays the same. It includes the contents of the files that the command names."""
         files = filter(os.path.isfile, self.named_files)
         digests = [_python_digest() if str(it) == sys.executable else _digest(it) for it in files]
         return {
@@ -154,7 +154,7 @@ def _python_digest() -> str:
 
 
 LOCAL_COMMANDS: dict[tuple[str, ...], Callable[[], tuple[str, ...]]] = {}
-"""In a worker: for a command of another machine, a function that returns the command here."""
+"""In a remote worker: for another machine's command, a function that returns the local command."""
 
 INIT_TIMEOUT = 60.0
 """The least seconds for ``init``, which may include imports or the start of a virtual machine."""

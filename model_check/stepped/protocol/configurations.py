@@ -1,4 +1,4 @@
-"""The initial members that an adapter reports."""
+"""Checks the initial members that an adapter's servers report."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
-"""Steps that go on with an earlier event, as a handler does after an ``await``.
+"""Handles steps that continue an earlier event, as a handler does after an ``await``.
 
-The network may deliver a request again, and an election timer may fire at any time. So the rules
-lose nothing if they take such a step for that event.
+The rules check such a step as if its event happened again. That is legal, since the network may
+deliver a request twice, and an election timer may fire at any time.
 """
 
 from __future__ import annotations

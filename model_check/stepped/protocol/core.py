@@ -94,7 +94,7 @@ def configured(
 
 
 class _Place(NamedTuple):
-    """Where a server is."""
+    """A server's state in the core, with its pending reads and its report in the protocol."""
 
     state: NodeState
     pending: frozenset[int] | None

@@ -29,7 +29,7 @@ class ListedEventPart(ProtocolPart, frozen=True, kw_only=True):
 
 
 class BrokenPromisePart(ProtocolPart, frozen=True, kw_only=True):
-    """How a step has broken a promise."""
+    """A breach of one of the library's promises, as the adapter reports it for a step."""
 
     promise: str
     details: str

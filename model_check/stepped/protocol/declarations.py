@@ -1,4 +1,9 @@
-"""The features, fields and events that an adapter declares, and which of them go together."""
+"""Defines the names that an adapter may declare in ``init_ok``, and checks its declarations.
+
+An adapter lists the *features* of its Raft, such as snapshots, and under ``reports`` the optional
+fields, events and capabilities that it supports. These, with the basic fields and events that it
+does not exclude, are what it *provides*. See ``spec/formats/adapter_protocol.md``.
+"""
 
 from __future__ import annotations
 
@@ -9,73 +14,73 @@ import msgspec
 from msgspec import UNSET, Struct
 
 from model_check.encoding.decoding import AdapterProtocolError
-from raft_ref.event_kinds import (
-    EVENT_KINDS,
-    EnvironmentEvent,
-)
+from raft_ref.event_kinds import EVENT_KINDS, EnvironmentEvent
 from raft_ref.events import ExtensionEvent
 from raft_ref.features import EXCLUSIVE, FEATURES, NEEDS, all_events_of, features_on, features_with
 
 StateField: TypeAlias = Literal["current_term", "voted_for", "role", "log", "commit_index"]
-"""The fields of a state that every adapter gives, except those it lists as unobservable."""
+"""The fields of a state that an adapter gives, unless it lists them as unobservable."""
 BASIC_EVENTS = tuple(name for name, kind in EVENT_KINDS.items() if kind.is_basic)
-"""The events that every adapter can cause, except those it lists as unsupported."""
+"""The events that an adapter can cause, unless it lists them as unsupported."""
 OptionalName: TypeAlias = Literal["applied", "redirect", "disk", "answers"]
-"""Fields and events that an adapter provides only if it lists them in `InitOk.reports`.
+"""The fields that an adapter gives only if it lists them. ``disk`` includes the event ``persist``.
 
-``disk`` stands for that field of a state, and for the event ``persist``.
-
-An extension of the protocol adds its names here, never to the two lists above: adapters that were
-written before it do not list them, and keep working.
+An extension of the protocol adds its names here, never to the two lists above, so that older
+adapters keep working.
 """
 FEATURE_REPORTS = (
     *(name for name, kind in EVENT_KINDS.items() if issubclass(kind.type, ExtensionEvent)),
     *("in_contact", "transferee", "members"),
 )
-"""As `OptionalName`: the events and fields of features. Nothing is missing without the feature.
+"""The optional events and fields that only a Raft with some feature needs.
 
-``read`` stands for that event, for ``reads`` in a state, and for ``read_ready`` in a reply;
-``apply_turn`` for that event, and for ``backlog`` in a state.
+The event ``read`` includes ``reads`` in a state and ``read_ready`` in a reply. The event
+``apply_turn`` includes ``backlog`` in a state.
 """
+
+# The capabilities that an adapter may list in ``reports``.
 SOLE_VOTER_WAITS = "sole_voter_waits"
-"""In `InitOk.reports`, with ``disk``: a sole voter counts only what its disk has stored."""
+"""With ``disk``: a sole voter commits only entries that its disk has stored."""
 SPLIT_WRITES = "split_writes"
-"""In `InitOk.reports`, with ``disk``: the storage operations of one event are separate writes."""
+"""With ``disk``: the storage operations of one event are separate writes."""
 INITIAL_SNAPSHOT = "initial_snapshot"
-"""In `InitOk.reports`: ``reset`` may have a ``snapshot``, from which an old cluster begins."""
+"""The request ``reset`` may give a snapshot, from which the server starts."""
 REPEAT = "repeat"
-"""In `InitOk.reports`: that request, which has many events and one reply."""
+"""The adapter supports the request ``repeat``, which has many events and one reply."""
 DECODE = "decode"
-"""In `InitOk.reports`: that request, which shows the message in a payload."""
+"""The adapter supports the request ``decode``, which shows the message in a payload."""
 WIDE_LIMITS = "wide_limits"
-"""In `InitOk.reports`: with this option ``true``, batches and windows hold thousands of entries."""
-HAS_WIDE_LIMITS = f"{WIDE_LIMITS}=true"
-"""In `InitOk.provided`: the adapter was started with that option."""
+"""With the option ``wide_limits=true``, batches and windows hold thousands of entries."""
 MEMBERS_ON_ARRIVAL = "members_on_arrival"
-"""In `InitOk.reports`: a server takes a snapshot's members at once, before it loads it."""
+"""A server adopts a snapshot's members on arrival, before it loads the snapshot."""
 RESENDS_SNAPSHOTS = "resends_snapshots"
-"""In `InitOk.reports`: a leader learns of a lost snapshot, at the latest when its timers fire."""
+"""A leader notices that a snapshot was lost, at the latest when its timers fire."""
 ANSWERS_EVERY_READ = "answers_every_read"
-"""In `InitOk.reports`: a leader that has committed in its term lists no dropped read as pending."""
+"""A leader that has committed in its term lists no dropped read as pending."""
 NO_UNKNOWN_FETCHES = "no_unknown_fetches"
-"""In `InitOk.reports`: no message of the adapter's own kinds is a follower's fetch."""
+"""No message of the adapter's own kinds is a follower's fetch."""
 PARTIAL_FINGERPRINTS = "partial_fingerprints"
-"""In `InitOk.reports`: fingerprints omit state, so no state may be taken for another."""
+"""Fingerprints omit some state, so two states with equal fingerprints may differ."""
 ELECTION_TIMER = "election_timer"
-"""In `InitOk.reports`: that field of a reply, which says whether the event has reset the timer."""
-ELECTION_TIMEOUTS = "election_timeouts"
-"""In `InitOk.provided`: that field of ``init_ok`` has samples."""
+"""Each reply says whether its event has reset the election timer."""
 STRICT_TIMER = "strict_timer"
-"""In `InitOk.reports`: the timer rules leave fewer resets optional, and also bind non-voters."""
-HAS_EQUAL_TIMEOUTS = "election_timeouts=equal"
-"""In `InitOk.provided`: a majority of the servers shares one fixed election timeout."""
+"""The timer rules leave fewer resets optional, and also bind non-voters."""
 CAPABILITIES = (
     *(SOLE_VOTER_WAITS, INITIAL_SNAPSHOT, REPEAT, WIDE_LIMITS, MEMBERS_ON_ARRIVAL, SPLIT_WRITES),
     *(ELECTION_TIMER, STRICT_TIMER, DECODE),
     *(RESENDS_SNAPSHOTS, ANSWERS_EVERY_READ, NO_UNKNOWN_FETCHES, PARTIAL_FINGERPRINTS),
 )
+
+# The names that the checker itself adds to `InitOk.provided`.
+HAS_WIDE_LIMITS = f"{WIDE_LIMITS}=true"
+"""The adapter was started with the option ``wide_limits=true``."""
+ELECTION_TIMEOUTS = "election_timeouts"
+"""``init_ok`` has samples of the servers' election timeouts."""
+HAS_EQUAL_TIMEOUTS = "election_timeouts=equal"
+"""A majority of the servers shares one fixed election timeout."""
+
 DECLARED_AS = {"reads": "read", "backlog": "apply_turn"}
-"""By field of a state: the name that declares it, if that is another one."""
+"""The fields of a state that are declared under another name, each with that name."""
 
 BASIC_NAMES: frozenset[str] = frozenset({*get_args(StateField), *BASIC_EVENTS})
 
@@ -84,7 +89,7 @@ EVENT_TYPES: dict[str, type[EnvironmentEvent]] = {
     for name in (*BASIC_EVENTS, *FEATURE_REPORTS)
     if name in EVENT_KINDS
 }
-"""The events that an adapter declares by their names: all but ``persist``."""
+"""The type of each event that an adapter can declare. ``persist`` is declared by ``disk``."""
 
 # The events of elections may be offered without a feature.
 _OF_ELECTIONS = all_events_of(features_on("elections"))
@@ -93,7 +98,7 @@ _FEATURES_OF = {
     "members": features_with("change"),
     **NEEDS,
 }
-"""Without one of these features, no rule would check the event, field or variant."""
+"""For each event, field or variant: the features of which it needs one, or no rule checks it."""
 _NEEDED_REPORTS = {"apply_turn": "applied", SPLIT_WRITES: "disk", STRICT_TIMER: ELECTION_TIMER}
 
 
@@ -123,7 +128,7 @@ def check_features(features: frozenset[str], provided: frozenset[str]) -> None:
 
 
 def require_as_declared(name: str, part: Struct, provided: frozenset[str]) -> None:
-    """Check that ``part`` has exactly those of its declarable fields that the adapter provides.
+    """Check that ``part`` has exactly the optional fields that the adapter provides.
 
     Raises:
         AdapterProtocolError: if it does not.
@@ -148,8 +153,8 @@ def require_as_declared(name: str, part: Struct, provided: frozenset[str]) -> No
 def _declarable_fields(
     part_type: type[Struct], provided: frozenset[str]
 ) -> tuple[tuple[str, str, bool], ...]:
-    """The fields whose presence depends on what the adapter declared at ``init``: each with the
-    name that declares it, and whether that is ``provided``."""
+    """Return the optional fields of ``part_type``. Each comes with the name that declares it, and
+    with whether that name is ``provided``."""
     names = sorted(each.name for each in msgspec.structs.fields(part_type) if each.default is UNSET)
     declaring = {name: DECLARED_AS.get(name, name) for name in names}
     return tuple((name, declared, declared in provided) for name, declared in declaring.items())

@@ -1,7 +1,8 @@
-"""Numbers in a reply that no correct Raft has, such as a negative term.
+"""Detects numbers in an adapter's reply that no correct Raft has, such as a negative term.
 
 An adapter that faithfully reports a wrong Raft is not at fault. So a reply of the right shape with
-such a number counts as a failure of the server, like a crash. The limits are those of the types.
+such a number counts as a failure of the server, like a crash. The types of the reply set the
+limits.
 """
 
 from __future__ import annotations
@@ -23,8 +24,11 @@ _type_info = cache(inspect.type_info)
 
 
 def impossible_number(line: bytes, reply_type: type) -> tuple[str, bytes] | None:
-    """The description of the first impossible number in a reply, and the reply with possible
-    numbers in place of all of them, whose shape can be checked. None if it has none."""
+    """Look for numbers in a reply that no correct Raft has; return None if there are none.
+
+    Otherwise return a description of the first such number, and the reply with valid numbers in
+    their place, so that the caller can still check its shape.
+    """
     try:
         data = msgspec.json.decode(line)
         found = [*_replace_impossible([data], 0, _type_info(reply_type), "")]

@@ -1,7 +1,7 @@
-"""The states, events and outputs of a foreign server, in the types of the reference core.
+"""The states, events and outputs of a server behind an adapter, in the types of the core.
 
-The properties, rules and milestones of `spec` can then check a foreign server like our own, and a
-run of one is displayed like a run of the other.
+In this form, the properties, rules and milestones of `spec` check such a server like the core, and
+the same code displays the runs of both.
 """
 
 from __future__ import annotations
@@ -61,7 +61,7 @@ NO_READS = ReadProgress(pending=frozenset(), round=0)
 
 @dataclass(frozen=True, slots=True)
 class ObservedState(ReportedState):
-    """The observable state of a foreign server.
+    """The observable state of a server behind an adapter.
 
     A field that cannot be observed has its initial value. States that look the same are
     distinguished by `fingerprint`.
@@ -69,14 +69,14 @@ class ObservedState(ReportedState):
 
     fingerprint: str = ""
     waiting: tuple[ForeignMessage, ...] = ()
-    """The messages that wait for a write. `disk` has those of them that the rules can read."""
+    """The messages that wait for a write. `disk` also lists those whose kind the rules can read."""
     reads: ReadProgress = NO_READS
     backlog: int = 0
     """The number of items that wait for the thread that applies."""
     sole_voter_waits: bool = False
     """Whether the adapter declares `SOLE_VOTER_WAITS`."""
     harmless_kinds: frozenset[str] = frozenset()
-    """As the adapter declares them in `InitOk`."""
+    """The kinds of message that the adapter declares harmless in `InitOk`."""
     has_wide_limits: bool = False
     """Whether the adapter was started with the option `WIDE_LIMITS`."""
     settings: RunSettings | None = field(default=None, compare=False, repr=False)
@@ -106,7 +106,7 @@ class ObservedState(ReportedState):
 
     @property
     def has_pending_work(self) -> bool:
-        """Whether it has outstanding writes, due events, or a backlog."""
+        """Whether the server has outstanding writes, due events, or entries yet to be applied."""
         return bool(self.due or self.backlog or self.outstanding_writes)
 
     @property
@@ -121,7 +121,7 @@ class ObservedState(ReportedState):
 
 
 def settings_of(initial: Sequence[NodeState]) -> tuple[SettingValue, ...]:
-    """The settings of the run that begins in these states; none unless its adapter declares any."""
+    """Return the settings of the run that begins in these states, if the adapter declares any."""
     first = initial[0]
     return first.settings.values if isinstance(first, ObservedState) and first.settings else ()
 
@@ -134,14 +134,14 @@ def allows_sole_voter(state: NodeState) -> bool:
 
 @monitor_record
 class Arrival:
-    """A foreign message has arrived."""
+    """The event that a message arrives at a server behind an adapter."""
 
     message: ForeignMessage
 
 
 @monitor_record
 class ForeignSend:
-    """A foreign server made a message, or let one leave."""
+    """The output that a server behind an adapter has created a message, or has let it leave."""
 
     message: ForeignMessage
     stage: Literal["sent", "waiting", "released"] = "sent"

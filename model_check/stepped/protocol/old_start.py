@@ -1,4 +1,7 @@
-"""The state that an adapter must report after a ``reset`` with a ``snapshot``."""
+"""Checks the state that an adapter reports when a server is reset to a given snapshot.
+
+Such a reset starts an *old* cluster, with a high term and index; see `model_check.runs.ages`.
+"""
 
 from __future__ import annotations
 
@@ -29,7 +32,7 @@ def campaigns_at_once(state: StatePart, age: ClusterAge) -> bool:
 
 
 def wrong_start(state: StatePart, age: ClusterAge) -> str | None:
-    """The first field in which ``state`` is not that of a server of this ``age``, in words."""
+    """Describe the first field of ``state`` that does not fit a start at ``age``, if any."""
     reported = state.current_term or 0
     term = reported if reported and 0 <= age.term - reported < ROUNDING else age.term
     stored: dict[str, object] = {"current_term": term}

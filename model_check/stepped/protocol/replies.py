@@ -226,7 +226,7 @@ class EventReply(AdapterReply, frozen=True, kw_only=True):
     continues: ContinuationPart | None = None
 
     def all_messages(self) -> list[MessagePart]:
-        """The messages that have left the server, and those that wait for its disk."""
+        """The messages that have left the server, and then the messages that wait for its disk."""
         disk = self.state.disk
         if disk is UNSET or not disk.writes:
             return self.messages
@@ -304,7 +304,7 @@ def _reply_to(kind: EventKind) -> type[EventReply]:
 
 
 EVENT_REPLIES = {name: _reply_to(kind) for name, kind in EVENT_KINDS.items()}
-"""By the name of the event: the type of its reply."""
+"""The type of the reply to each event, by the event's name."""
 
 if TYPE_CHECKING:
     AnyEventReply: TypeAlias = EventReply
@@ -314,7 +314,7 @@ AnyReply: TypeAlias = InitOk | AnyEventReply | CrashOk | SimulateOk | DecodeOk |
 
 
 def looks_like_reply(line: bytes) -> bool:
-    """Whether ``line`` is a JSON object with a ``type``: a reply, if perhaps an invalid one."""
+    """Whether ``line`` is a JSON object with a ``type``, and so is meant as a reply."""
     try:
         return "type" in msgspec.json.decode(line, type=dict[str, msgspec.Raw])
     except (msgspec.DecodeError, UnicodeError, RecursionError):

@@ -1,5 +1,4 @@
-"""Translates and checks what a reply reports beside its state: applied entries, answers, reads and
-the timer."""
+"""Translates and checks a reply's applied entries, answers, reads and timer."""
 
 from __future__ import annotations
 

@@ -62,7 +62,7 @@ def observed_state(
     *,
     custom: CustomDeclarations = NO_DECLARATIONS,
 ) -> ObservedState:
-    """The state in ``part``, from an adapter that provides these fields (`InitOk.provided`).
+    """Translate the state in ``part``, which must have exactly the ``provided`` fields.
 
     Raises:
         AdapterProtocolError: if ``part`` lacks one of them, or has another one.

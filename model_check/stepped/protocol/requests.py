@@ -69,7 +69,7 @@ class ResetRequest(NodeRequest, frozen=True, kw_only=True, tag="reset"):
     """Put the server back into its state after `InitRequest`."""
 
     snapshot: AgePart | UnsetType = UNSET
-    """It begins from this instead. Only for an adapter that lists ``initial_snapshot``."""
+    """The snapshot from which the server starts, if the adapter lists ``initial_snapshot``."""
 
 
 class DeliverRequest(
@@ -116,7 +116,7 @@ class CustomRequest(NodeRequest, frozen=True, kw_only=True, tag="custom"):
 
     name: DeclaredName
     argument: EventArgument
-    """0 if it takes none."""
+    """0 if the event takes no argument."""
     like: StandardEventPart | UnsetType = UNSET
 
 
@@ -224,11 +224,10 @@ _REPLY_TYPES: Mapping[type, type[EventReply]] = {
     CustomRequest: CustomOk,
     **{request: EVENT_REPLIES[name] for name, request in EVENT_REQUESTS.types.items()},
 }
-"""By the type of a request that causes an event. What a server is at its start, and so after a
-reset, is the adapter's responsibility."""
+"""The type of the reply to each request that causes an event."""
 _NUMBER = re.compile(rb'"in_reply_to" ?: ?([1-9][0-9]{0,15})')
 _KNOWN_REPLIES: BoundedCache[tuple[type, bytes, bytes], AnyReply] = BoundedCache(most=1 << 23)
-"""By the type of the request, and the line before and after the number of the request."""
+"""Decoded replies, by the request's type and the text before and after the request's number."""
 
 
 def encode_request(request: AnyRequest) -> bytes:

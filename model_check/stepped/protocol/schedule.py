@@ -1,6 +1,6 @@
-"""Events and actions of foreign servers as JSON, for tables of learnt steps and for schedules.
+"""Encodes the events and actions of a stepped Raft as JSON, for schedules and tables of steps.
 
-A schedule is a run of the cluster behind an adapter, as a list of actions that can be replayed; see
+A schedule is a run as a list of actions that can be replayed; see
 ``spec/formats/schemas/schedule.schema.json``.
 """
 
@@ -141,10 +141,10 @@ class SchedulePart(ScheduleValue, frozen=True, kw_only=True):
     options: dict[str, str]
     network: NetworkPart
     finding: str = ""
-    """The finding, as `NAME: explanation`. A replay goes past other findings to show this one."""
+    """The finding, as `NAME: explanation`. A replay goes past other findings to show it."""
     actions: list[ScheduledAction]
     heal: HealPart | UnsetType = UNSET
-    """It follows the actions."""
+    """The fault-free phase that follows the actions."""
 
 
 _ACTIONS = msgspec.json.Decoder(ScheduledAction)

@@ -36,7 +36,7 @@ class SettingPart(ProtocolPart, frozen=True, kw_only=True):
     per_server: bool = False
     """Whether the servers of one cluster may differ in it."""
     presets: dict[str, str] = field(default_factory=dict)
-    """Its value in each named configuration that does not use the default."""
+    """The setting's value in each preset that does not use the default."""
     values: tuple[str, ...]
     """The value that is now in force at each server."""
 

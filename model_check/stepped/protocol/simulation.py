@@ -35,7 +35,7 @@ class MixPart(ProtocolPart, frozen=True, kw_only=True):
     length: int
     """The number of new moves after which no further script begins."""
     extends: bool
-    """Whether it continues an earlier run of the request from a rare step."""
+    """Whether the run continues an earlier run of the same request from a rare step."""
     delivery: _Probability
     reordering: _Probability
     delay: _Probability

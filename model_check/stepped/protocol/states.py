@@ -1,4 +1,4 @@
-"""The state of a server, as an adapter reports it."""
+"""The types of the field ``state`` in an adapter's replies: what the adapter shows of a server."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ class ReadProgress(ProtocolPart, frozen=True, kw_only=True):
     """The last round of its term whose lease has expired."""
 
     def as_data(self) -> dict[str, object]:
-        """Its fields, for a description."""
+        """Return the fields as JSON data, for descriptions."""
         return {"pending": sorted(self.pending), "round": self.round, "expired": self.expired}
 
     def free_id(self) -> int:

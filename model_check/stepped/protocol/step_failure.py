@@ -28,7 +28,7 @@ class StepFailed(Exception):
     node: NodeId
     how: str
     is_last: bool
-    """Whether it was the last of the events to perform."""
+    """Whether the server failed on the last of the requested events."""
     is_alive: bool
     """Whether the process still runs, so that the server can be reset."""
     request: str = ""

@@ -1,4 +1,4 @@
-"""The persistent states in the reports of an adapter. Equal ones are mostly one object."""
+"""Translates the persistent states that an adapter reports. Equal states mostly share an object."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ _DURABLE: BoundedCache[tuple[bytes, frozenset[str]], PersistentState] = BoundedC
 
 
 def durable_state(name: str, part: StoredPart, provided: frozenset[str]) -> PersistentState:
-    """As `persistent_state`, but faster for a state on a disk, which most replies repeat."""
+    """Like `persistent_state`, with a cache, since most replies repeat the state on the disk."""
     key = _encoded(part), provided
     if (stored := _DURABLE.get(key)) is None:
         stored = persistent_state(name, part, provided)

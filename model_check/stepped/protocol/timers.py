@@ -21,8 +21,8 @@ TIMER_OUTPUTS: Mapping[TimerEffect, tuple[TimerOutput, ...]] = {
     "unknown": (TimerUnobserved(),),
 }
 MIN_SAMPLES = 20
-"""Even if there are only two likely timeouts, two servers then seem to share a fixed one less than
-once in 10¹¹ times."""
+"""The fewest samples of election timeouts. Even with only two likely timeouts, two servers then
+seem to share a fixed timeout less than once in 10¹¹ times."""
 
 
 def reports_timer(provided: frozenset[str]) -> bool:

@@ -1,4 +1,7 @@
-"""`model_check.runs.healing.replay` for the servers behind an adapter."""
+"""Replays a schedule that ends in a stall, by running its final fault-free phase anew.
+
+`model_check.runs.healing.replay` does the same for the core.
+"""
 
 from __future__ import annotations
 
@@ -44,7 +47,7 @@ def foreign_healing(
 
 
 def replay_healed_schedule(setup: ForeignSetup, schedule: Schedule) -> ReplayResult:
-    """As `replay_schedule`, with the healing phase if the schedule has one."""
+    """Like `replay_schedule`, but also run the schedule's final fault-free phase, if it has one."""
     without_rules = replace(setup, space=replace(setup.space, rules=False))
     if schedule.heal is None or replay_schedule(without_rules, schedule).verdict is not None:
         return replay_schedule(setup, schedule)

@@ -1,8 +1,8 @@
 """Plays a schedule, a text file of events, deliveries and expectations, on another implementation.
 
 The implementation runs behind an *adapter*, a process that takes one step at a time. Each step is
-checked. The run goes on past a broken *rule* (a condition on one step of one server), up to a
-violated safety *property* of the cluster, so that it shows the consequence of a bug.
+checked. The run goes on past a broken rule, up to a violated safety property, so that it shows the
+consequence of a bug.
 """
 
 from __future__ import annotations
@@ -125,7 +125,7 @@ def play_schedule(setup: ForeignSetup, schedule: TextSchedule) -> PlayedSchedule
 
 
 def play_once(setup: ForeignSetup, schedule: TextSchedule) -> PlayedSchedule:
-    """As `play_schedule`, without confirming a finding."""
+    """Like `play_schedule`, but do not confirm a finding on a new process."""
     with closing(Player(setup.adapter, setup.space, setup.profile)) as player:
         return play_on(player, setup, schedule)
 
@@ -136,10 +136,8 @@ def play_on(
     schedule: TextSchedule,
     before_each: Callable[[], None] = lambda: None,
 ) -> PlayedSchedule:
-    """As `play_once`, on a running process.
-
-    ``before_each`` is called before each action, and may raise an exception.
-    """
+    """Like `play_once`, on a running process. ``before_each`` is called before each action, and may
+    raise an exception."""
     setup = setup.declaring(player.reader.init.features)
     interpreter = _Interpreter(schedule, player.reader, setup)
     played = player.drive(interpreter.play_all, before_each, passes_rules=True)
@@ -301,8 +299,8 @@ class _Interpreter:
         raise _Diverged(f"no such message; the newest on that link: {newest}")
 
     def _selected(self, step: MessageStep) -> list[ForeignMessage]:
-        """Return the messages that ``step`` selects; if there are none, their counterparts in a
-        Raft that pulls."""
+        """Return the messages that ``step`` selects. If there are none, return the matching fetches
+        or answers of a Raft that pulls."""
         if (found := self._mailbox.selected(step)) or not (pulled := step.pulled()):
             return found
         return [] if pulled.kind in self._manual else self._mailbox.selected(pulled)
@@ -366,8 +364,8 @@ class _Interpreter:
     ) -> Stabilized:
         """Deliver the wanted messages and their wanted answers, oldest first.
 
-        The order is the mailbox's, not that of the run's links: in a schedule, a message that is
-        sent again counts once, and a lost message is gone on every kind of network.
+        The mailbox decides the order, not the run's links: in a schedule, a message that is sent
+        again counts once, and a lost message is gone on every kind of network.
         """
 
         def deliveries() -> Iterator[ForeignMove]:
@@ -378,7 +376,7 @@ class _Interpreter:
         return take_moves(run, deliveries(), limit=limit, until=until, take=take)
 
     def _in_network(self, message: ForeignMessage) -> SentMessage[ForeignMessage]:
-        """The copy of ``message`` that can still arrive. Without one, the run is inconclusive."""
+        """Return the copy of ``message`` that can still arrive, or make the run inconclusive."""
         if (sent := self._driver.sent_copy_of(message)) is None:
             raise _EndOfRun("inconclusive", "this network delivers a message only once")
         return sent

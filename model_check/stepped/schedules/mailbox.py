@@ -1,4 +1,4 @@
-"""The messages of a run in the order in which they were sent, which the networks do not keep."""
+"""Keeps a run's messages in the order of sending, and finds the messages that a line describes."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ class Mailbox:
         return self._pending.values()
 
     def is_pending(self, message: ForeignMessage) -> bool:
-        """Whether it is among the `pending` ones."""
+        """Whether ``message`` is among the `pending` messages."""
         return bool(self._numbers.get(message))
 
     def record(self, action: ForeignAction, sent: Iterable[ForeignMessage] = ()) -> None:

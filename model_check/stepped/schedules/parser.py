@@ -1,4 +1,4 @@
-"""Reading a schedule."""
+"""Parses the text of a schedule; see ``spec/formats/schedule_format.md``."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ from raft_ref.schema import Kind
 from spec.observation.observed_step import BARE_ROLES
 
 CAPACITY = 100_000
-"""That of a link, unless the schedule gives one."""
+"""The capacity of a link, unless the schedule gives another."""
 
 # Python 3.11.2, which Debian 12 has, ignores a failed lookahead in a possessive group.
 _WORD = re.compile(r'#.*|"(?:[^"\\]++|\\.)*+"?|->|→|[=<>]|\S+?(?=->|[\s"#=<>→]|$)')
@@ -85,7 +85,7 @@ _FORMS = {
     "term|vote|commit|last|log|snapshot|reads|voters|outgoing|learners SERVER = VALUE",
     **_SETTINGS,
 }
-"""By first word, the rest of a line, for error messages."""
+"""The form of the rest of a line, by its first word, for error messages."""
 _POSITIONS = {"oldest": 0, "newest": -1, "all": None}
 
 

@@ -1,4 +1,4 @@
-"""The lines of a schedule."""
+"""The parsed lines of a text schedule, with a type for each kind of line."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ from raft_ref.event_kinds import (
 CRASH = "crash"
 """Another word for ``restart``; the one that is written."""
 EVENT_WORDS: Mapping[str, EventKind] = {**KINDS_BY_WORD, CRASH: KINDS_BY_TYPE[Restart]}
-"""By the first word of a line. A number that the line leaves out is 0; see `EventStep.event_at`."""
+"""The event for the first word of a line. An omitted number is 0; see `EventStep.event_at`."""
 LEASES = "leases"
 """In the setting ``manual``: leases expire only where the schedule says so, even too late."""
 WRITES = "writes"
@@ -64,7 +64,7 @@ OBSERVATIONS: Mapping[str, tuple[str, Callable[[ObservedState], object]]] = {
     "log": ("log", lambda state: [entry.term for entry in state.log.entries]),
     **{name: ("members", partial(_group, name)) for name in GROUPS},
 }
-"""By the word after ``expect``: the field that must be observable, and the value."""
+"""For each word after ``expect``: the field that must be observable, and how to read its value."""
 
 
 _PULLED = {
@@ -82,7 +82,7 @@ class FieldTest(NamedTuple):
     value: object
 
     def accepts(self, found: object) -> bool:
-        """Whether it is true of the value ``found``."""
+        """Whether the value ``found`` meets the expectation."""
         if self.operator == "=":
             return found == self.value
         if not (isinstance(found, int) and isinstance(self.value, int)):

@@ -1,4 +1,4 @@
-"""Writing a run as a schedule.
+"""Writes a run as a text schedule.
 
 A message is described by its kind, term and effect. Indexes are named only where two messages must
 be told apart, since they differ between implementations.

@@ -248,7 +248,7 @@ _WORKLOADS: Mapping[HealingWorkload | None, float] = {
 
 
 def scripts_for(provided: frozenset[str]) -> Mapping[SimulationScript, float]:
-    """Return `SCRIPTS`, and those that need some of the ``provided`` events and capabilities."""
+    """Return `SCRIPTS`, and further scripts that the ``provided`` events and capabilities allow."""
     return {
         **SCRIPTS,
         **(_SPLIT_WRITES if SPLIT_WRITES in provided else {}),

@@ -1,7 +1,6 @@
 """Replays a random run that an adapter has taken by itself, so that all rules can check it.
 
-Each *move* (an event, a delivery or a loss) must be legal, and have the result that the adapter has
-reported for it.
+Each move must be legal, and have the result that the adapter has reported for it.
 """
 
 from __future__ import annotations
@@ -119,7 +118,7 @@ def _inputs_of(run: Run[ForeignMessage]) -> RunInputs:
 
 
 def _has_violation(run: Run[ForeignMessage]) -> bool:
-    """Return whether ``run`` has gone on after a new or known violation."""
+    """Return whether ``run`` has gone on after a new or accepted violation."""
     checker = cast(ContinuingChecker, run.checker)
     return bool(checker.broken or checker.is_harmed or checker.known.has_accepted)
 

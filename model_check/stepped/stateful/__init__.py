@@ -1,10 +1,10 @@
 """Stateful tests with hypothesis, of any step function or adapter.
 
-They use the runs and the judge of `model_check.runs`:
+An *example* is one run that hypothesis generates. `model_check.runs` takes and checks its steps.
 
-- `rules`: the state machine, by which hypothesis chooses what happens;
-- `machines`: the two public functions, which check their arguments;
-- `implementations`: how a step function or an adapter gives servers, and repeats a run;
-- `cluster`: takes and checks the actions of one example;
-- `failure`: the message of a failing one.
+- `machines`: the two public functions, which check their arguments.
+- `rules`: the state machine, by which hypothesis chooses what happens.
+- `implementations`: starts the servers of a step function or an adapter, and repeats a run.
+- `cluster`: takes and checks the actions of one example.
+- `failure`: writes the message for a failing example.
 """

@@ -1,8 +1,8 @@
-"""The cluster of one example: a run whose moves hypothesis chooses.
+"""Takes and checks the moves that hypothesis chooses for one example.
 
-Single random moves rarely complete an election or a replication. The episodes do. Unlike
-`model_check.runs.goals`, they look only at roles and at the addresses of messages, so they also
-suit an adapter that shows little.
+Single random moves rarely complete an election or a replication, so some methods take a whole
+series of moves. Unlike `model_check.runs.goals`, they look only at roles and at the addresses of
+messages, so they also suit an adapter that shows little.
 """
 
 from __future__ import annotations
@@ -41,15 +41,15 @@ MOST_HOPS, MOST_MOVES = 24, 10_000
 
 
 class Source(NamedTuple):
-    """Where the servers of a cluster come from."""
+    """Starts the servers of a cluster, and says which deviations they may use."""
 
     servers: Callable[[str], Servers[Any]]
-    """Starts servers that are judged by the profile of this name."""
+    """Starts servers that are checked with the profile of the given name."""
     failure: Callable[[Run[Any]], AssertionError]
     """Gives the exception for a run with a violation."""
     profile: str
     fallbacks: Fallbacks
-    """A run is not accused as long as these clear it."""
+    """The deviations that are allowed automatically if a run needs them."""
 
 
 class CheckedCluster:
@@ -80,7 +80,7 @@ class CheckedCluster:
         return len(self.run.moves)
 
     def may_lead(self, server: NodeId) -> bool:
-        """Whether it believes that it leads, or its role cannot be observed."""
+        """Whether ``server`` believes that it leads, or has a role that cannot be observed."""
         return isinstance(self.run.states[server - 1].role, Leader) or "role" in self.unobserved
 
     def leaders(self) -> list[NodeId]:
@@ -100,7 +100,7 @@ class CheckedCluster:
     # --- single moves --------------------------------------------------------------------------
 
     def occur(self, server: NodeId, event: EnvironmentEvent) -> None:
-        """Cause the event, or the nearest one that is possible, if any."""
+        """Cause ``event``, or else the most similar event that is possible, if there is any."""
         for move in self.run.moves_for(server, event):
             self._take(move)
 
@@ -188,8 +188,8 @@ class CheckedCluster:
         self.exchange({*absent} - {leader}, since=since, hops=hops)
 
     def settle(self) -> None:
-        """Without faults: the server with the most up-to-date log stands for election if none leads
-        in the latest term, and the leader commits an entry of its term."""
+        """Make progress without faults. If nobody leads in the latest term, the server with the
+        most up-to-date log starts an election. Then the leader commits an entry of its term."""
         states = dict(zip(self.servers, self.states, strict=True))
         term = max(each.current_term for each in states.values())
         latest = [each for each in self.leaders() if states[each].current_term == term]

@@ -1,4 +1,4 @@
-"""The message of a failing example: what is violated, and a short run to it."""
+"""Writes the message of a failing hypothesis example: the violation, and a short run to it."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A step function or an adapter as a `model_check.stepped.stateful.rules.Implementation`."""
+"""Gives the stateful test its servers, from a step function or from an adapter."""
 
 from __future__ import annotations
 
@@ -87,7 +87,7 @@ class _Implementation(ABC):
     def start(
         self, servers: int, spare: int, batch: int, features: Collection[str]
     ) -> CheckedCluster:
-        """A new cluster. Before the first one, a test that could find nothing is refused."""
+        """Start a new cluster. The first call refuses a test that could find nothing."""
         voters = max(servers - spare, min(servers, 2))  # one voter alone may commit in memory
         shape = Bounds(servers=servers, voters=voters, max_entries=batch)
         try:
@@ -133,7 +133,7 @@ class _Implementation(ABC):
 
 
 def _require_some(setup: Setup, features: frozenset[str], lacking: Collection[str] = ()) -> None:
-    """Refuse a choice of properties and rules of which none can be checked."""
+    """Refuse a choice of properties and rules if none of them can be checked."""
     names = {each.name for each in properties_of(features)} | {it.id for it in rules_of(features)}
     names.update(each.name for each in RUN_PROPERTIES)
     if not names - setup.ignored - {*lacking}:
@@ -145,7 +145,7 @@ def _require_some(setup: Setup, features: frozenset[str], lacking: Collection[st
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class _StepSetup(Setup):
-    """A setup whose core is a function, not the name of one."""
+    """A setup that holds the step function itself, instead of its name."""
 
     step: StepFunction
 

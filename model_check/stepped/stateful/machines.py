@@ -1,4 +1,7 @@
-"""`step_machine` and `adapter_machine`. hypothesis is imported only when one is called."""
+"""`step_machine` and `adapter_machine`, which create a stateful hypothesis test of a Raft.
+
+hypothesis is optional, so it is imported only when either function is called.
+"""
 
 from __future__ import annotations
 

@@ -50,7 +50,7 @@ Group: TypeAlias = tuple[NodeId, ...]
 
 @cache
 def _groups(servers: range) -> st.SearchStrategy[Group]:
-    """Some of the servers; mostly none or a minority, without which the others can go on."""
+    """Draw some of the servers: mostly none or a minority, without which the others can go on."""
     every = [each for size in range(len(servers)) for each in combinations(servers, size)]
     small = [each for each in every if 2 * len(each) < len(servers)]
     large = every[len(small) :]
@@ -78,7 +78,7 @@ hops = st.sampled_from([None, None, None, 1, 2, 3])
 settled = st.booleans()
 """Whether the cluster settles first: most extensions need a leader that has committed an entry."""
 ages = st.integers(0, 15)
-"""Selects a message: 0 is the last one."""
+"""Selects a message by its age: 0 is the newest."""
 
 TIMERS = {each.__name__: each() for each in (ContactLost, QuorumCheck, TransferTimeout)}
 
@@ -107,9 +107,9 @@ class Implementation(Protocol):
     def start(
         self, servers: int, spare: int, batch: int, features: Collection[str]
     ) -> CheckedCluster:
-        """A new cluster with these of the optional features. If the members can change, up to
-        ``spare`` servers are none at first. A message has at most ``batch`` entries, if that can be
-        chosen."""
+        """Start a new cluster with these optional ``features``. If the members can change, up to
+        ``spare`` servers start as non-members. A message has at most ``batch`` entries, if that can
+        be chosen."""
 
 
 class RaftMachine(RuleBasedStateMachine):
@@ -158,7 +158,7 @@ class RaftMachine(RuleBasedStateMachine):
 
     @rule(server=servers)
     def request(self, server: NodeId) -> None:
-        """A client sends a command to a server. Unlike those of other rules, it may be old."""
+        """A client sends a command to a server. Only here may the command be a repetition."""
         self.cluster.occur(server, ClientRequest(f"v{server}"))
 
     @rule(server=servers)
@@ -170,8 +170,8 @@ class RaftMachine(RuleBasedStateMachine):
 
     @rule(age=ages)
     def deliver(self, age: int) -> None:
-        """One of the messages under way arrives, or an event that an adapter has listed happens,
-        such as the timeout of a single call."""
+        """A message in flight arrives, or an event that the adapter has listed happens, such as the
+        timeout of a single call."""
         cluster = self.cluster
         listed = [
             (server, it) for server in cluster.servers for it in cluster.listed_events(server)

@@ -1,4 +1,4 @@
-"""The answers of the known bugs of the catalogue that differ from those of the core."""
+"""Computes where the mutants answer differently from the core, so that test vectors can flag it."""
 
 from __future__ import annotations
 
@@ -27,8 +27,10 @@ BUGS: Mapping[str, Mutant] = {
 
 
 def bugs_within(bounds: Bounds) -> dict[str, Mutant]:
-    """Those of `BUGS` that need no other features than those of ``bounds``. On append and on apply
-    are two protocols, each with its own bugs."""
+    """Return the mutants in `BUGS` that need only the features of ``bounds``.
+
+    Membership changes on append and on apply are two protocols, each with its own mutants.
+    """
     bugs = (BUGS[name] for name in known_bugs(bounds.features) if name in BUGS)
     return {
         each.id: each
@@ -68,7 +70,7 @@ class BugAnswers:
         self._answers: Memo[CoreStep, dict[str, RaftOutcome]] = Memo(self._find_answers)
 
     def answers(self, step: CoreStep) -> dict[str, RaftOutcome]:
-        """The answers that differ from that of the core, by bug."""
+        """Return each mutant's answer to ``step``, if it differs from the core's answer."""
         return self._answers[step]
 
     def _find_answers(self, step: CoreStep) -> dict[str, RaftOutcome]:
@@ -89,7 +91,7 @@ class BugAnswers:
                 yield WrongAnswer(visible, tuple(names), breaks)
 
     def showing_in(self, run: Sequence[TakenStep]) -> frozenset[str]:
-        """The bugs whose answers differ from those of the core somewhere in its run."""
+        """Return the mutants that answer some step of ``run`` differently from the core."""
         at_once = {name for taken in run for name in self.answers(taken.local)}
         later = {name for name, each in self._remembering.items() if each.differs_in(run)}
         return frozenset(at_once | later)
@@ -103,7 +105,7 @@ class _Remembering:
         self._answers: Memo[CoreStep, RaftOutcome] = Memo(lambda step: _answer(node, step))
 
     def differs_in(self, run: Iterable[TakenStep]) -> bool:
-        """Whether an answer differs from that of the core somewhere in its run."""
+        """Whether the mutant answers some step of ``run`` differently from the core."""
         states: dict[NodeId, NodeState] = {}
         for taken in run:
             number = taken.before.id

@@ -1,4 +1,4 @@
-"""Makes trace cases of runs of the core, and step cases of their steps."""
+"""Turns runs of the core into test vectors: a trace case for a run, and a step case for a step."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ from spec.rule_forms import CoreFunction, Rule
 
 
 def cluster_of(bounds: Bounds) -> Bounds:
-    """Those of ``bounds`` that describe the cluster itself, not what happens to it."""
+    """Return the part of ``bounds`` that describes the cluster itself, not what happens to it."""
     kept = {"servers", "values", "voters", *OF_THE_CORE} - {"disk"}
     return Bounds(**{name: getattr(bounds, name) for name in kept})
 
@@ -145,10 +145,10 @@ def _action(taken: TakenStep) -> TraceActionPart:
 
 
 def _exercised(rules: Iterable[Rule], step: Callable[[], object]) -> tuple[Rule, ...]:
-    """Those of ``rules`` whose function of the core runs in ``step``.
+    """Return the ``rules`` whose function of the core runs in ``step``.
 
-    A rule names the function that obeys it (`Rule.implemented_by`). A profile function records
-    which functions run, so the core needs no change for it.
+    A rule names the function that obeys it (`Rule.implemented_by`). A profiling hook records which
+    functions run, so the core needs no change for it.
     """
     with _called() as codes:
         step()

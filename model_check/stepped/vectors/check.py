@@ -35,7 +35,7 @@ def wrong_cases(written: Written) -> Iterator[Problem]:
 
 
 def wrong_answers(name: str, cases: Sequence[Case | PathCase]) -> Iterator[Problem]:
-    """The same for the cases of one file."""
+    """Describe the ``cases`` of the file ``name`` that the core answers differently."""
     for case_id, count in Counter(case.id for case in cases).items():
         if count > 1:
             yield Problem(name, case_id, f"{count} cases have this id")
@@ -81,14 +81,14 @@ def _unreached_bounds(written: Written) -> Iterator[Problem]:
 
 
 def _wrong_step(case: StepCase | PathCase) -> str | None:
-    """How the answer of the core differs."""
+    """Describe how the core's answer differs from the answer in ``case``."""
     config = decode_config(data_of(case.config))
     pre, event = decode_state(data_of(case.pre)), decode_event(data_of(case.event))
     return _difference(step(config, pre, event), answer_of(case))
 
 
 def _wrong_trace(case: TraceCase) -> str | None:
-    """How the first answer differs that is not the one in the case."""
+    """Describe the first answer of the core that differs from the answer in ``case``."""
     configs = [decode_config(data_of(config)) for config in case.configs]
     states = [decode_state(data_of(state)) for state in case.initial]
     if len(states) != len(configs):

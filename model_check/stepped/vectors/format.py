@@ -106,7 +106,7 @@ class VectorRulePart(VectorPart, frozen=True, kw_only=True):
 
 
 class FlagPart(VectorPart, frozen=True, kw_only=True):
-    """A known bug."""
+    """A mutant: a typical bug, planted in the core."""
 
     title: str
     """The behaviour of a server with this bug."""
@@ -130,9 +130,9 @@ class CountsPart(VectorPart, frozen=True, kw_only=True):
     """The number of cases from the covering runs. They come first; the others are from runs of
     bugs."""
     rules: dict[str, Natural]
-    """By rule: the number of cases that exercise it."""
+    """The number of cases that exercise each rule."""
     flags: dict[str, Natural]
-    """By flag: the number of cases that have it."""
+    """The number of cases that have each flag."""
 
 
 class Envelope(VectorPart, frozen=True, kw_only=True, tag_field="kind"):
@@ -168,7 +168,7 @@ class ForbiddenPart(VectorPart, frozen=True, kw_only=True):
     post: NodeStatePart
     outputs: list[OutputPart]
     flags: list[str]
-    """The known bugs that give this answer."""
+    """The mutants that give this answer."""
     breaks: list[str]
     """The rules that it breaks."""
 
@@ -185,7 +185,7 @@ class StepCase(VectorPart, frozen=True, kw_only=True):
     rules: list[str]
     """The rules that it exercises, by id."""
     flags: list[str]
-    """The known bugs that give another answer."""
+    """The mutants that give another answer."""
     forbidden: list[ForbiddenPart]
     taken_in: PlacePart
     """The action of a trace that takes this step. The actions before it are the history that
@@ -220,7 +220,7 @@ class TraceCase(VectorPart, frozen=True, kw_only=True):
     rules: list[str]
     """The rules that it exercises, by id."""
     flags: list[str]
-    """The known bugs that give another answer somewhere in it."""
+    """The mutants that give another answer to some step of the trace."""
 
 
 class StepCaseFile(Envelope, frozen=True, kw_only=True, tag="step"):

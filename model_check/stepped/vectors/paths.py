@@ -28,7 +28,7 @@ class PathCase(VectorPart, frozen=True, kw_only=True):
 
     id: str
     path: Natural
-    """The number of its path through the source. Cases with the same number take the same one."""
+    """The number of the case's path through the source. Cases on one path have equal numbers."""
     config: ConfigPart
     pre: NodeStatePart
     event: EventPart
@@ -37,7 +37,7 @@ class PathCase(VectorPart, frozen=True, kw_only=True):
 
 
 class PathCaseFile(VectorPart, frozen=True, kw_only=True):
-    """A case with small numbers, and one with large ones, for each path of the core."""
+    """For each path of the core, a case with small numbers and a case with large numbers."""
 
     kind: Literal["path"]
     schema: Literal["path_vectors.schema.json"]

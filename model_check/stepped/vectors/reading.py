@@ -1,4 +1,4 @@
-"""Reads written suites."""
+"""Reads the files of a suite of test vectors."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
-"""Makes a suite: all local steps of the core within bounds, and runs that take them.
+"""Makes a suite of test vectors: the core's local steps within bounds, and runs that take them.
 
-It also has the runs in which the known bugs show, with their steps.
+The suite also has the runs that expose the mutants, with their steps.
 """
 
 from __future__ import annotations
@@ -111,7 +111,7 @@ class _Cases:
         self.traces: list[TraceCase] = []
 
     def add(self, maker: CaseMaker, run: Iterable[RaftAction]) -> None:
-        """Add ``run``, and those of its steps that are new, up to renaming."""
+        """Add ``run``, and each of its steps that is new up to renaming."""
         taken = maker.taken(run)
         trace = maker.trace(taken)
         if trace.id in self._traced:

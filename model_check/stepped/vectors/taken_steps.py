@@ -1,4 +1,4 @@
-"""The steps that a run of the core takes, each with what a monitor knows before it."""
+"""Extracts the steps of a core's run for test vectors, each with the monitor's state before it."""
 
 from __future__ import annotations
 
@@ -34,9 +34,9 @@ class TakenStep:
 
 
 def steps_taken(node: RaftNode, run: Iterable[RaftAction]) -> Iterator[TakenStep]:
-    """The steps of ``run``, without those in which a message arrives that was not sent.
+    """The steps of ``run``, except the arrivals of messages that were not sent.
 
-    There are such steps in the runs of bugs, since the core does not send what a bug would send.
+    A mutant's run has such arrivals when it is replayed on the core, which sends other messages.
     """
     servers = frozenset(range(1, node.count + 1))
     evidence = NO_EVIDENCE.recording(node.bounds.checker.evidence)

@@ -1,4 +1,4 @@
-"""Adds to the steps of a server of etcd the configurations that it applies and reports."""
+"""Adds to the steps in an etcd trace the configurations that each server applies and reports."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ class AppliedConfigurations:
 
     configurations: Configurations
     first: Members = NO_MEMBERS
-    """Its configuration before all entries that the trace shows."""
+    """The server's configuration before all entries that the trace shows."""
     index: Index = 0
     """The configuration entries up to this index have been applied, or came in a snapshot."""
 

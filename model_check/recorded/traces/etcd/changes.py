@@ -20,7 +20,7 @@ CHANGE_IN_BATCH = "ChangeConfInBatch"
 
 
 def with_explicit_changes(events: Iterable[PlacedEvent]) -> Iterator[PlacedEvent]:
-    """The completed events; those of each server stay in their order."""
+    """Return the completed events. Each server's events stay in their order."""
     servers = defaultdict[str, _ServerLines](_ServerLines)
     for place, event in events:
         yield from servers[event.nid].add(place, event)

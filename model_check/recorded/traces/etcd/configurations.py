@@ -40,9 +40,9 @@ class ConfigurationEntry:
     index: Index
     term: Term
     members: Members
-    """Until `resolve`, those of the leader when it appended the entry."""
+    """Until `resolve` is called: the leader's members when it appended the entry."""
     votes: dict[NodeId, bool] = field(default_factory=dict)
-    """By server that the change names: whether it is to have a vote."""
+    """For each server that the change names, whether it becomes a voter."""
     shown: dict[Members, bool] = field(default_factory=dict)
     """The configurations that servers reported while this was their last committed configuration
     entry. The value is True if a leader or candidate reported it."""
@@ -88,7 +88,7 @@ class Configurations:
     def __init__(self, events: Iterable[PlacedEvent]) -> None:
         """``events`` have explicit changes (`changes`), and are read several times."""
         self.bootstrapped: dict[str, list[ConfigurationEntry]] = {}
-        """By server: the entries with which it begins a new cluster, one for each first voter."""
+        """Each server's entries at the start of a new cluster: one for each first voter."""
         self.has_past = False
         """Whether a server ran before the trace, so that its log may hide configurations."""
         self._read_starts(events)

@@ -49,7 +49,7 @@ class _Batch(NamedTuple):
     follows: Place
     """The line of the ``Ready`` or the start before it."""
     may_replace: bool
-    """Whether it may replace entries of the log."""
+    """Whether the batch may replace entries of the log."""
 
     def may_leave(self, found: _Stored) -> bool:
         """Whether a crash while this batch is written may leave ``found`` on disk. The hard state
@@ -74,14 +74,14 @@ class _Batches:
     """Groups one server's lines into batches, and detects restarts that may have lost some."""
 
     stored: tuple[Place, _Stored] | None = None
-    """Its last ``Ready`` or start, and the state there."""
+    """The server's last ``Ready`` or start, with its state there."""
     latest: deque[_Batch] = field(default_factory=lambda: deque(maxlen=MAX_LOST_WRITES))
     sent: dict[Place, EtcdMessage] = field(default_factory=dict)
     """The messages sent since the last ``Ready``."""
     may_replace: bool = False
     """Whether a message received since the last ``Ready`` may replace log entries."""
     start: Place | None = None
-    """Its ``InitState``, until a line shows the hard state."""
+    """The server's ``InitState``, until a line shows its hard state."""
 
     def add(self, place: Place, event: EtcdEvent) -> Iterator[_Crash]:
         message = event.msg

@@ -1,4 +1,4 @@
-"""The lines of the traces that etcd writes, as types; see `reader`."""
+"""The types of the lines in etcd's traces. `reader` explains what each line shows."""
 
 from __future__ import annotations
 
@@ -66,9 +66,9 @@ class ConfChange(Struct, frozen=True):
     """A change of the configuration."""
 
     changes: tuple[ServerChange, ...] = ()
-    """Where it is proposed."""
+    """In a line that proposes a change: the servers to add and remove."""
     newconf: tuple[str, ...] = ()
-    """Where it is applied: the new voters."""
+    """In a line that applies a change: the new voters."""
 
 
 class Details(Struct, frozen=True):
@@ -86,13 +86,13 @@ class EtcdEvent(Struct, frozen=True):
     role: str
     log: Natural
     conf: tuple[tuple[str, ...], ...] = ()
-    """The voters in the server's configuration; if it is joint, the new ones, then the old ones."""
+    """The voters in the server's configuration. If it is joint, the new voters come first."""
     msg: EtcdMessage | None = None
     prop: Details | None = None
 
     @property
     def change(self) -> ConfChange:
-        """The change that it is about; empty if there is none."""
+        """The change that the line is about; empty if there is none."""
         return (self.prop or Details()).cc
 
 

@@ -117,10 +117,10 @@ def _first_configuration(events: Iterable[EtcdEvent]) -> frozenset[NodeId]:
 
 
 def _snapshot_terms(events: Iterable[EtcdEvent]) -> Callable[[str, Index], Term]:
-    """By server and index: the term of the entry there.
+    """Return the terms of the snapshots' last entries, by server and index.
 
-    It is taken from the first message that names the entry: one of the server itself if there is
-    one, otherwise of any server.
+    A term comes from the first message that names the entry. The server's own messages are
+    preferred.
     """
     own: SpillingDict[tuple[str, Index], Term] = SpillingDict()
     any_server: SpillingDict[Index, Term] = SpillingDict()

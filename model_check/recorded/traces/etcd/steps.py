@@ -1,4 +1,4 @@
-"""Collects the lines that etcd writes into steps of servers; see `reader`."""
+"""Groups the lines of an etcd trace into steps of servers. `reader` says what each line shows."""
 
 from __future__ import annotations
 
@@ -125,7 +125,7 @@ class StepAssembler:
         self.durable = len(self.steps)
 
     def _continue(self, place: Place, event: EtcdEvent) -> None:
-        """Begin a new step if the line does not belong to the last one."""
+        """Begin a new step, unless the line belongs to the last step."""
         if event.role == _PRE_CANDIDATE and (self.last is None or self.last.role != event.role):
             self.uses_pre_vote = True
             if event.name == "Ready":  # any other line begins a step of its own
@@ -236,7 +236,7 @@ def _digest(event: EtcdEvent) -> str:
 
 
 def _state_after(draft: _EtcdStepDraft) -> ObservedFields:
-    """The state that the next step shows before it; otherwise that of the last reliable line."""
+    """The state that the next step shows before its event, or else the last reliable state."""
     if draft.next is not None:
         return _state_in(draft.next)
     state = ObservedFields()

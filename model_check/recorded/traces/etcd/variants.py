@@ -1,4 +1,4 @@
-"""Finds etcd's events among other lines, and rewrites those that are spelt otherwise."""
+"""Finds etcd's trace events among other lines of a log, and repairs their spelling."""
 
 from __future__ import annotations
 

@@ -1,1 +1,1 @@
-"""Traces in the format of raft-ref; see ``spec/formats/trace_format.md``."""
+"""Reads traces in raft-ref's own format; see ``spec/formats/trace_format.md``."""

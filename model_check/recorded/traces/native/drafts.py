@@ -1,4 +1,4 @@
-"""A step of a trace while its lines are read."""
+"""Collects the parts of one step of a trace, which may be spread over several lines."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ class StepDraft:
 
     @classmethod
     def of(cls, step: TraceStep) -> StepDraft:
-        """A draft that begins with a step, which may have the outputs of a routine one."""
+        """Return a draft that begins with ``step``, which may have a routine step's outputs."""
         return cls(step, [*step.sent], [*step.applied], answered=[*step.answered])
 
     @property

@@ -1,4 +1,4 @@
-"""Reads the first line of a trace, and says what is wrong with a line."""
+"""Reads a trace's first line, which names its servers and claims, and explains invalid lines."""
 
 from __future__ import annotations
 
@@ -69,7 +69,7 @@ def with_all_joining(headers: list[dict[str, Any]]) -> list[dict[str, Any]]:
 
 
 def decoded_line(place: Place, line: bytes, decoder: msgspec.json.Decoder[T]) -> T:
-    """As `decode_strictly`, but the error is a `TraceError`."""
+    """Like `decode_strictly`, but raise `TraceError`."""
     try:
         return decode_strictly(line, decoder)
     except AdapterProtocolError as error:

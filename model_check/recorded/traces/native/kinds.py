@@ -1,4 +1,4 @@
-"""Messages of kinds that the rules cannot read, and whether they may hide a violation."""
+"""Counts a trace's messages of unknown kinds, and decides whether they may hide a violation."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ class OtherKinds:
     _first: tuple[Place, str] | None = None
     """The first message that looks like one of Figure 2, with its kind."""
     _answers: dict[str, tuple[Place, str]] = field(default_factory=dict)
-    """By the kind of a reply: the first message that was sent where such a reply was due."""
+    """For each kind of reply, the first unknown message sent where such a reply was due."""
 
     def add(self, place: Place, kind: str, fields: bytes, *, is_extension: bool) -> None:
         """Add a message; ``is_extension`` if its kind is known not to be one of Figure 2."""
@@ -42,7 +42,7 @@ class OtherKinds:
 
     @property
     def doubt(self) -> str | None:
-        """Why one of the messages may hide a violation; None if all are harmless."""
+        """Return why an unknown message may hide a violation; None if all are harmless."""
         answers = (each for due, each in self._answers.items() if due not in self.understood)
         found = self._first or next(answers, None)
         if found is None:

@@ -231,7 +231,7 @@ EVENT_LINES: Mapping[type[StepLine], EventKind] = {
     for name, kind in EVENT_KINDS.items()
     if kind.type is not WriteCompleted  # no step of the core: see `PersistLine`
 }
-"""By the type of a line: the event that it shows."""
+"""The event that each type of line shows."""
 
 if TYPE_CHECKING:
     AnyStepLine: TypeAlias = StepLine

@@ -99,7 +99,7 @@ UNMODELLED_KINDS = {
     "PreVote": "pre-vote of another kind than raft.PreVote",
     "PreVoteReply": "pre-vote of another kind than raft.PreVoteReply",
 }
-"""By kind of message: the feature that it belongs to, which the rules do not cover."""
+"""The kinds of message that the rules do not cover, each with the feature that it belongs to."""
 _OF_EXTENSIONS = frozenset({*UNMODELLED_KINDS, "TimeoutNow"})
 
 
@@ -122,7 +122,8 @@ class Parts:
     notes: dict[str, None] = field(default_factory=dict)
     """Remarks on names that are written in two ways."""
     numbers: dict[Name, NodeId] = field(init=False)
-    """By name: first those of the first line, then other addresses in the order of their lines."""
+    """The number of each server's name: first the servers of the first line, then other addresses
+    in the order of their lines."""
 
     def __post_init__(self) -> None:
         numbers = {name: number for number, name in enumerate(self.names, start=1)}
@@ -201,7 +202,7 @@ class Parts:
         return MessageArrival(message)
 
     def sent(self, place: Place, server: NodeId, line: SendLine, cause: Cause) -> list[MessageSent]:
-        """The message that leaves a server in a step with this cause; none if it is to itself."""
+        """The message that leaves ``server`` in a step with this cause, unless it is to itself."""
         message, part = self.message(place, line.message), line.message
         if source_of(message) != server:
             raise TraceError(

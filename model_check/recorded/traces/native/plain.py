@@ -76,7 +76,7 @@ class PlainLines:
         requests: ReadRequests,
         store: Callable[[PlainSteps], None],
     ) -> None:
-        """``state`` is that of the step's line. ``store`` gets the steps that are complete."""
+        """``state`` is shown by the line of ``step``. ``store`` gets the complete steps."""
         assert isinstance(step.observed.log, LogChange)
         self.log_end = step.observed.log.start - 1 + len(step.observed.log.entries)
         observed = replace(step.observed, log=LogChange(1))

@@ -47,7 +47,7 @@ _FIELDS = msgspec.json.Decoder(_ReadFields)
 
 
 class _Use(NamedTuple):
-    """One use of an id at one server."""
+    """One use of a read's id at one server. An id may be used again once its read has ended."""
 
     number: ReadRequestId
     since: int
@@ -55,7 +55,7 @@ class _Use(NamedTuple):
 
 
 class _Copy(NamedTuple):
-    """A reply that has arrived for a new use of its id, though it had arrived for earlier ones."""
+    """A reply that arrives for a new use of its id, after it has arrived for an earlier use."""
 
     place: Place
     key: tuple[NodeId, NodeId, str]
@@ -65,7 +65,7 @@ class _Copy(NamedTuple):
 
 @lru_cache(maxsize=1024)
 def _is_reply(kind: str) -> bool | None:
-    """Whether a kind is that of the reply, or of the request; None if it is neither."""
+    """Return True for the reply's kind, False for the request's kind, and otherwise None."""
     found = _KIND.fullmatch(plain(kind[:100]))
     return None if found is None else found[1] is not None
 
@@ -77,13 +77,13 @@ class ReadRequests:
         self._parts, self._has_all_sends = parts, has_all_sends
         self._begun = Counter[NodeId]()
         self._pending: dict[NodeId, dict[ReadId, int]] = defaultdict(dict)
-        """By server: its reads, oldest first, each with the value of ``_begun`` that it made."""
+        """Each server's pending reads, oldest first, each with ``_begun`` at its beginning."""
         self._last = Counter[tuple[NodeId, NodeId]]()
-        """By the server that numbers them and the one that asks: the last number."""
+        """The last number, for each pair of the numbering server and the asking server."""
         self._uses: SpillingDict[tuple[NodeId, NodeId, int | str], _Use] = SpillingDict()
         self._sent: SpillingDict[tuple[NodeId, NodeId, str], int] = SpillingDict()
         self._arrived: SpillingDict[tuple[NodeId, NodeId, str], _Use] = SpillingDict()
-        """By reply: the last use for which it has arrived, and for how many it has."""
+        """For each reply, the last use for which it has arrived, and the number of such uses."""
         self._copies: list[_Copy] = []
 
     def cause(self, place: Place, server: NodeId, line: AnyStepLine) -> Cause:

@@ -138,15 +138,15 @@ class _Reader:
     _steps: TraceSteps = field(default_factory=TraceSteps)
     """The steps to which no more lines can belong."""
     _last: dict[NodeId, StepDraft] = field(default_factory=dict)
-    """By server: its last step."""
+    """Each server's last step."""
     _plain: dict[NodeId | None, PlainLines] = field(default_factory=dict)
-    """By server: its steps after that one, which may be routine."""
+    """Each server's steps after its entry in `_last`, which may be routine steps."""
     _log_ends: dict[NodeId, Index | None] = field(default_factory=dict)
-    """By server: the last index of its log, if the last step shows it."""
+    """The last index of each server's log, if its last step shows that."""
     _offered: dict[NodeId, Index] = field(default_factory=dict)
-    """By server: the highest index of a snapshot that has arrived."""
+    """The highest index of a snapshot that has arrived at each server."""
     _hidden: set[str] = field(default_factory=set)
-    """Those of `_DECISIVE` that some step does not show."""
+    """The fields in `_DECISIVE` that some step does not show."""
     _lines: int = 0
     _is_joined: bool = False
     """Whether a log has the first line again, as if files had been joined."""
@@ -174,7 +174,7 @@ class _Reader:
         return server in self._claims and self._claims[server].has_all_sends
 
     def add_header(self, place: Place, header: Header, *, is_repeated: bool) -> None:
-        """Add a first line; ``is_repeated`` if its log has had one."""
+        """Add a trace's first line. ``is_repeated``: the same log has already had such a line."""
         if header != self.header:
             raise TraceError(
                 "another first line than before; all files must name all servers, in the "
@@ -243,7 +243,7 @@ class _Reader:
         )
 
     def _with_shown(self, claims: Claims) -> Claims:
-        """The claims of the first line, and those that follow from what all steps show."""
+        """Return the first line's ``claims``, and the further claims that all steps bear out."""
         has_effects = claims.has_all_applied or "members_on_apply" not in self.header.features
         if claims.is_synchronous and has_effects and "log" not in self._hidden:
             claims = replace(claims, complete=claims.complete | {"configurations"})

@@ -1,4 +1,4 @@
-"""Finds the lines of a trace among others, and rewrites those that a strict decoder refuses."""
+"""Finds a trace's lines among other lines of a log, and repairs what a strict decoder refuses."""
 
 from __future__ import annotations
 
@@ -100,7 +100,7 @@ class Variants:
         self.ignored: dict[str, None] = {}
         """The fields that it has left out."""
         self._harmless: set[str] = set()
-        """Those of them that mean nothing in any line."""
+        """The names among these that have no meaning in any line."""
         self.format = RecordFormat(self._decode, _is_record, _HINT, MAX_OPAQUE_NESTING)
 
     def _decode(self, text: bytes) -> AnyTraceLine:

@@ -1,7 +1,6 @@
-"""The fast path of the trace checker, for *routine* steps: replication and reads under a stable
-leader.
+"""The fast path of the trace checker, for replication and reads under a stable leader.
 
-Nearly all steps of a long trace are of a few kinds. A leader appends commands, counts an
+Nearly all steps of a long trace are such *routine* steps. A leader appends commands, counts an
 acknowledgement, commits, sends and answers reads; a follower takes a request and answers it. If a
 trace shows such a step whole, nothing about it needs to be estimated, and a few comparisons show
 that it obeys every rule.

@@ -1,4 +1,4 @@
-"""Moves servers between the fast path and the full check by the rules."""
+"""Moves the servers of a trace between the fast path and the full check by the rules."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ class RoutineCluster:
     properties: ClusterProperties
     _followed: dict[NodeId, RoutineServer] = field(default_factory=dict)
     _trunks: dict[NodeId, Trunk] = field(default_factory=dict)
-    """By server: the last trunk that it was on."""
+    """The last trunk that each server was on."""
     _is_covered: dict[NodeId, bool] = field(default_factory=dict)
 
     def take(self, server: NodeId, step: PlainStep) -> bool:

@@ -1,8 +1,8 @@
-"""The rounds, leases and reads of a server that takes routine steps.
+"""Tracks a server's heartbeat rounds, leases and reads on the fast path of the trace checker.
 
 This follows `spec.extensions.reads.evidence` while the term, the role and the members stay the
-same. A step takes constant time, however many reads are pending: whether one is confirmed is worked
-out only when it is answered, or when the rules take over.
+same. A step takes constant time, however many reads are pending: whether a read is confirmed is
+computed only when it is answered, or when the full check takes over.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ class RoutineReads:
         self._rounds: Rounds = reads.sent, reads.received, answered, reads.confirmed, expired
         self._commit, self._steps = reads.commit_index, 0
         self._pending = {each.id: (0, each) for each in reads.pending}
-        """By id: the number of steps that were taken before a read began, and the read as then."""
+        """By id: the number of steps before a read began, and the read as it was then."""
         self._leased = 0
         """The last step, from 1, after which the server needed no new round for a read."""
 
@@ -105,7 +105,7 @@ class RoutineReads:
         return sent, received, answered, confirmed, expired
 
     def _needs_no_round(self, rounds: Rounds) -> bool:
-        """Whether it is a leader that holds a lease, or is a quorum by itself."""
+        """Whether the server is a leader that holds a lease, or is a quorum by itself."""
         lease = self._lease
         if self._is_alone or lease is None or lease.has_transferred:
             return self._leads and self._is_alone
@@ -135,7 +135,7 @@ class RoutineReads:
 
     @property
     def reads(self) -> ReadEvidence:
-        """The evidence after the steps that it has taken, of which there is at least one."""
+        """The evidence on reads after the server's routine steps, of which it has taken some."""
         sent, received, answered, confirmed, _ = self._rounds
         asked = (changed(each, read=self._advanced(0, each.read)) for each in self._first.asked)
         return changed(

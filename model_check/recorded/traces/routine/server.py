@@ -113,7 +113,7 @@ class RoutineServer:
         self._quorums: dict[frozenset[NodeId], bool] = {}
         self.has_stepped = False
         self.promised: PlainMessage | None = None
-        """Its highest acknowledgement; for a leader, one of its requests."""
+        """The server's highest acknowledgement; for a leader, one of its requests."""
 
     def take(self, step: PlainStep) -> bool:
         """Apply ``step`` and return True if it is routine. Otherwise, leave the server
@@ -155,7 +155,7 @@ class RoutineServer:
         return not self._heard and self._first.evidence.leaders <= {source}
 
     def _added_in(self, step: PlainStep) -> list[PlainEntry] | None:
-        """The new entries in a line that repeats earlier ones; None unless the log only grows."""
+        """The new entries in a line that also repeats old entries; None unless the log grows."""
         # COMMIT-STABLE, LEADER-APPEND-ONLY, FOLLOWER-SPLICE-CONFLICT
         if not self._base < step.start <= self._last:
             return None

@@ -1,7 +1,7 @@
-"""Plain steps: the compact form of the steps that the fast path tries to accept.
+"""`PlainStep`: the compact form of the steps that the trace checker's fast path tries to accept.
 
-Such a step leaves all fields of the state as they are, but the log and the commit index. Its only
-messages are AppendEntries and their replies, with no other fields than those declared here.
+Such a step changes at most the log and the commit index. Its only messages are AppendEntries and
+their replies, with no other fields than those declared here.
 """
 
 from __future__ import annotations
@@ -108,7 +108,7 @@ class PlainMessage(MessageId, array_like=True, gc=False):
 
     @property
     def round(self) -> Round:
-        """The round that it names; 0 for none."""
+        """The heartbeat round that the message names; 0 for none."""
         fields = self.request or self.reply
         return fields.round if fields else 0
 
@@ -150,7 +150,7 @@ def reply_message(
 
 
 def plain_message(message: ObservedMessage) -> PlainMessage | None:
-    """``message`` as a plain one, without a line; None if it has more than these hold."""
+    """Return ``message`` in its plain form, without a line; None if it has further fields."""
     if isinstance(message, AppendEntries):
         if any(each.members for each in message.entries):
             return None
@@ -280,7 +280,7 @@ class PlainSteps(PackedSteps):
         return _decode_steps(self.encoded)
 
     def sent(self) -> Iterator[MessageId]:
-        """Their messages. This takes half as long as `plain`."""
+        """The messages of these steps. This takes half as long as `plain`."""
         return (each for step in _decode_sends(self.encoded) for each in step.sent)
 
     def unpacked(self) -> Iterator[TraceStep]:

@@ -4,7 +4,7 @@ In the other kinds of runs, elections only serve to change the leader and its lo
 also campaign against a leader that is alive, leaders lose their quorum, time out and hand over, and
 clients ask followers.
 
-A run is a few *phases*. Each yields *moves* (events and deliveries), which the caller executes.
+Each phase of a run yields moves, which the caller executes.
 """
 
 from __future__ import annotations

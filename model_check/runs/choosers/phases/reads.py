@@ -3,7 +3,7 @@
 That is at a new leader, which does not know yet what its predecessor has committed; and at a
 deposed one, which then gets old answers to its heartbeats. Clients also ask followers.
 
-A run is a few *phases*. Each yields *moves* (events and deliveries), which the caller executes.
+Each phase of a run yields moves, which the caller executes.
 """
 
 from __future__ import annotations

@@ -16,7 +16,7 @@ class Mechanism(NamedTuple):
     """The way in which a cluster stalls."""
 
     name: str
-    """Its stable name. Baselines store it."""
+    """The mechanism's stable name, which baselines store."""
     words: str = ""
     cure: str = ""
 
