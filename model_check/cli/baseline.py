@@ -20,8 +20,8 @@ from model_check.findings.baseline_file import (
     read_baseline,
 )
 from model_check.findings.signature import Baseline
-from model_check.targets.catalogue import LibraryChoice, harness_conditions
-from model_check.targets.known_bugs import known_bugs_of
+from model_check.targets.known_bugs import harness_conditions, signatures_of
+from model_check.targets.target import Target
 from raft_ref.files.errors import InputError
 
 
@@ -65,12 +65,16 @@ def _check_library(path: Path, stored: StoredBaseline, checked: str | None) -> s
     return ""
 
 
-def _entries_for(library: LibraryChoice | None, stored: StoredBaseline) -> Baseline:
+def _library_name(target: Target) -> str | None:
+    return target.library_part.name if target.library_part else None
+
+
+def _entries_for(target: Target, stored: StoredBaseline) -> Baseline:
     """Return the entries of a file. In a file of release 0.4.0, the entry for a known crash keeps
     only the conditions that its bug needs."""
-    if library is None or stored.version > 1:
+    if target.library_part is None or stored.version > 1:
         return stored.entries
-    known = [signature for bug in known_bugs_of(library.library) for signature in bug.signatures]
+    known = signatures_of(target.known_bugs)
     return tuple(without_needless_conditions(entry, known) for entry in stored.entries)
 
 
@@ -91,12 +95,12 @@ class BaselineOptions:
 
     def read(
         self,
-        library: LibraryChoice | None,
+        target: Target,
         *outputs: Path | None,
         warn: Callable[[str], object] = _warn,
     ) -> Baseline:
-        """Return the entries of the file, for a check of ``library`` or else of the user's adapter.
-        The file must not be among the command's ``outputs``.
+        """Return the entries of the file, for a check of ``target``. The file must not be among the
+        command's ``outputs``.
 
         Raises:
             click.ClickException: if the file cannot be used.
@@ -113,23 +117,23 @@ class BaselineOptions:
         with readable(path):
             if path.exists():
                 stored = read_baseline(path, harness_conditions())
-                if warning := _check_library(path, stored, library.name if library else None):
+                if warning := _check_library(path, stored, _library_name(target)):
                     warn(warning)
-                return _entries_for(library, stored)
+                return _entries_for(target, stored)
         if not self.update_baseline:
             remedy = "raft-ref conform writes it with --update-baseline"
             raise click.ClickException(f"there is no baseline {path}; {remedy}")
         return ()
 
-    def extend(self, library: LibraryChoice | None, entries: Sequence[NewEntry]) -> Baseline:
+    def extend(self, target: Target, entries: Sequence[NewEntry]) -> Baseline:
         """Append ``entries`` to the file, and return all its entries."""
         path, conditions = self.baseline_path, harness_conditions()
         assert path is not None
         with usable(path):
-            extend_baseline(path, entries, library.name if library else None, conditions)
-            return _entries_for(library, read_baseline(path, conditions))
+            extend_baseline(path, entries, _library_name(target), conditions)
+            return _entries_for(target, read_baseline(path, conditions))
 
-    def given(self, library: LibraryChoice | None, *outputs: Path | None) -> GivenBaseline:
+    def given(self, target: Target, *outputs: Path | None) -> GivenBaseline:
         """Return the baseline for a check, which may extend it; see `read`."""
-        extend = partial(self.extend, library) if self.update_baseline else None
-        return GivenBaseline(self.read(library, *outputs), self.baseline_path, extend)
+        extend = partial(self.extend, target) if self.update_baseline else None
+        return GivenBaseline(self.read(target, *outputs), self.baseline_path, extend)

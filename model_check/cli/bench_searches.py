@@ -23,7 +23,7 @@ from model_check.bench.searches.targets import BenchTarget, select_targets
 from model_check.bench.searches.text import conclusions, rates_table, times_table
 from model_check.bench.searches.trial import SearchTrial, TrialResult, UntimedComparison
 from model_check.cli.exit_codes import EXIT_INCONCLUSIVE
-from model_check.cli.options.library import first_profile, library_adapter, library_command
+from model_check.cli.options.building import build_session
 from model_check.cli.output import STARTING, live_status, write_json
 from model_check.kernel.deadline import Deadline
 from model_check.plan.adapter.subject import AdapterSubject, adapter_subject
@@ -39,6 +39,7 @@ from model_check.stepped.setup import ForeignSetup
 from model_check.targets.catalogue import choose
 from model_check.targets.checkout import mirror
 from model_check.targets.errors import TargetError
+from model_check.targets.loaders.library import library_command, load_library
 
 
 def bench_searches(
@@ -74,14 +75,15 @@ def _built_setup(target: BenchTarget) -> ForeignSetup:
     """Build ``target``, and return the setup with which ``conform --library`` checks it."""
     choice, bounds = target.release, Bounds()
     settings = Adapter(command=(), servers=bounds.servers, step_timeout=STEP_TIMEOUT)
-    adapter = library_adapter(choice, settings)
+    library, session = load_library(choice), build_session()
+    adapter = library.adapter(settings, session)
     if target.bug:
         with TemporaryDirectory(prefix="raft-ref-") as source:
             mirror(files_with_bug(choice.name, target.bug), Path(source))
-            command = library_command(choose(choice.name, Path(source)), name=str(target))
+            command = library_command(choose(choice.name, Path(source)), session, name=str(target))
         adapter = replace(adapter, command=command)
     space = Setup(bounds=bounds, rules=True, network=choice.library.network)
-    return ForeignSetup(adapter=adapter, space=space, profile=first_profile(None, choice))
+    return ForeignSetup(adapter=adapter, space=space, profile=library.first_profile())
 
 
 def _tested_subject(target: BenchTarget) -> AdapterSubject:
@@ -106,7 +108,7 @@ def _trials(
     on_progress: Callable[[str], None],
 ) -> Iterator[TrialResult]:
     """Yield the trials of a build. The plans take turns to be first, and to warm the caches."""
-    release = library_command(target.release) if target.bug else None
+    release = library_command(target.release, build_session()) if target.bug else None
     for number, seed in enumerate(seeds):
         for simulates in (False, True) if number % 2 else (True, False):
             name = f"{target}, seed {seed}, {'with' if simulates else 'without'} simulation"

@@ -4,27 +4,26 @@ from __future__ import annotations
 
 from contextlib import ExitStack
 from dataclasses import dataclass, replace
-from functools import partial
 from pathlib import Path
 
 import click
 
 from model_check.cli.against import AgainstOptions
-from model_check.cli.changed_lines import ChangeRecorder
 from model_check.cli.command import LongCommand
 from model_check.cli.conform_play import PlayOptions, play_runs
-from model_check.cli.coverage import CoverageRecorder
+from model_check.cli.coverage import require_coverage
 from model_check.cli.known_bugs import bugs_to_pass_over, with_names
 from model_check.cli.locations import located
 from model_check.cli.options.budget import (
     deadline_of,
 )
+from model_check.cli.options.building import build_session
 from model_check.cli.options.groups import (
     group_field,
     option_field,
     pass_options,
 )
-from model_check.cli.options.project import chosen
+from model_check.cli.options.project import chosen, project_use
 from model_check.cli.output import live_status, require_writable
 from model_check.cli.plan import (
     PLAN_OPTIONS,
@@ -46,6 +45,7 @@ from model_check.plan.verdict import PlanResult
 from model_check.stepped.confirming.finding import Finding
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.setup import ForeignSetup
+from model_check.targets.measuring import ChangeRecorder, CoverageRecorder
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -85,10 +85,10 @@ def conform_command(options: _ConformOptions, /) -> int:
     Exit codes: 0 the implementation conforms, 1 it violates a property or a rule, or failed on a
     step, 2 usage error, 3 the adapter failed, 4 inconclusive.
     """
-    if (library := options.adapter.library) is not None and library.library.has_threads:
+    if (target := options.adapter.target).has_threads:
         from model_check.cli.conform_threads import conform_threads  # few checks need it
 
-        return conform_threads(library, options, options.plan)
+        return conform_threads(target, options, options.plan)
     if _chooses_plan(options):
         return _check_by_plan(options)
     for ignored in chosen("against", "fail_on"):
@@ -99,8 +99,10 @@ def conform_command(options: _ConformOptions, /) -> int:
 def _chooses_plan(options: _ConformOptions) -> bool:
     """Return whether the options choose the fixed plan, and not a single search."""
     of_play = ["schedules", "walks", "voters", "properties", "rules"]
-    of_play += [] if options.adapter.project or chosen("library_name", *PLAN_OPTIONS) else ["seed"]
-    wants_plan = options.adapter.project or chosen(*PLAN_OPTIONS, "coverage_path", "against")
+    of_play += (
+        [] if project_use().starts_adapter or chosen("library_name", *PLAN_OPTIONS) else ["seed"]
+    )
+    wants_plan = project_use().starts_adapter or chosen(*PLAN_OPTIONS, "coverage_path", "against")
     of_play += [] if wants_plan else ["servers"]
     of_play += [] if options.play.engine == "ray" else ["engine"]
     return uses_plan(of_play, [*PLAN_OPTIONS, "coverage_path", "against"])
@@ -115,22 +117,25 @@ def _check_by_plan(options: _ConformOptions) -> int:
 
 
 def _checked(options: _ConformOptions) -> SteppedOutcome:
-    library = options.adapter.library
+    target, session = options.adapter.target, build_session()
     baseline = options.given_baseline(options.plan.junit_path, options.coverage_path)
-    base = options.base.built(
-        library or options.adapter.project, options.adapter.unbuilt(options.bounds.servers)
-    )
-    path = options.coverage_path
-    coverage = CoverageRecorder(library, path) if path and library else None
+    settings = options.adapter.unbuilt(options.bounds.servers)
+    require_coverage(path := options.coverage_path, target)
+    base = options.base.built(target, settings)
     setup, write_junit = options.prepared_setup(), options.plan.write_junit
     require_writable(options.plan.junit_path)
     try:
-        # A user's adapter is started for this, and may fail.
-        coverage = coverage or (CoverageRecorder(None, path, setup.adapter) if path else None)
-        setup = base.compared_in(setup) if base else setup
-        if changes := ChangeRecorder(base, setup.adapter.command, coverage) if base else None:
-            changes.measure_adapter(
-                setup.adapter,
+        # The adapter is started for this, and may fail.
+        coverage = CoverageRecorder(target, settings, path, session) if path else None
+        changes = None
+        if base:
+            setup = base.compared_in(setup, session)
+            changes = ChangeRecorder(
+                target,
+                settings,
+                base,
+                coverage,
+                session,
                 is_remote=options.play.engine == "ray",
                 stops_at_first=options.plan.stop_at_first,
             )
@@ -152,14 +157,10 @@ def _checked(options: _ConformOptions) -> SteppedOutcome:
     )
     if outcome.verdict == "adapter-failed":
         return outcome
-    reached = changes.reached(fails=outcome.status == "failed") if changes else ReachedCode()
-    if coverage:
-        remarks = [note.text for note in coverage.notes()]
-        reached = replace(reached, remarks=remarks, coverage=coverage.write())
+    reached = ReachedCode.of(coverage, changes, fails=outcome.status == "failed")
     left = deadline_of(options.max_seconds).left if options.max_seconds else None
     outcome = replace(outcome, reached_code=reached)
-    locate = partial(located, outcome, ShownProgress(), seconds_left=left)
-    return locate(base.command, base.tree) if base else locate()
+    return located(outcome, ShownProgress(), base, seconds_left=left)
 
 
 def _searched(

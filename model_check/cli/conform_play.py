@@ -63,7 +63,7 @@ class PlayOptions(CounterexampleOptions):
         """The baseline, which neither the sinks nor further ``outputs`` may overwrite."""
         saved = None if self.schedule_path is None else Path(self.schedule_path)
         sinks = self.sinks.json_path, self.sinks.html_path, saved
-        return self.baseline.given(self.adapter.library, *sinks, *outputs)
+        return self.baseline.given(self.adapter.target, *sinks, *outputs)
 
 
 @click.command("conform play", cls=LongCommand)

@@ -10,7 +10,6 @@ from model_check.cli.options.groups import (
     option_field,
     parameter_field,
 )
-from model_check.cli.options.library import first_profile, limiting_profile
 from model_check.cli.options.profile import PAPER_OR_HARMLESS, profile_option
 from model_check.cli.options.settings import (
     NETWORK,
@@ -40,13 +39,13 @@ class JudgeOptions:
     @property
     def limit(self) -> Profile | None:
         """The profile that decides which deviations may be enabled automatically."""
-        return limiting_profile(self.profile, self.adapter.library)
+        return self.profile or self.adapter.target.limiting_profile
 
     def setup_within(self, bounds: Bounds, mutant: str | None = None) -> ForeignSetup:
         """The implementation that the options name, and what to check of it."""
         space = completed_setup(self.space, bounds, mutant=mutant)
         adapter = self.adapter.with_servers(bounds.servers)
-        profile = first_profile(self.profile, self.adapter.library, adapter.options)
+        profile = self.profile or self.adapter.target.first_profile(adapter.options)
         return ForeignSetup(adapter=adapter, space=space, profile=profile)
 
 

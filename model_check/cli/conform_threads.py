@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 import shutil
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -13,17 +13,16 @@ from typing import Protocol
 import click
 from msgspec import structs
 
-from model_check.cli.against import AgainstOptions, BuiltBase
+from model_check.cli.against import AgainstOptions
 from model_check.cli.answers import show_lines
 from model_check.cli.baseline import BaselineOptions
-from model_check.cli.changed_lines import ChangeRecorder
-from model_check.cli.coverage import CoverageRecorder
+from model_check.cli.changed_lines import change_notes
+from model_check.cli.coverage import require_coverage
 from model_check.cli.exit_codes import exit_code
 from model_check.cli.known_bugs import BugNames
-from model_check.cli.locations import package_folder
 from model_check.cli.options.adapter import AdapterOptions
 from model_check.cli.options.budget import deadline_of
-from model_check.cli.options.library import library_command
+from model_check.cli.options.building import build_session
 from model_check.cli.options.project import chosen, project_use
 from model_check.cli.options.usage import given, refuse
 from model_check.cli.output import live_status, require_writable, usable, write_json
@@ -41,6 +40,7 @@ from model_check.kernel.monitor import TOTALITY
 from model_check.plan.checking import MOST_WORKERS
 from model_check.plan.junit import causes_as_junit
 from model_check.present.text.locations import location_annotations
+from model_check.raft.bounds import Bounds
 from model_check.recorded.runner.process import printed_text
 from model_check.recorded.threaded.against import ThreadedBase
 from model_check.recorded.threaded.answer import (
@@ -60,11 +60,12 @@ from model_check.recorded.threaded.search import (
     search_runs,
 )
 from model_check.stepped.play.selection import RunSelection
-from model_check.targets.catalogue import LibraryChoice
-from model_check.targets.errors import TargetError
-from model_check.targets.known_bugs import known_bugs_of
-from model_check.targets.locating.locator import probe_table_of
-from model_check.targets.locating.stacks import library_stack
+from model_check.stepped.protocol.cluster import Adapter
+from model_check.targets.base import BuiltBase
+from model_check.targets.known_bugs import signatures_of
+from model_check.targets.measuring import ChangeRecorder, CoverageRecorder
+from model_check.targets.probed import ProbedBuild
+from model_check.targets.target import Target
 from raft_ref.entry.github import annotation
 
 _APPLICABLE = frozenset(
@@ -101,47 +102,49 @@ class _Options(Protocol):
     def github(self) -> bool: ...
 
 
-def conform_threads(library: LibraryChoice, options: _Options, plan_options: PlanOptions) -> int:
+def conform_threads(target: Target, options: _Options, plan_options: PlanOptions) -> int:
     """Check the library, write the results, and return the exit code."""
     plan, baseline = options.play, options.baseline
     json_path, keep = options.sinks.json_path, options.schedule_path
-    _require_applicable(library)
+    _require_applicable(target)
     if file := project_use().file:
         click.echo(f"using {file}", err=True)
     if plan.seed > _LARGEST_SEED:
         raise click.UsageError(f"--seed must be at most {_LARGEST_SEED}")
     require_writable(json_path, plan_options.junit_path)
-    known = baseline.read(library, json_path, plan_options.junit_path, options.coverage_path)
-    coverage = CoverageRecorder(library, options.coverage_path) if options.coverage_path else None
+    known = baseline.read(target, json_path, plan_options.junit_path, options.coverage_path)
+    settings, session = options.adapter.unbuilt(Bounds().servers), build_session()
+    require_coverage(path := options.coverage_path, target)
+    coverage = CoverageRecorder(target, settings, path, session) if path else None
     if keep is not None:
         with usable(Path(keep)):
             Path(keep).mkdir(parents=True, exist_ok=True)
-    base = options.base.built(library)
-    harness = library_command(library)
-    if changes := ChangeRecorder(base, harness, coverage) if base else None:
-        changes.measure_library(library.library)
+    base = options.base.built(target, settings)
+    harness = target.command(session)
+    changes = ChangeRecorder(target, settings, base, coverage, session) if base else None
     recorder = changes or coverage
     runs = ThreadedSearch(
         harness=Path((recorder.command if recorder else harness)[0]),
-        unusual=frozenset(library.library.unusual_conditions),
+        unusual=target.unusual_conditions,
+        limits=target.limits,
         runs=RUNS[plan_options.depth],
         seed=plan.seed,
         workers=plan.workers or min(cores(), MOST_WORKERS),
         stop_at_first=plan_options.stop_at_first,
         baseline=known,
-        known=tuple(entry for bug in known_bugs_of(library.library) for entry in bug.signatures),
+        known=signatures_of(target.known_bugs),
         options=dict(options.adapter.adapter_options),
-        base=_threaded_base(base, library, Path(harness[0])) if base else None,
+        base=_threaded_base(base, target, Path(harness[0])) if base else None,
         keep=None if keep is None else Path(keep),
     )
-    outcome = _carried_out(runs, library, deadline_of(options.max_seconds))
+    outcome = _carried_out(runs, target, settings, deadline_of(options.max_seconds))
     if baseline.update_baseline:
-        outcome = _update_baseline(outcome, baseline, library)
-    report = threaded_report(outcome, library)
+        outcome = _update_baseline(outcome, baseline, target)
+    report = threaded_report(outcome, target)
     if coverage:
         report = structs.replace(report, code_coverage=coverage.write())
-    notes = changes.notes(fails=bool(report.causes)) if changes else []
-    locations = [*_crash_locations(report, harness)]
+    notes = change_notes(changes, fails=bool(report.causes))
+    locations = [*_crash_locations(report, target.probed(settings, session))]
     report = structs.replace(report, locations=locations, notes=[*map(str, notes)])
     has_stdout, texts = write_json(report, json_path), [*cause_texts(report, outcome)]
     error = threaded_headline(report) if report.verdict == "inconclusive" else None
@@ -155,14 +158,11 @@ def conform_threads(library: LibraryChoice, options: _Options, plan_options: Pla
     return exit_code(is_wrong=bool(texts), is_unfinished=error is not None)
 
 
-def _crash_locations(report: ThreadedReport, harness: Sequence[str]) -> Iterator[CauseLocation]:
+def _crash_locations(report: ThreadedReport, build: ProbedBuild) -> Iterator[CauseLocation]:
     """Yield the library's stack for each cause that is a crash."""
-    library = report.library.library
-    table = probe_table_of(library, harness)
     for number, cause in enumerate(report.causes, start=1):
-        if table and cause.violates == TOTALITY and cause.output:
-            stack = library_stack(printed_text(Path(cause.output)), table, library)
-            yield CauseLocation(cause=number, stack=stack).below(package_folder(report.library))
+        if build.table.sources and cause.violates == TOTALITY and cause.output:
+            yield build.crash_location(number, printed_text(Path(cause.output)))
 
 
 def _annotate(report: ThreadedReport, texts: Sequence[str], *, err: bool) -> None:
@@ -176,81 +176,79 @@ def _annotate(report: ThreadedReport, texts: Sequence[str], *, err: bool) -> Non
             click.echo(line, err=err)
 
 
-def replay_threads(
-    library: LibraryChoice, name: str, sinks: Sinks, options: Iterable[tuple[str, str]] = ()
-) -> int:
+def replay_threads(target: Target, name: str, sinks: Sinks, settings: Adapter) -> int:
     """Show a run of the known bug of this ``name``, or that of a seed, and return the exit code.
 
     The bug's recorded seed is tried first. An edit of the library changes the run of a seed, so
     further runs follow if need be.
     """
     if re.fullmatch("[0-9]{1,19}", name) and int(name) <= _LARGEST_SEED:
-        return _replay_seed(library, int(name), sinks, dict(options))
-    bugs = {bug.name: bug for bug in known_bugs_of(library.library)}
+        return _replay_seed(target, int(name), sinks, settings)
+    bugs = {bug.name: bug for bug in target.known_bugs}
     if (bug := bugs.get(name)) is None:
         raise click.UsageError(
-            f"{library.name} owns its threads, so it takes no schedule: give the seed of a run, "
+            f"{target.name} owns its threads, so it takes no schedule: give the seed of a run, "
             f"or one of the known bugs {', '.join(bugs)}"
         )
-    _require_applicable(library)
+    _require_applicable(target)
     refuse(given("baseline_path", "adapter_options"), f"does not apply to a replay of {name}")
     require_writable(sinks.json_path)
     plan = ThreadedSearch(
-        harness=Path(library_command(library)[0]),
-        unusual=frozenset(library.library.unusual_conditions),
+        harness=Path(target.command(build_session())[0]),
+        unusual=target.unusual_conditions,
+        limits=target.limits,
         runs=RUNS["quick"],
-        seed=bug.seeds.get(library.version or "", bug.seeds.get("".join(bug.versions[:1]), 0)),
+        seed=bug.seeds.get(target.version or "", bug.seeds.get("".join(bug.versions[:1]), 0)),
         stop_at_first=True,
         wanted=tuple(bug.signatures),
     )
-    outcome = _carried_out(plan, library, Deadline())
+    outcome = _carried_out(plan, target, settings, Deadline())
     if not outcome.causes:
         unseen = f"{outcome.runs:,} runs do not show {name}: it is fixed, or rare"
         outcome = replace(outcome, inconclusive_reasons=[unseen, *outcome.inconclusive_reasons])
-    report = threaded_report(outcome, library)
+    report = threaded_report(outcome, target)
     if write_json(report, sinks.json_path):
         show_lines(partial(threaded_answer, report, outcome), threaded_lines(report, outcome))
     return exit_code(is_wrong=bool(outcome.causes), is_unfinished=not outcome.causes)
 
 
-def _replay_seed(library: LibraryChoice, seed: int, sinks: Sinks, options: dict[str, str]) -> int:
+def _replay_seed(target: Target, seed: int, sinks: Sinks, settings: Adapter) -> int:
     """Show the one run of ``seed`` in full, and return the exit code."""
-    _require_applicable(library)
+    _require_applicable(target)
     refuse(given("baseline_path"), "does not apply to the replay of a seed")
     require_writable(sinks.json_path)
     plan = ThreadedSearch(
-        harness=Path(library_command(library)[0]),
-        unusual=frozenset(library.library.unusual_conditions),
+        harness=Path(target.command(build_session())[0]),
+        unusual=target.unusual_conditions,
+        limits=target.limits,
         runs=1,
         seed=seed,
-        options=options,
+        options=dict(settings.options),
     )
-    outcome = _carried_out(plan, library, Deadline())
-    report = threaded_report(outcome, library)
+    outcome = _carried_out(plan, target, settings, Deadline())
+    report = threaded_report(outcome, target)
     if write_json(report, sinks.json_path):
         click.echo("\n".join(threaded_lines(report, outcome)))
     return exit_code(is_wrong=bool(report.causes), is_unfinished=report.verdict == "inconclusive")
 
 
-def _threaded_base(base: BuiltBase, library: LibraryChoice, changed: Path) -> ThreadedBase:
+def _threaded_base(base: BuiltBase, target: Target, changed: Path) -> ThreadedBase:
     """Return the base with which the ``changed`` harness is compared."""
     harness = Path(base.command[0])
-    unshared = unshared_functions(library.library.package, changed, harness)
+    unshared = unshared_functions(target.package, changed, harness)
     return ThreadedBase(base.name, harness, base.known, unshared)
 
 
 def _carried_out(
-    plan: ThreadedSearch, library: LibraryChoice, deadline: Deadline
+    plan: ThreadedSearch, target: Target, settings: Adapter, deadline: Deadline
 ) -> ThreadedResult:
     """Return the outcome of ``plan``, with the known causes named and after the others."""
-    try:
-        with live_status("making the first runs") as update:
-            outcome = search_runs(plan, deadline, update)
-    except TargetError as error:
-        raise click.ClickException(str(error)) from None
+    with live_status("making the first runs") as update:
+        outcome = search_runs(plan, deadline, update)
     if plan.base or not outcome.causes:
         return outcome
-    named = map(partial(_named, BugNames(library, deadline), outcome.findings), outcome.causes)
+    names = BugNames(target, settings, build_session(), deadline)
+    named = map(partial(_named, names, outcome.findings), outcome.causes)
     pairs = sorted(
         zip(named, outcome.entries, strict=True),
         key=lambda pair: (unknown_first(pair[0].known), bool(pair[0].candidates)),
@@ -274,15 +272,15 @@ def _named(names: BugNames, seen: frozenset[Signature], cause: FindingGroup) -> 
     return replace(cause, known=known, candidates=candidates)
 
 
-def _require_applicable(library: LibraryChoice) -> None:
-    reason = f"does not apply to {library.name}, which runs on its own threads and is not stepped"
+def _require_applicable(target: Target) -> None:
+    reason = f"does not apply to {target.name}, which runs on its own threads and is not stepped"
     refuse(given("html_path"), f"{reason}; raft-ref wire FILE --html draws a recording")
     names = (param.name or "" for param in click.get_current_context().command.params)
     refuse(chosen(*(name for name in names if name not in _APPLICABLE)), reason)
 
 
 def _update_baseline(
-    outcome: ThreadedResult, options: BaselineOptions, library: LibraryChoice
+    outcome: ThreadedResult, options: BaselineOptions, target: Target
 ) -> ThreadedResult:
     """Add the new findings to the baseline file, and return the outcome with them as known.
 
@@ -296,7 +294,7 @@ def _update_baseline(
     for cause, entry in zip(outcome.causes, outcome.entries, strict=True):
         if cause.exceeded or not any(accepts(added.signature, entry, unusual) for added in entries):
             entries.append(NewEntry(entry, (f"For example: {cause.finding.summary}.",)))
-    before, after = {*outcome.search.baseline}, options.extend(library, entries)
+    before, after = {*outcome.search.baseline}, options.extend(target, entries)
     if entries:
         click.echo(f"added {len(entries)} to {options.baseline_path}", err=True)
     seen = outcome.seen | {index for index, entry in enumerate(after) if entry not in before}

@@ -8,8 +8,6 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Literal, TypeAlias, get_args
 
-import click
-
 _Right: TypeAlias = Literal[
     "holds", "live", "conforms", "linearizable", "proved", "passed", "played"
 ]
@@ -41,12 +39,6 @@ EXIT_CODES: Mapping[AnyVerdict, int] = {
 }
 EXIT_USAGE = EXIT_CODES["malformed"]
 EXIT_INCONCLUSIVE = EXIT_CODES["inconclusive"]
-
-
-class BuildStopped(click.ClickException):
-    """The build of a copy was stopped from changing the user's files."""
-
-    exit_code = EXIT_CODES["adapter-failed"]
 
 
 def exit_code(*, is_wrong: bool, is_unfinished: bool = False) -> int:

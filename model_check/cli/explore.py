@@ -14,6 +14,7 @@ import click
 from model_check.cli.check_replay import report_in
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.adapter import option_pairs, refuse_bad_options
+from model_check.cli.options.building import build_session
 from model_check.cli.options.groups import (
     names_in,
     option_field,
@@ -22,9 +23,6 @@ from model_check.cli.options.groups import (
 )
 from model_check.cli.options.library import (
     LibraryOptions,
-    first_profile,
-    library_adapter,
-    limiting_profile,
 )
 from model_check.cli.options.profile import PAPER_OR_HARMLESS, profile_option
 from model_check.cli.options.usage import given
@@ -208,10 +206,8 @@ def _arguments(subject: _Subject, chosen: set[str]) -> Iterator[str]:
     yield from (f"--option={name}={value}" for name, value in subject.option)
     if subject.profile is not None and "profile" in chosen:
         yield f"--profile={subject.profile.name}"
-    if subject.command:
-        yield from ("--", *subject.command)
-    if subject.library is not None:
-        yield from subject.library.arguments
+    if subject.has_adapter:
+        yield from subject.target.arguments
 
 
 def _beginning(subject: _Subject, arguments: list[str]) -> tuple[ExplorerPages, RunAddress]:
@@ -251,16 +247,16 @@ def _of_adapter(subject: _Subject, arguments: list[str]) -> tuple[ExplorerPages,
     if subject.replay is not None:
         schedule = read_schedule(subject.replay)
     schedule = replace(schedule, options=schedule.options | dict(subject.option))
-    profile = first_profile(subject.profile, subject.library, schedule.options.items())
+    target = subject.target
+    profile = subject.profile or target.first_profile(schedule.options.items())
     setup = setup_for(schedule, subject.command, profile)
-    if subject.library is not None:
-        setup = replace(setup, adapter=library_adapter(subject.library, setup.adapter))
+    setup = replace(setup, adapter=target.adapter(setup.adapter, build_session()))
     try:
         learner = click.get_current_context().with_resource(Learner(setup.adapter, workers=1))
     except AdapterFailed as failed:
         refuse_bad_options(setup.adapter, failed)
         raise
-    fallbacks = fallbacks_for(limiting_profile(subject.profile, subject.library))
+    fallbacks = fallbacks_for(subject.profile or target.limiting_profile)
     servers = replace(adapter_subject(setup, learner), fallbacks=fallbacks)
     pages = ExplorerPages(given={"adapter": servers}, arguments=arguments)
     return pages, pages.address_of(ClusterAddress(of="adapter"), on_adapter(schedule, setup))

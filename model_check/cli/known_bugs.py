@@ -1,4 +1,4 @@
-"""Gives the causes that a check has found in a library or project the names of its known bugs.
+"""Gives the causes that a check has found in a target the names of its known bugs.
 
 A *cause* is a group of findings with one presumed bug. A finding's *signature* is its violation
 with the conditions of its run, such as a restart.
@@ -18,14 +18,9 @@ from collections.abc import Callable, Collection, Iterable, Sequence
 from contextlib import closing
 from dataclasses import replace
 from functools import partial
-from statistics import mode
 from typing import TypeAlias
 
-import click
-
-from model_check.cli.against import answers_init
-from model_check.cli.options.building import building, tell
-from model_check.cli.options.library import library_command
+from model_check.cli.options.building import build_session
 from model_check.cli.plan import PlanOptions
 from model_check.findings.base import kind_of
 from model_check.findings.cause import Cause, numbered
@@ -42,40 +37,32 @@ from model_check.plan.results import SearchFinding
 from model_check.plan.verdict import PlanResult
 from model_check.runs.against.comparison import BaseComparison
 from model_check.stepped.confirming.finding import Finding
+from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.servers.against import comparison_with
 from model_check.stepped.setup import ForeignSetup
-from model_check.targets.catalogue import LibraryChoice, choice_of
 from model_check.targets.errors import TargetError
 from model_check.targets.known_bugs import (
     KnownBug,
-    known_bugs_of,
     matching_bugs,
     races_before,
     without_chance_races,
 )
-from model_check.targets.projects.base import built_base, choose_project_base
-from model_check.targets.projects.file import ProjectAdapter
+from model_check.targets.session import BuildSession
+from model_check.targets.target import Target, target_of
 
 _Cause: TypeAlias = Cause[SearchFinding[Finding]]
 
 
 class BugNames:
-    """Names the causes in the ``checked`` library. Releases are built only if they are needed."""
+    """Names the causes in ``target``. Its releases are built only if they are needed."""
 
-    def __init__(self, checked: LibraryChoice | ProjectAdapter, deadline: Deadline) -> None:
-        self._checked, self._deadline = checked, deadline
-        if isinstance(checked, ProjectAdapter):
-            self._is_tested, self._unusual = False, frozenset[str]()
-            self._bugs = known_bugs_of(checked.project)
-        else:
-            self._is_tested = checked.version in checked.library.versions
-            self._unusual = frozenset(checked.library.unusual_conditions)
-            self._bugs = [
-                bug
-                for bug in known_bugs_of(checked.library)
-                if not self._is_tested or checked.version in bug.versions
-            ]
+    def __init__(
+        self, target: Target, settings: Adapter, session: BuildSession, deadline: Deadline
+    ) -> None:
+        self._built = partial(target.release, settings=settings, session=session)
+        self._is_tested, self._unusual = target.is_tested, target.unusual_conditions
+        self._bugs, self._say, self._deadline = target.possible_bugs, session.say, deadline
         self._commands: dict[str, tuple[str, ...]] = {}
         """The adapters of releases by version; empty for a release that cannot be built."""
 
@@ -136,30 +123,18 @@ class BugNames:
         except KeyboardInterrupt as interrupt:  # the findings must not be lost
             self._deadline.interrupted(interrupt)
         except (AdapterFailed, TargetError) as error:
-            click.echo(f"warning: cannot confirm {bug.name} on a release: {error}", err=True)
+            self._say(f"warning: cannot confirm {bug.name} on a release: {error}")
         return None
 
     def _command(self, version: str) -> tuple[str, ...]:
         if version not in self._commands:
             try:
                 command = self._built(version)
-            except click.ClickException as error:
-                click.echo(f"warning: cannot confirm known bugs: {error.message}", err=True)
+            except TargetError as error:
+                self._say(f"warning: cannot confirm known bugs: {error}")
                 command = ()
             self._commands[version] = command
         return self._commands[version]
-
-    def _built(self, version: str) -> tuple[str, ...]:
-        checked = self._checked
-        if not isinstance(checked, ProjectAdapter):
-            return library_command(LibraryChoice(name=checked.name, version=version))
-        return _built_revision(checked, version)
-
-
-def _built_revision(checked: ProjectAdapter, revision: str) -> tuple[str, ...]:
-    with building(revision):
-        base = choose_project_base(revision, checked.project)
-        return built_base(base, partial(answers_init, checked), tell, "known").command
 
 
 def bugs_to_pass_over(
@@ -169,38 +144,20 @@ def bugs_to_pass_over(
     on their consequences. For a checkout, this builds the newest tested release."""
     if setup.base or (options.depth, options.fail_on) != ("quick", "any"):
         return None
+    target, session, release = target_of(setup.adapter), build_session(), tuple[str, ...]()
     may_need_no_release = options.stop_at_first or bool(setup.baseline)
-    if isinstance(setup.adapter, ProjectAdapter):
-        return None if may_need_no_release else _bugs_of_project(setup.adapter, uses_stored_runs)
-    if (checked := choice_of(setup.adapter)) is None:
+    if (may_need_no_release and not target.is_tested) or not (found := target.reference_release()):
         return None
-    library, version, release = checked.library, checked.version, tuple[str, ...]()
-    if version not in library.versions:
-        if may_need_no_release:
-            return None
-        version = library.versions[0]
+    version, bugs = found
+    if not target.is_tested:
         try:
-            release = library_command(LibraryChoice(name=checked.name, version=version))
-        except click.ClickException:  # `with_names` warns of that
+            release = target.release(version, setup.adapter, session)
+        except TargetError:  # `with_names` warns of that
             return None
-    bugs = [bug for bug in known_bugs_of(library) if version in bug.versions]
-    return BugsOfRelease(library, bugs, release, uses_stored_runs)
-
-
-def _bugs_of_project(checked: ProjectAdapter, uses_stored_runs: bool) -> BugsOfRelease | None:
-    """Return the known bugs whose harm is on record, in the revision that has most of them."""
-    recorded = [bug for bug in known_bugs_of(checked.project) if bug.harm and bug.versions]
-    if not recorded:
-        return None
-    revision = mode(version for bug in recorded for version in bug.versions)
-    try:
-        release = _built_revision(checked, revision)
-    except click.ClickException:  # `with_names` warns of that
-        return None
-    bugs = [bug for bug in recorded if revision in bug.versions]
-    known = BugsOfRelease(checked.project, bugs, release, uses_stored_runs)
-    for path, error in known.damaged_runs():
-        click.echo(f"warning: {path} is not used: {error}. Correct it, or save it again", err=True)
+    known = BugsOfRelease(target, bugs, release, uses_stored_runs)
+    # The runs that come with a shipped adapter are tested.
+    for path, error in known.damaged_runs() if target.has_own_adapter else ():
+        session.say(f"warning: {path} is not used: {error}. Correct it, or save it again")
     return known
 
 
@@ -211,12 +168,10 @@ def with_names(
     if subject.base is not None:
         return replace(result, causes=numbered(_with_old_kinds_last(result, subject.base)))
     adapter = subject.setup.adapter
-    checked: LibraryChoice | ProjectAdapter | None = choice_of(adapter)
-    if isinstance(adapter, ProjectAdapter) and adapter.project.known_bugs_file:
-        checked = adapter
-    if checked is None:
+    if (target := target_of(adapter)).known_bugs_file is None:
         return result
-    named = map(partial(_named, BugNames(checked, deadline), subject, deadline), result.causes)
+    names = BugNames(target, adapter, build_session(), deadline)
+    named = map(partial(_named, names, subject, deadline), result.causes)
     return replace(result, causes=numbered(sorted(_one_for_each_bug(named), key=_place_in_report)))
 
 

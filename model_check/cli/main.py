@@ -15,9 +15,10 @@ from typing import NoReturn
 import click
 
 from model_check.cli.command import Commands, ImportedCommands, PipeClosed
-from model_check.cli.exit_codes import EXIT_INCONCLUSIVE, EXIT_USAGE, BuildStopped
+from model_check.cli.exit_codes import EXIT_CODES, EXIT_INCONCLUSIVE, EXIT_USAGE
 from model_check.cli.help import help_all_option, with_help
 from model_check.kernel.deadline import OutOfTime
+from model_check.targets.errors import TargetError, WriteDenied
 from raft_ref.entry.github import annotate_failure
 from raft_ref.files.text import abridged
 
@@ -107,8 +108,10 @@ def run(arguments: Sequence[str] | None = None, started: float | None = None) ->
         complain(f"{name}: {error.format_message()} (see {name} --help)")
     except click.ClickException as error:
         complain(f"raft-ref: {error.format_message()}")
-        if isinstance(error, BuildStopped):
-            return error.exit_code
+    except TargetError as error:
+        complain(f"raft-ref: {error}")
+        if isinstance(error, WriteDenied):
+            return EXIT_CODES["adapter-failed"]
     except (click.Abort, KeyboardInterrupt) as interrupt:  # before there were any results
         reason = interrupt.__cause__ if isinstance(interrupt, click.Abort) else interrupt
         is_late = isinstance(reason, OutOfTime)

@@ -54,7 +54,9 @@ from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.schedules.writer import schedule_text
 from model_check.stepped.setup import judged_vacuously, with_features
 from model_check.stepped.vectors.reading import NoSuite, read_traces
-from model_check.targets.catalogue import harness_conditions, libraries
+from model_check.targets.catalogue import libraries
+from model_check.targets.errors import TargetError
+from model_check.targets.known_bugs import harness_conditions
 from raft_ref.files.errors import InputError
 from spec.milestones import reachable_milestones
 from spec.monitor.fallbacks import FallbackChoice, fallbacks_for
@@ -157,7 +159,7 @@ def serve(requests: Iterable[bytes], answers: BinaryIO) -> None:
             return
         try:
             judged = _PlayedRuns(first)
-        except (_NotUsable, ProfileError, click.ClickException) as error:
+        except (_NotUsable, ProfileError, TargetError, click.ClickException) as error:
             _write(answers, RefusedOption(complaint=str(error)))
             return
         _write(answers, NamedRuns(names=[name for name, _ in judged.runs], notice=judged.notice))
@@ -196,7 +198,7 @@ class _PlayedRuns:
         chosen, notice = _parsed(options)
         notices = [notice]
         try:
-            known = chosen.baseline.read(chosen.adapter.library, warn=notices.append)
+            known = chosen.baseline.read(chosen.adapter.target, warn=notices.append)
         except (click.ClickException, InputError) as error:
             raise _NotUsable(f"--raft-baseline: {error}") from None
         self.notice = "\n".join(filter(None, notices)) or None

@@ -30,8 +30,11 @@ from model_check.stepped.protocol.schedule import Schedule, parse_schedule
 from model_check.stepped.schedules.parser import ScheduleError, parse_text_schedule
 from model_check.stepped.schedules.steps import TextSchedule
 from model_check.stepped.setup import ForeignSetup
-from model_check.targets.catalogue import LibraryChoice, libraries
-from model_check.targets.known_bugs import KnownBug, known_bugs_of, shipped_schedules
+from model_check.targets.known_bugs import (
+    KnownBug,
+    libraries_with_schedule,
+)
+from model_check.targets.target import Target
 from raft_ref.files.documents import read_json_or_text, require_json
 from raft_ref.files.sources import InputFile
 from spec.properties import PROPERTY_NAMES
@@ -60,7 +63,7 @@ def schedule_command(judged: JudgeOptions, /, *, path: Path, mutant: str | None)
     Exit codes: 0 it was played to its end, 1 a property, a rule or an expectation is violated,
     2 usage error, 3 the adapter failed, 4 inconclusive: a step cannot be taken.
     """
-    schedule = read_schedule(schedule_path(path, judged.adapter.library))
+    schedule = read_schedule(schedule_path(path, judged.adapter.target))
     if judged.adapter.has_adapter:
         refuse(given("mutant"), "changes the core: leave it out, or the adapter")
         return _play(judged, schedule, judged.setup_within(Bounds()))
@@ -101,17 +104,16 @@ def conform_replay_command(
     Exit codes: 0 it no longer violates anything, 1 it still does, 2 usage error, 3 the adapter
     failed, 4 inconclusive: the implementation does not take the run to its end.
     """
-    library, sinks = judged.adapter.library, judged.sinks
-    if library is not None and library.library.has_threads:
+    target, sinks = judged.adapter.target, judged.sinks
+    if target.has_threads:
         from model_check.cli.conform_threads import replay_threads  # few replays need it
 
-        return replay_threads(library, str(path), sinks, judged.adapter.adapter_options)
+        return replay_threads(target, str(path), sinks, judged.adapter.unbuilt(Bounds().servers))
     known = BaselineOptions(baseline_path=baseline_path, update_baseline=False).read(
-        library, sinks.json_path, sinks.html_path
+        target, sinks.json_path, sinks.html_path
     )
-    owner = library.library if library else judged.adapter.project
-    file = schedule_path(path, library)
-    bugs = known_bugs_of(owner) if owner and file != path else ()
+    file = schedule_path(path, target)
+    bugs = target.known_bugs if file != path else ()
     stored_for = [bug for bug in bugs if file.stem in (bug.name, *bug.more_schedules)]
     return _play(judged, read_schedule(file), judged.setup_within(Bounds()), known, stored_for)
 
@@ -139,27 +141,21 @@ def _play(
     return judged.sinks.write(outcome if is_verbose() else with_simplest_settings(outcome))
 
 
-def schedule_path(argument: Path, choice: LibraryChoice | None) -> Path:
+def schedule_path(argument: Path, target: Target) -> Path:
     """Return the file that ``argument`` names: the user's, or else a known bug's schedule.
 
     Raises:
         click.ClickException: if it is a bare name of neither. The message lists the schedules.
     """
-    name = str(argument)
-    owner = choice.library if choice else project_use().project
-    shipped = shipped_schedules(owner) if owner else {}
+    name, shipped = str(argument), target.schedules
     is_path = name == "-" or name != argument.name or os.path.lexists(name)
-    if choice is None and not shipped and not is_path:
-        owners = [key for key, library in libraries().items() if name in shipped_schedules(library)]
-        if owners:
-            remedy = f"for the known bug of that name, add --library {' or '.join(owners)}"
-            raise click.ClickException(f"there is no file {name!r}; {remedy}")
+    if not shipped and not is_path and (owners := libraries_with_schedule(name)):
+        remedy = f"for the known bug of that name, add --library {' or '.join(owners)}"
+        raise click.ClickException(f"there is no file {name!r}; {remedy}")
     if not shipped or is_path:
         return argument
     if name not in shipped:
-        problem = (
-            f"{name!r} is neither a file nor a known bug of {choice.name if choice else owner}"
-        )
+        problem = f"{name!r} is neither a file nor a known bug of {target.name}"
         raise click.ClickException(f"{problem}: give a file, or one of {', '.join(shipped)}")
     return shipped[name]
 

@@ -732,4 +732,8 @@ MOVED: dict[str, Homes] = {
     ),
     "model_check.present.text.annotations": "model_check.conform.output.annotations",
     "model_check.present.text.conform_answer": "model_check.conform.output.answer",
+    "model_check.cli.probes": "model_check.cli.options.building",
+    "model_check.libraries.coverage.go": "model_check.targets.coverage.meter",
+    "model_check.libraries.coverage.project": "model_check.targets.coverage.meter",
+    "model_check.libraries.locating.project": "model_check.targets.locating.locator",
 }

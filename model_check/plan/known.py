@@ -39,14 +39,12 @@ from model_check.stepped.schedules.parser import ScheduleError, parse_text_sched
 from model_check.stepped.schedules.steps import TextSchedule
 from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.servers.against import comparison_with
-from model_check.targets.catalogue import Library
 from model_check.targets.known_bugs import (
     KnownBug,
     matching_bugs,
-    shipped_schedules,
     without_consequences,
 )
-from model_check.targets.projects.file import Project
+from model_check.targets.target import Target
 from spec.properties import PROPERTY_NAMES
 
 _UNREADABLE = ScheduleError, OSError, UnicodeError
@@ -65,9 +63,9 @@ def signatures_to_explain(
 
 @dataclass
 class BugsOfRelease(KnownBugs):
-    """The ``bugs`` of one release of a ``library``, or of one revision of a project."""
+    """The ``bugs`` of one release or revision of a ``target``."""
 
-    library: Library | Project
+    target: Target
     bugs: Sequence[KnownBug]
     release: tuple[str, ...] = ()
     """The command of that release's adapter; empty if the release itself is checked."""
@@ -114,7 +112,7 @@ class BugsOfRelease(KnownBugs):
                 yield path, ValueError(f"its age needs a term or an index of at least {OLD}")
 
     def _runs_of(self, bug: KnownBug) -> list[Path]:
-        paths = shipped_schedules(self.library)
+        paths = self.target.schedules
         return [paths[name] for name in (bug.name, *bug.more_schedules) if name in paths]
 
     def _release_shows(

@@ -230,12 +230,12 @@ def with_servers(searches: Sequence[PlannedSearch], servers: int) -> tuple[Plann
     )
 
 
-def for_library(
+def trimmed(
     searches: Sequence[PlannedSearch], depth: Depth, quick_share: float
 ) -> tuple[PlannedSearch, ...]:
-    """Return the plan for a shipped library, trimmed by what each search finds of its real bugs.
+    """Return the plan for a target that declares a ``quick_share``, as the shipped libraries do.
 
-    Its adapter checks the library's promises in each simulated step, so most bugs show early.
+    Their adapters check promises in each simulated step, so most of their real bugs show early.
     ``quick`` therefore takes only ``quick_share`` of the simulated steps, and few guided steps.
     ``deep`` adds only explorations of one server: its larger ones have too many states to finish.
     """

@@ -67,8 +67,8 @@ from model_check.runs.guided.extent import RunExtent
 from model_check.stepped.confirming.finding import Finding
 from model_check.stepped.play.campaign import Campaign
 from model_check.stepped.play.selection import ScheduleKind
-from model_check.targets.catalogue import choice_of
 from model_check.targets.coverage.meter import CodeCoverage
+from model_check.targets.target import target_of
 
 _FindingPartT = TypeVar("_FindingPartT", CheckReport, FindingPart)
 _CausePartT = TypeVar("_CausePartT", bound="CausePart")
@@ -300,7 +300,7 @@ def foreign_plan_report(
         notes=(),
         adapter=setup.adapter.command,
         name=subject.init.name,
-        library=choice_of(setup.adapter),
+        library=target_of(setup.adapter).library_part,
         project_file=setup.adapter.project_file or None,
         options=dict(setup.adapter.options),
         network=setup.space.network,

@@ -67,7 +67,7 @@ from model_check.stepped.describe_violation import plain_name
 from model_check.stepped.protocol.settings import free_settings, preset_names
 from model_check.stepped.self_test.simulation import MOST_SLOWDOWN
 from model_check.stepped.simulation.search import REQUEST_STEPS
-from model_check.targets.catalogue import choice_of
+from model_check.targets.target import target_of
 
 CORE_VERDICTS: dict[str, Verdict] = {
     "passed": "holds",
@@ -383,7 +383,10 @@ def _simulates_slowly(result: PlanResult[CounterexampleT]) -> bool:
     """Return whether the user's own adapter has simulated far below the speed that it declares.
     With findings this is unknown, since the times include shortening."""
     subject = result.subject
-    if not isinstance(subject, AdapterSubject) or choice_of(subject.setup.adapter):
+    if (
+        not isinstance(subject, AdapterSubject)
+        or not target_of(subject.setup.adapter).has_own_adapter
+    ):
         return False
     seconds = sum(
         search.seconds for search in result.results if isinstance(search.search, SimulatedRuns)

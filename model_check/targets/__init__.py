@@ -1,12 +1,16 @@
-"""Loads and builds the *target* of a check: a shipped library, or a user's own project.
+"""Loads, builds and measures the *target* of a check: the Raft that is checked.
 
-`catalogue` reads the manifests of `model_check.adapters.libraries`. `build` compiles an adapter
-with the `toolchain` of its language (`go`, `cargo` or `maven`), against a release or a user's
-`checkout`, and keeps the result in the `cache`. `known_bugs` has the named bugs of its releases,
-with their saved runs. `release` gets the sources of a release, and `base` those that ``--against``
-names. `projects` builds a user's own Raft, by the commands of its project file.
+`target` has the one type that the rest of the checker sees. The `loaders` make it from a shipped
+library, from a user's project file or from a command line, and nothing else asks which it was.
 
-A build has `probes`, which record the code that runs. By these, `locating` names the functions
-behind a finding. `coverage` measures the code that a check runs. `transfer` copies a build to the
-nodes of a Ray cluster. `go_runtime` makes a Go program with threads repeatable.
+A target builds four things, each within the `session` of a command: its adapter; its `base`, the
+target as it was before a change; the releases that have its `known_bugs`; and a `probed` build,
+whose `probes` record the code that runs. By the probes, `locating` names the functions behind a
+finding, and `measuring` tells the `coverage` and the changed lines that no run has reached.
+
+The other modules do the loaders' work. For a library, `catalogue` reads the manifests of
+`model_check.adapters.libraries`, and `build` compiles an adapter with the `toolchain` of its
+language (`go`, `cargo` or `maven`), against a `release` or a user's `checkout`. The `cache` keeps
+the result, and `transfer` copies it to the nodes of a Ray cluster. `go_runtime` makes a Go program
+with threads repeatable. `projects` builds a user's own Raft, by the commands of its project file.
 """

@@ -1,92 +1,110 @@
-"""Finds the *base* that ``--against`` names: a directory, a revision of the checkout, or a release.
-
-The base is the Raft library as it was before the user's change. A revision is copied out of Git's
-objects by commands that only read. So neither the checkout nor its ``.git`` changes, no hook or
-filter runs, and nothing is fetched.
-"""
+"""The *base* of ``--against``: the target as it was before the user's change."""
 
 from __future__ import annotations
 
-import os
-import re
-from pathlib import Path
+from collections.abc import Callable, Mapping
+from contextlib import closing
+from dataclasses import dataclass, replace
 from typing import NamedTuple
 
-from msgspec import structs
-
-from model_check.targets.build import TOOLCHAINS
-from model_check.targets.catalogue import MANIFEST, LibraryChoice, choose
-from model_check.targets.checkout import LARGEST_FILE, write_tree
+from model_check.findings.signature import Baseline
+from model_check.stepped.protocol.cluster import Adapter, OptionsRefused
+from model_check.stepped.protocol.declarations import HAS_EQUAL_TIMEOUTS, REPEAT, WIDE_LIMITS
+from model_check.stepped.protocol.process import AdapterFailed
+from model_check.stepped.protocol.replies import InitOk
+from model_check.stepped.servers.against import BaseDifferences, comparison_with
+from model_check.stepped.setup import ForeignSetup
 from model_check.targets.errors import TargetError
-from model_check.targets.git import commit_of
-from model_check.targets.revisions import find_base, revision_tree, unknown_base
+from model_check.targets.session import BuildSession
+from raft_ref.features import MEMBERSHIP
+from raft_ref.files.text import listed
 
-_OTHER_BASES = "give --against a release, or a directory with the base"
+_REMEDY = "Give --against a base that works, or leave it out"
+
+
+@dataclass(frozen=True, kw_only=True)
+class BuiltBase:
+    """A base that is ready to run, until its session ends."""
+
+    name: str
+    """Its name for the user."""
+    command: tuple[str, ...]
+    known: Baseline
+    """The signatures of the known bugs that it may have."""
+    sources: Callable[[str], Mapping[str, str] | None]
+    """Returns the text of its files in a language, or None if it was built without sources."""
+    is_unchanged: bool = False
+    """Whether it has the same sources as the target."""
+    options: tuple[tuple[str, str | None], ...] = ()
+    """The adapter's options in which it differs from the target. None leaves an option out."""
+
+    def compared_in(self, setup: ForeignSetup, session: BuildSession) -> ForeignSetup:
+        """Return ``setup`` with this base.
+
+        Raises:
+            TargetError: if the base's adapter does not start with its options.
+        """
+        today = _handshake(setup.adapter)  # first, since the options may be wrong for both
+        options = self.options
+        plainest = BaseDifferences(options, has_fixed_members=True).applied_to(setup.adapter)
+        try:
+            init = _handshake(replace(plainest, command=self.command))
+        except AdapterFailed as failed:
+            said = "".join(f" ({line})" for line in failed.stderr[-1:])
+            problem = f"the base, {self.name}, does not start: {failed.reason}{said}"
+            raise TargetError(f"{problem}. {_REMEDY}") from None
+        if lacking := sorted(_declared(today) - _declared(init)):
+            session.say(
+                f"warning: the base's adapter lacks {listed(lacking, 6)}: an old bug that only "
+                "shows with that counts as new"
+            )
+        if WIDE_LIMITS in lacking:
+            options += ((WIDE_LIMITS, None),)
+        is_fixed = MEMBERSHIP.isdisjoint(init.features) and not MEMBERSHIP.isdisjoint(
+            today.features
+        )
+        comparison = comparison_with(self.command, self.known, BaseDifferences(options, is_fixed))
+        session.callback(comparison.close)
+        return replace(setup, base=comparison)
 
 
 class ChosenBase(NamedTuple):
-    """A base to build, and its name for the user."""
+    """A base that has been found, and the function that builds it."""
 
-    choice: LibraryChoice
     name: str
-    commit: str | None = None
+    build: Callable[[], BuiltBase]
 
+    def built(self, session: BuildSession) -> BuiltBase:
+        """Build the base, and warn if it cannot differ from the target.
 
-def choose_base(text: str, checked: LibraryChoice, scratch: Path) -> ChosenBase:
-    """Return the base of ``checked`` that ``text`` names. A revision is copied into the empty
-    directory ``scratch``. A tag takes precedence over a release of the same name.
-
-    Raises:
-        TargetError: if it names nothing, or is ambiguous.
-    """
-    source = None if checked.source is None else Path(checked.source).resolve()
-    found = find_base(text, source)
-    if found and not found.commit:
-        return ChosenBase(choose(checked.name, Path(text)), text)
-    if source and found and (commit := found.commit):
-        # A build may need the workspace around the package, which is copied if Git has it.
-        root = TOOLCHAINS[checked.library.language].root_of(source, source)
-        root = root if commit_of(commit, root) else source
-        _copy_revision(commit, root, scratch)
-        if not (copy := scratch / source.relative_to(root)).is_dir():
-            raise TargetError(f"revision {commit[:10]} has no files in {source}: {_OTHER_BASES}")
-        return ChosenBase(choose(checked.name, copy), found.name, commit)
-    if re.fullmatch(r"v?\d+(\.\d+)+([-+].*)?", text):
+        Raises:
+            TargetError: if it cannot be built.
+        """
         try:
-            release = choose(f"{checked.name}@{text}")
-        except TargetError:  # that error would advise on --library, not on --against
-            raise TargetError(
-                f"--against {text} is neither a revision nor the full number of a release: write "
-                f"one such as {checked.library.versions[0]}"
-            ) from None
-        return ChosenBase(release, f"release {release.version}")
-    raise unknown_base(text, source, "directory or release")
+            base = self.build()
+        except TargetError as error:
+            raise type(error)(f"cannot build the base: {error}. {_REMEDY}") from None
+        if base.is_unchanged:
+            session.say(f"warning: {self.name} has the same sources, so nothing can be new")
+        return base
 
 
-def _copy_revision(commit: str, root: Path, target: Path) -> None:
-    """Write the files that ``root`` had at ``commit``, except hidden and large ones."""
-    tree = revision_tree(
-        commit, root, lambda path, size: "/." not in f"/{path}" and size <= LARGEST_FILE
-    )
-    if not tree:
-        raise TargetError(f"revision {commit[:10]} has no files in {root}: {_OTHER_BASES}")
-    write_tree(tree, target)
+def answers_init(settings: Adapter, command: tuple[str, ...]) -> bool:
+    """Return whether ``command`` starts an adapter, even one that refuses these ``settings``."""
+    try:
+        _handshake(replace(settings, command=command))
+    except AdapterFailed as failed:
+        return isinstance(failed, OptionsRefused)
+    return True
 
 
-def with_adapters(base: ChosenBase, checked: LibraryChoice, scratch: Path) -> list[LibraryChoice]:
-    """Return ``base`` with each adapter that may fit it, the best first.
+def _handshake(adapter: Adapter) -> InitOk:
+    with closing(adapter.start()) as cluster:
+        return cluster.init
 
-    If the ``checked`` library has a copy of the shipped adapter, that is the base's own copy, which
-    is written into ``scratch``. A base without one gets today's, or else the shipped adapter.
-    """
-    choice = base.choice
-    if not checked.folder:
-        return [choice]
-    folder = Path(checked.folder).resolve()
-    if base.commit and commit_of(base.commit, folder):
-        write_tree(revision_tree(base.commit, folder), scratch)
-    elif checked.source and choice.source:
-        scratch = Path(choice.source, os.path.relpath(folder, Path(checked.source).resolve()))
-    if (scratch / MANIFEST).is_file() and scratch.resolve() != folder:
-        return [structs.replace(choice, folder=str(scratch))]
-    return [structs.replace(choice, folder=checked.folder), choice]
+
+def _declared(init: InitOk) -> set[str]:
+    """Return the names of all that lets a check reach or see more."""
+    own = (*(event.name for event in init.events), *(promise.name for promise in init.promises))
+    settings = (setting.option for setting in init.settings)
+    return {*init.provided, *init.features, *own, *settings} - {REPEAT, HAS_EQUAL_TIMEOUTS}

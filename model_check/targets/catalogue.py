@@ -1,14 +1,12 @@
 """The Raft libraries that ``--library`` can name, and the user's choice of a release or checkout.
 
-Each library has a folder beside this module, with a manifest and the sources of its *adapter*: a
-small program that links the library, and lets the checker feed its servers one event at a time. A
-library that owns its threads has a *harness* instead, which runs a whole cluster by itself.
+Each library has a folder in `model_check.adapters.libraries`, with a manifest and the sources of
+its adapter. A library that owns its threads has a harness instead, which runs a cluster by itself.
 """
 
 from __future__ import annotations
 
 import re
-from dataclasses import dataclass
 from fnmatch import fnmatchcase
 from functools import cache
 from pathlib import Path
@@ -18,8 +16,8 @@ import msgspec
 
 from model_check.adapters.libraries import SHIPPED
 from model_check.raft.setup import NetworkName
-from model_check.stepped.protocol.cluster import Adapter
 from model_check.targets.errors import TargetError
+from model_check.targets.library_part import LibraryPart
 from raft_ref.files.documents import read_toml
 from raft_ref.files.errors import InputError
 
@@ -139,27 +137,8 @@ def as_folder(path: str) -> str:
     return path if "/" in path else f"./{path}"
 
 
-def harness_conditions() -> dict[str, set[str]]:
-    """Return each condition that a manifest declares, with the libraries that declare it."""
-    owners: dict[str, set[str]] = {}
-    for library in libraries().values():
-        for condition in library.conditions | library.unusual_conditions:
-            owners.setdefault(condition, set()).add(library.name)
-    return owners
-
-
-class LibraryChoice(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """A release of a library, or a checkout of it."""
-
-    name: str
-    version: str | None = None
-    source: str | None = None
-    """The directory of the checkout, as it was given. There is then no version."""
-    folder: str | msgspec.UnsetType = msgspec.UNSET
-    """The directory of the user's copy of the adapter, if that replaces the shipped one."""
-
-    def __str__(self) -> str:
-        return f"{self.name} {self.version or f'in {self.source}'}"
+class LibraryChoice(LibraryPart, frozen=True, kw_only=True):
+    """A release or a checkout to build, with the manifest that says how."""
 
     @property
     def library(self) -> Library:
@@ -226,26 +205,3 @@ def _full_version(library: Library, text: str) -> str:
             f"{library.versions[0]}, or check a branch with --source DIR"
         )
     return version
-
-
-@dataclass(frozen=True, kw_only=True)
-class LibraryAdapter(Adapter):
-    """A shipped adapter. Its command is in the cache, and may be gone after this process."""
-
-    choice: LibraryChoice
-
-    @property
-    def arguments(self) -> tuple[str, ...]:
-        """The options that name the library."""
-        return self.choice.arguments
-
-    @property
-    def reuses_processes(self) -> bool:
-        """Whether searches share its processes, which pays only on a JVM. A native program is at
-        full speed within milliseconds."""
-        return self.choice.library.language == "java"
-
-
-def choice_of(adapter: Adapter) -> LibraryChoice | None:
-    """Return the library behind ``adapter``; None if the adapter is the user's own."""
-    return adapter.choice if isinstance(adapter, LibraryAdapter) else None

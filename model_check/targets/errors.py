@@ -7,5 +7,9 @@ class TargetError(Exception):
     """A target cannot be loaded, built or run. The message says why, and what to do."""
 
 
+class UnknownBase(TargetError):
+    """The value of ``--against`` names no base, or one that cannot be read."""
+
+
 class WriteDenied(TargetError):
     """A build has failed, since it was not allowed to write outside its copy."""

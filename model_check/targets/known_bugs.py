@@ -1,4 +1,4 @@
-"""The named findings in the releases of a library, and the shipped schedules that reproduce them.
+"""The named findings in the releases of a target, and the stored schedules that reproduce them.
 
 Each library's folder declares them in ``findings/known.toml``, with one ``[[bug]]`` table for each
 `KnownBug`. A schedule is a text file with the steps of one run. ``raft-ref conform replay NAME
@@ -15,7 +15,7 @@ from collections.abc import Collection, Iterable, Sequence
 from dataclasses import replace
 from functools import cached_property
 from pathlib import Path
-from typing import Annotated, Literal
+from typing import Annotated, Literal, Protocol
 
 import msgspec
 
@@ -26,9 +26,8 @@ from model_check.findings.known import KnownKind
 from model_check.findings.races import accepts
 from model_check.findings.settings import SettingValue
 from model_check.findings.signature import RunSignatures, Signature
-from model_check.targets.catalogue import Library, harness_conditions
+from model_check.targets.catalogue import libraries
 from model_check.targets.errors import TargetError
-from model_check.targets.projects.file import Project
 from raft_ref.files.documents import read_toml
 from raft_ref.files.errors import InputError
 
@@ -86,8 +85,22 @@ class _KnownBugsFile(msgspec.Struct, forbid_unknown_fields=True):
     bug: list[dict[str, object]] = []
 
 
-def known_bugs_of(owner: Library | Project) -> list[KnownBug]:
-    """Return the known bugs of a library or a project, in the order of its file.
+class _Owner(Protocol):
+    @property
+    def known_bugs_file(self) -> Path | None: ...
+
+
+def harness_conditions() -> dict[str, set[str]]:
+    """Return each condition that a manifest declares, with the libraries that declare it."""
+    owners: dict[str, set[str]] = {}
+    for library in libraries().values():
+        for condition in library.conditions | library.unusual_conditions:
+            owners.setdefault(condition, set()).add(library.name)
+    return owners
+
+
+def known_bugs_of(owner: _Owner) -> list[KnownBug]:
+    """Return the known bugs of a target or a library's manifest, in the order of its file.
 
     Raises:
         TargetError: if the file is malformed.
@@ -110,6 +123,11 @@ def known_bugs_of(owner: Library | Project) -> list[KnownBug]:
     if repeated := [name for name, count in names.items() if count > 1]:
         raise TargetError(f"{path}: two bugs are called {repeated[0]}; rename one")
     return bugs
+
+
+def signatures_of(bugs: Iterable[KnownBug]) -> tuple[Signature, ...]:
+    """Return the entries of all ``bugs``."""
+    return tuple(signature for bug in bugs for signature in bug.signatures)
 
 
 def matching_bugs(
@@ -203,7 +221,12 @@ def without_consequences(
     return run.of_finding
 
 
-def shipped_schedules(owner: Library | Project) -> dict[str, Path]:
+def shipped_schedules(owner: _Owner) -> dict[str, Path]:
     """Return the paths of the schedules of the known bugs by name, in alphabetical order."""
     paths = owner.known_bugs_file.parent.glob("*.txt") if owner.known_bugs_file else ()
     return dict(sorted((path.stem, path) for path in paths))
+
+
+def libraries_with_schedule(name: str) -> list[str]:
+    """Return the shipped libraries that have a schedule of this ``name``."""
+    return [key for key, library in libraries().items() if name in shipped_schedules(library)]

@@ -7,10 +7,11 @@ import pytest
 
 from model_check.cli.main import run
 from model_check.cli.schedule import read_schedule, schedule_path
-from model_check.targets.catalogue import SHIPPED, choose
+from model_check.targets.catalogue import SHIPPED
 from model_check.targets.checkout import mirror
 from tests.compatibility.test_command_lines import assert_becomes, parsed
 from tests.support.paths import ROOT
+from tests.support.targets import library_target
 
 DOCUMENTED = Path(__file__).with_name("moved_schedules.txt").read_text("utf-8").splitlines()[1:]
 OLD = "tests/libraries/raft_rs/lease-read.txt"
@@ -29,7 +30,7 @@ def test_a_documented_command_line_finds_its_schedule(line, monkeypatch, capsys)
     monkeypatch.chdir(ROOT)
     (old,) = (word for word in line.split() if word.endswith(".txt"))
     params = parsed(line.removeprefix("raft-ref ")).params
-    path = schedule_path(params["path"], params["library_name"] and choose(params["library_name"]))
+    path = schedule_path(params["path"], library_target(params["library_name"]))
     assert path.name.endswith(Path(old).name)
     assert read_schedule(path).lines
     assert capsys.readouterr().err.startswith(f"raft-ref: deprecated: {old}; the present form is")

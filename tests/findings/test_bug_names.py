@@ -3,7 +3,6 @@
 from dataclasses import replace
 from types import SimpleNamespace as Fake
 
-import click
 import pytest
 
 from model_check.cli import known_bugs
@@ -14,24 +13,29 @@ from model_check.kernel.deadline import Deadline
 from model_check.plan.results import SearchFinding
 from model_check.plan.verdict import PlanResult
 from model_check.stepped.protocol.process import AdapterFailed
+from model_check.targets.errors import TargetError
 from spec.monitor.run import RuleViolation
 from tests.findings.test_known_bugs import CRASH, KNOWN, OTHER, bug_of
+from tests.support.targets import library_target
 
 NAMED, LIKE = "known bug old", "unconfirmed, but like known bug old"
+LIBRARY = library_target("raft-rs")
 
 
 class Checked(Fake):
     """A library whose releases 1 and 2 have ``bug``, as the subject of a check."""
 
     __hash__ = object.__hash__
-    name, version, base, adapter, baseline = "toy", None, None, None, ()
-    library, setup = Fake(versions=("1", "2", "3"), unusual_conditions={}), Fake(adapter=None)
+    version, base, adapter, baseline, setup = None, None, None, (), Fake(adapter=None)
     builds, shown_by, shows_breaches = "12", "2", True
 
-    def command(self, choice):
+    def command(self, choice, _):
         if choice.version not in self.builds:
-            raise click.ClickException("no compiler")
+            raise TargetError("no compiler")
         return choice.version
+
+    def target(self, _):
+        return replace(LIBRARY, version=self.version, tested_versions=("1", "2", "3"))
 
     def is_shown_by(self, release, finding, with_breaches):
         assert release.presumes != with_breaches
@@ -50,10 +54,10 @@ class Release(Fake):
 def checked(monkeypatch):
     checked = Checked(bug=bug_of("old"), deadline=Deadline())
     checked.bug.versions, checked.bug.corrupts_state = ("1", "2"), True
-    monkeypatch.setattr(known_bugs, "choice_of", lambda _: checked)
-    monkeypatch.setattr(known_bugs, "known_bugs_of", lambda _: [checked.bug])
+    monkeypatch.setattr(known_bugs, "target_of", checked.target)
+    monkeypatch.setattr("model_check.targets.target.known_bugs_of", lambda _: [checked.bug])
     monkeypatch.setattr("model_check.plan.known.settings_of", lambda _: ())
-    monkeypatch.setattr(known_bugs, "library_command", checked.command)
+    monkeypatch.setattr("model_check.targets.loaders.library.library_command", checked.command)
     monkeypatch.setattr(known_bugs, "comparison_with", lambda it: Release(version=it, close=tuple))
     return checked
 

@@ -10,7 +10,7 @@ from model_check.compat.files.baselines import key_of_detail, released_keys
 from model_check.findings import conditions, crashes
 from model_check.findings.baseline_file import read_baseline
 from model_check.stepped.confirming.failures import failure_label
-from model_check.targets.catalogue import harness_conditions
+from model_check.targets.known_bugs import harness_conditions
 from tests.support.paths import ROOT
 
 STORED = Path(__file__).with_name("baselines_0_4_0")

@@ -6,8 +6,8 @@ from model_check.cli.baseline import BaselineOptions
 from model_check.cli.main import run
 from model_check.findings.baseline_file import NewEntry
 from model_check.findings.signature import Signature
-from model_check.targets.catalogue import choose
 from tests.findings.test_keys import STORED
+from tests.support.targets import BARE_COMMAND, library_target
 
 ENTRY = Signature("VOTE-ONCE", "vote")
 
@@ -18,7 +18,7 @@ def options(path):
 
 @pytest.fixture
 def for_raft_rs(tmp_path):
-    options(path := tmp_path / "known.toml").extend(choose("raft-rs"), [NewEntry(ENTRY)])
+    options(path := tmp_path / "known.toml").extend(library_target("raft-rs"), [NewEntry(ENTRY)])
     return path
 
 
@@ -32,18 +32,18 @@ def test_another_library_refuses_the_file_before_a_build(library, more, for_raft
 
 
 def test_another_version_or_a_checkout_takes_the_file(for_raft_rs, tmp_path, capsys):
-    for library in choose("raft-rs@0.6.0"), choose("raft-rs", tmp_path):
+    for library in library_target("raft-rs@0.6.0"), library_target("raft-rs", tmp_path):
         assert options(for_raft_rs).read(library) == (ENTRY,)
     assert capsys.readouterr().err == ""
 
 
 def test_the_file_may_name_a_version(for_raft_rs):
     for_raft_rs.write_text(for_raft_rs.read_text().replace('"raft-rs"', '"raft-rs@0.6.0"'))
-    assert options(for_raft_rs).read(choose("raft-rs")) == (ENTRY,)
+    assert options(for_raft_rs).read(library_target("raft-rs")) == (ENTRY,)
 
 
 def test_an_own_adapter_takes_the_file_with_a_warning(for_raft_rs, capsys):
-    assert options(for_raft_rs).read(None) == (ENTRY,)
+    assert options(for_raft_rs).read(BARE_COMMAND) == (ENTRY,)
     assert "written for 'raft-rs'" in capsys.readouterr().err
 
 
@@ -58,6 +58,6 @@ def test_an_own_adapter_takes_the_file_with_a_warning(for_raft_rs, capsys):
     ],
 )
 def test_a_file_of_0_4_0_is_never_refused(stored, library, warning, capsys):
-    assert options(STORED / f"{stored}.toml").read(library and choose(library))
+    assert options(STORED / f"{stored}.toml").read(library_target(library))
     printed = capsys.readouterr().err
     assert warning in printed if warning else printed == ""

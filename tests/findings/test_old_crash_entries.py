@@ -3,7 +3,7 @@
 import pytest
 
 from model_check.cli.baseline import BaselineOptions
-from model_check.targets.catalogue import choose
+from tests.support.targets import library_target
 
 PANIC = "panic at raft rs unexpected error getting unapplied entries Store Compacted raft_id"
 BOTH = ["membership change", "snapshot"]
@@ -21,5 +21,7 @@ BOTH = ["membership change", "snapshot"]
 def test_only_a_known_crash_in_an_old_file_is_widened(version, library, detail, needs, tmp_path):
     entry = f"violates = 'Totality', detail = {detail!r}, step = {{}}, needs = {BOTH}"
     (path := tmp_path / "baseline.toml").write_text(f"version = {version}\nfinding = [{{{entry}}}]")
-    (read,) = BaselineOptions(baseline_path=path, update_baseline=False).read(choose(library))
+    (read,) = BaselineOptions(baseline_path=path, update_baseline=False).read(
+        library_target(library)
+    )
     assert sorted(read.needs) == needs

@@ -15,7 +15,8 @@ _PLAN_RESULTS = ("junit", "measure", "plan_table", "report", "text")
 _ACCEPTING = (
     *("findings", "runs/against"),
     *("stepped/servers/against.py", "stepped/confirming/signatures.py"),
-    *("targets/base.py", "targets/known_bugs.py", "plan/baseline.py"),
+    *("targets/base.py", "targets/loaders/library_base.py"),
+    *("targets/known_bugs.py", "plan/baseline.py"),
     *("recorded/threaded/against.py", "recorded/threaded/causes.py"),
     *("cli/against.py", "cli/baseline.py", "cli/known_bugs.py"),
     *("compat/files/baselines.py", "compat/files/harness_keys.py"),

@@ -6,10 +6,8 @@ from dataclasses import replace
 from pathlib import Path
 from types import SimpleNamespace as Fake
 
-import click
 import pytest
 
-from model_check.cli import against as command
 from model_check.kernel.deadline import Deadline
 from model_check.plan.adapter.subject import AdapterSubject
 from model_check.plan.guided import GuidedSearchRunner
@@ -21,10 +19,13 @@ from model_check.runs.run import Run
 from model_check.runs.stabilize import stabilize
 from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.servers.against import AdapterBuild, BaseDifferences, comparison_with
+from model_check.targets.errors import UnknownBase
+from model_check.targets.session import BuildSession
 from raft_ref import ElectionTimeout, Restart
 from raft_ref.examples import toy
 from tests.plan.test_plan import search_named
 from tests.support.conversations import conversations, setup_of  # noqa: F401
+from tests.support.targets import BARE_COMMAND, library_target
 
 pytestmark = pytest.mark.usefixtures("conversations")
 
@@ -137,26 +138,19 @@ def test_a_build_keeps_its_process_until_the_adapter_differs():
 
 
 @pytest.mark.parametrize(
-    ("base", "known"), [("1", ("a",)), ("2", ("b",)), ("checkout", ("a", "b"))]
+    ("base", "known"), [("1.0.0", ("a",)), ("2.0.0", ("b",)), (".", ("a", "b"))]
 )
-def test_a_tested_release_has_only_its_own_known_bugs(base, known, monkeypatch, capsys):
-    bugs = Fake(versions=["1"], signatures=["a"]), Fake(versions=["2"], signatures=["b"])
-    monkeypatch.setattr(
-        command, "choose_base", lambda name, *_: Fake(choice=Fake(version=name), name=name)
-    )
-    monkeypatch.setattr(command, "known_bugs_of", lambda _: bugs)
-    monkeypatch.setattr(command, "library_command", lambda choice, **_: choice.version)
-    options = command.AgainstOptions(against=base)
-    with click.Command("conform", params=[click.Option(["--update-baseline"])]).make_context(
-        "conform", []
-    ):
-        assert (
-            options.built(Fake(version="2", folder=None, library=Fake(versions=["1", "2"]))).known
-            == known
-        )
-        with pytest.raises(click.UsageError, match="needs --library"):
-            options.built(None)
-    assert ("nothing can be new" in capsys.readouterr().err) == (base == "2")
+def test_a_tested_release_has_only_its_own_known_bugs(base, known, monkeypatch):
+    bugs = Fake(versions=["1.0.0"], signatures=["a"]), Fake(versions=["2.0.0"], signatures=["b"])
+    monkeypatch.setattr("model_check.targets.target.known_bugs_of", lambda _: bugs)
+    monkeypatch.setattr("model_check.targets.loaders.library.built", lambda it, *_: (str(it),))
+    target = replace(library_target("raft-rs@2.0.0"), tested_versions=("1.0.0", "2.0.0"))
+    said = []
+    with BuildSession(said.append) as session:
+        assert target.base(base, None, session).known == known
+        with pytest.raises(UnknownBase, match="needs --library"):
+            BARE_COMMAND.base(base, None, session)
+    assert ("nothing can be new" in "".join(said)) == (base == "2.0.0")
 
 
 @pytest.mark.expensive

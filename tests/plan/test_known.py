@@ -2,7 +2,6 @@
 
 from contextlib import closing
 from dataclasses import replace
-from types import SimpleNamespace as Fake
 
 import pytest
 
@@ -26,6 +25,7 @@ from spec.monitor.run import RunMonitor
 from tests.plan.test_base import CRASHES, FORGETS, subject_of
 from tests.plan.test_plan import search_named
 from tests.support.conversations import conversations
+from tests.support.targets import BARE_COMMAND
 
 __all__ = ["conversations", "subject_of"]  # fixtures
 pytestmark = pytest.mark.usefixtures("conversations")
@@ -42,7 +42,7 @@ def check(subject_of, tmp_path):
         entry = {"violates": "Totality", "key": "", "needs": [*needs]}
         command = subject.given.adapter.command[0], str(tmp_path / "base/adapter.py")
         subject.known_bugs = BugsOfRelease(
-            Fake(known_bugs_file=tmp_path / "known.toml"),
+            replace(BARE_COMMAND, known_bugs_file=tmp_path / "known.toml"),
             [KnownBug(name=name, summary="", finding=[entry]) for name in names],
             release=() if release is None else command,
         )
@@ -82,7 +82,7 @@ def test_a_stored_run_stands_in_only_if_its_age_would_be_saved(tmp_path, term, s
     )
     entry = {"violates": "RESTART-VOTE", "key": "restart-vote"}
     bug = KnownBug(name="old", summary="", finding=[entry])
-    known = BugsOfRelease(Fake(known_bugs_file=tmp_path / "known.toml"), [bug])
+    known = BugsOfRelease(replace(BARE_COMMAND, known_bugs_file=tmp_path / "known.toml"), [bug])
     adapter = Adapter(
         command=COMMAND, servers=3, step_timeout=120, options=(("mutant", "vote-not-persisted"),)
     )
@@ -119,7 +119,7 @@ def test_harm_gets_a_stored_run_if_one_bug_explains_it(
         )
         for number, rule in enumerate(rules)
     ]
-    known = BugsOfRelease(Fake(known_bugs_file=tmp_path / "known.toml"), bugs)
+    known = BugsOfRelease(replace(BARE_COMMAND, known_bugs_file=tmp_path / "known.toml"), bugs)
     with closing(AdapterServers(subject.setup)) as servers:
         run = Run(servers)
         run.checker = ContinuingChecker(servers, set(), RunMonitor)
@@ -140,5 +140,5 @@ def test_a_damaged_stored_run_is_named(tmp_path):
         (tmp_path / f"{name}.txt").write_bytes(content)
     entry = {"violates": "Totality", "key": ""}
     bugs = [KnownBug(name=name, summary="", finding=[entry]) for name in (*runs, "no-run")]
-    known = BugsOfRelease(Fake(known_bugs_file=tmp_path / "known.toml"), bugs)
+    known = BugsOfRelease(replace(BARE_COMMAND, known_bugs_file=tmp_path / "known.toml"), bugs)
     assert [path.stem for path, _ in known.damaged_runs()] == ["typo", "binary", "young"]

@@ -7,7 +7,7 @@ import pytest
 from model_check.kernel.deadline import Deadline
 from model_check.plan.execution import run_plan
 from model_check.plan.features import ALL_FEATURES
-from model_check.plan.plan import for_library, likeliest_first, plan_of, with_servers
+from model_check.plan.plan import likeliest_first, plan_of, trimmed, with_servers
 from model_check.plan.results import SearchFinding
 from model_check.plan.search import (
     ExhaustiveSearch,
@@ -22,9 +22,7 @@ def usual(depth, *, simulates=True):
 
 
 def test_quick_keeps_every_search_and_claims_no_detection_for_the_shortened():
-    for whole, search in zip(
-        usual("quick"), for_library(usual("quick"), "quick", 0.25), strict=True
-    ):
+    for whole, search in zip(usual("quick"), trimmed(usual("quick"), "quick", 0.25), strict=True):
         assert (search.seed_from(1), search.bounds.servers) == (
             whole.seed_from(1),
             whole.bounds.servers,
@@ -39,8 +37,8 @@ def test_quick_keeps_every_search_and_claims_no_detection_for_the_shortened():
 
 
 def test_greater_depths_lose_only_explorations_that_cannot_finish():
-    assert for_library(usual("standard"), "standard", 0.25) == usual("standard")
-    deep = for_library(usual("deep"), "deep", 0.25)
+    assert trimmed(usual("standard"), "standard", 0.25) == usual("standard")
+    deep = trimmed(usual("deep"), "deep", 0.25)
     dropped = [search for search in usual("deep") if search not in deep]
     assert dropped
     assert all(
@@ -69,6 +67,6 @@ def test_only_a_new_finding_shortens_the_simulation(is_old):
 
 def test_quick_simulates_five_voters():
     simulated = (
-        it for it in for_library(usual("quick"), "quick", 0.25) if isinstance(it, SimulatedRuns)
+        it for it in trimmed(usual("quick"), "quick", 0.25) if isinstance(it, SimulatedRuns)
     )
     assert 5 in {len(search.bounds.initial_voters) for search in simulated}

@@ -57,7 +57,7 @@ def harness(tmp_path, monkeypatch):
     def set_runs(*runs):
         seeds = islice(search.seeds_from(0), len(runs))
         program = recorded_program(tmp_path / "harness", dict(zip(seeds, runs, strict=True)))
-        monkeypatch.setattr(conform_threads, "library_command", lambda _: (str(program),))
+        monkeypatch.setattr("model_check.targets.loaders.library.built", lambda *_: (str(program),))
 
     set_runs()
     return set_runs

@@ -28,6 +28,7 @@ from spec.monitor.profiles import PAPER, PROFILES, Profile, profile_named
 from tests.regenerate import Files, require_known
 from tests.support.libraries import adapter_command
 from tests.support.paths import FINDINGS, PEERS
+from tests.support.targets import library_target
 
 
 def page_of(name: str) -> str:
@@ -45,7 +46,7 @@ def replayed_by(name: str) -> tuple[Path, str] | None:
     found = re.search(r"conform replay (\S+) .*--library ([\w@.-]+)", page_of(name))
     if not found or "/build DIR" in page_of(name):
         return None
-    return schedule_path(Path(found[1]), choose(found[2])), found[2]
+    return schedule_path(Path(found[1]), library_target(found[2])), found[2]
 
 
 def library_recording_of(name: str, file: Path, library: str) -> bytes:

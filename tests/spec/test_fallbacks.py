@@ -6,8 +6,6 @@ from pathlib import Path
 
 import pytest
 
-from model_check.cli.options.library import limiting_profile
-from model_check.targets.catalogue import choose
 from raft_ref import Members
 from raft_ref.features import MEMBERSHIP
 from spec.monitor.fallbacks import (
@@ -33,6 +31,7 @@ from spec.rule_forms import Mismatch
 from spec.rules.vote import vote_once
 from tests.support.departing_steps import NEAR_MISSES, STEPS, after_joint, answer, pre_vote, stays
 from tests.support.observed_steps import server, step
+from tests.support.targets import BARE_COMMAND, library_target
 
 ACKS, STAYS = "acknowledges-what-is-committed", "removed-leader-stays"
 
@@ -70,10 +69,9 @@ def test_a_bug_just_outside_a_departure_is_allowed_by_no_other(bug: str, name: s
 
 
 def test_a_shipped_library_gets_no_departure_beyond_its_profile() -> None:
-    library = choose("etcd-raft")
-    assert fallbacks_for(limiting_profile(None, library)) == ()
-    assert fallbacks_for(limiting_profile(None, None)) == FALLBACKS
-    assert DEPARTURES[STAYS] in fallbacks_for(limiting_profile(PROFILES["etcd"], library))
+    assert fallbacks_for(library_target("etcd-raft").limiting_profile) == ()
+    assert fallbacks_for(BARE_COMMAND.limiting_profile) == FALLBACKS
+    assert DEPARTURES[STAYS] in fallbacks_for(PROFILES["etcd"])
 
 
 def test_whoever_may_roll_back_must_also_wait_before_going_forward() -> None:

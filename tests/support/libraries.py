@@ -17,7 +17,6 @@ from typing import Any
 import pytest
 
 from model_check.cli.main import run
-from model_check.cli.options.library import first_profile
 from model_check.cli.schedule import read_schedule, schedule_path
 from model_check.conform.replay import scheduled_setup
 from model_check.encoding.messages import message_in
@@ -35,6 +34,7 @@ from model_check.targets.errors import TargetError
 from model_check.targets.toolchain import Toolchain
 from raft_ref import ApplyTurn, ClientRequest, ElectionTimeout
 from raft_ref.disk import WriteCompleted
+from tests.support.targets import library_target
 
 LIBRARIES = Path(__file__).parents[1] / "libraries"
 """Native tests, and the schedules that only tests play, in a directory for each library."""
@@ -76,12 +76,12 @@ def played_on(
     library: str, run: str | Path, source: Path | None = None, **options: str
 ) -> PlayedSchedule:
     """Play a shipped schedule or a file, without the searches by which a command explains it."""
-    choice, command = choose(library), adapter_command(library, source)
-    schedule = read_schedule(schedule_path(Path(run), choice))
+    target, command = library_target(library), adapter_command(library, source)
+    schedule = read_schedule(schedule_path(Path(run), target))
     setup = ForeignSetup(
         adapter=Adapter(command=command, servers=3, options=(*options.items(),), step_timeout=60),
         space=Setup(bounds=Bounds(), rules=True),
-        profile=first_profile(None, choice),
+        profile=target.first_profile(),
     )
     return play_once(scheduled_setup(schedule, setup), schedule)
 

@@ -6,15 +6,14 @@ import shutil
 from contextlib import closing
 from pathlib import Path
 
-import click
 import pytest
 
-from model_check.cli.options.library import library_command
 from model_check.kernel.distributed.pool import actor_pool
 from model_check.stepped.protocol.cluster import LOCAL_COMMANDS, Adapter
 from model_check.stepped.protocol.process import AdapterFailed
-from model_check.targets.catalogue import choose
+from model_check.targets.session import BuildSession
 from tests.support.fake_ray import ray
+from tests.support.targets import library_target
 from tests.targets.test_libraries import compiled
 
 __all__ = ["compiled", "ray"]
@@ -28,8 +27,8 @@ def servers_of(command):
 @pytest.fixture
 def start_elsewhere(compiled, ray, monkeypatch, tmp_path):
     """Starts a checkout's adapter on an actor that sees neither the checkout nor its build."""
-    with click.Context(click.Command("conform")):
-        command = library_command(choose("toy", Path("fork")))
+    with BuildSession() as session:
+        command = library_target("toy", Path("fork")).command(session)
         with actor_pool(None, 1) as pool:
             shutil.rmtree("fork")
             monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "node"))

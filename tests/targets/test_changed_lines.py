@@ -6,9 +6,10 @@ import pytest
 
 from model_check.plan.subject import Subject
 from model_check.present.text.against import unreached_note
-from model_check.targets.catalogue import ProtocolCode
+from model_check.targets.catalogue import choose
 from model_check.targets.checkout import Checkout
-from model_check.targets.coverage.changes import unreached_in_library
+from model_check.targets.coverage.changes import unreached_lines
+from model_check.targets.loaders.library_build import LibraryBuild
 from model_check.targets.probes.braces import with_probes
 from tests.support import projects
 from tests.support.planted import plant
@@ -48,7 +49,7 @@ def test_a_module_that_gets_no_probes_is_not_called_unreached(answer):
 @pytest.mark.expensive
 @pytest.mark.parametrize(("body", "is_changed"), [("b()", True), ("a() /* b */", False)])
 def test_a_first_finding_waits_for_no_second_build(body, is_changed, answer, monkeypatch):
-    monkeypatch.delattr("model_check.cli.changed_lines.with_probes")
+    monkeypatch.delattr("model_check.targets.loaders.project.probed_project")
     keys = project_file(adapter=COMMAND, language="go")
     commit({"adapter.py": RAFT, "raft.go": "func step() { a() }", **keys})
     write({"raft.go": f"func step() {{ {body} }}"})
@@ -90,7 +91,9 @@ def test_probes_at_braces_tell_the_branches_apart(today, before, lines):
     _, table = with_probes(Checkout({"src/lib.rs": RUST.encode()}, Path()), "rust")
     hits = bytes(probe.line in (1, 4) for probe in table.probes)
     base = {"src/lib.rs": RUST.replace(today, before)}
-    assert [line for _, line in unreached_in_library(table, ProtocolCode(), base, hits)] == lines
+    library = choose("raft-rs").library
+    build = LibraryBuild(library=library, language="rust", command=(), table=table, root=Path())
+    assert [line for _, line in unreached_lines(build, base, hits)] == lines
 
 
 def test_adjacent_lines_are_one_range():

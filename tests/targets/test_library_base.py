@@ -5,10 +5,10 @@ from pathlib import Path
 
 import pytest
 
-from model_check.targets.base import choose_base
 from model_check.targets.catalogue import choose
 from model_check.targets.checkout import mirror, read_files
 from model_check.targets.errors import TargetError
+from model_check.targets.loaders.library_base import choose_base
 
 FILES = {
     "Cargo.toml": b"[workspace]\n",

@@ -16,10 +16,11 @@ from model_check.targets.catalogue import choose
 from model_check.targets.checkout import Checkout, mirror
 from model_check.targets.coverage.jacoco import JacocoMeter
 from model_check.targets.coverage.llvm import LlvmMeter
+from model_check.targets.loaders.library_build import library_build
 from model_check.targets.locating.changes import changed_lines
 from model_check.targets.locating.locator import with_crash_first
 from model_check.targets.locating.ranking import FunctionRanking
-from model_check.targets.locating.stacks import library_stack, stack_without_sources
+from model_check.targets.locating.stacks import library_stack
 from model_check.targets.probes.braces import with_probes
 from model_check.targets.probes.table import ProbeTable, SourceProbe
 from model_check.targets.source_code import functions_in
@@ -132,7 +133,8 @@ def test_each_kind_of_evidence_raises_a_function(passing, weights, words, stack)
     ids=["go", "rust", "java"],
 )
 def test_a_stack_has_only_the_librarys_frames(library, printed, expected):
-    stack = library_stack(printed, ProbeTable(SOURCES, origin="x/v3"), choose(library).library)
+    manifest, table = choose(library).library, ProbeTable(SOURCES, origin="x/v3")
+    stack = library_stack(printed, table, manifest.language, manifest.protocol_code.has)
     assert [(frame.name, frame.line) for frame in stack] == expected
 
 
@@ -155,7 +157,8 @@ def test_a_jar_without_sources_has_a_stack():
         "io.microraft.Node.<init>(Node.java:3)",
         "com.example.Host.start(Host.java:9)",
     )
-    stack = stack_without_sources("\n\tat ".join(("Failure", *frames)), choose("microraft").library)
+    build = library_build(choose("microraft"), ("java", "@/nowhere/options"))
+    stack = build.crash_location(1, "\n\tat ".join(("Failure", *frames))).stack
     assert [frame.brief for frame in stack] == ["read (Node.java:5)", "Node (Node.java:3)"]
 
 
@@ -174,7 +177,8 @@ def test_lcov_has_each_line_of_protocol_code_once(tmp_path):
         f"SF:{path} {counts}\nend_of_record\n".replace(" ", "\nDA:")
         for path, counts in records.items()
     )
-    text, *sums = LlvmMeter(choose("raft-rs"), (f"{tmp_path}/adapter",), tmp_path).restricted(lcov)
+    build = library_build(choose("raft-rs"), (f"{tmp_path}/adapter",))
+    text, *sums = LlvmMeter(build, tmp_path).restricted(lcov)
     assert re.findall(r"(?m)^(?:SF|DA):(.*)", text) == ["/release/src/log.rs", "2,5", "3,0"]
     assert sums == [1, 2]
 
@@ -188,7 +192,8 @@ def test_jacocos_sums_follow_what_is_left_out(tmp_path):
     </package><package name="">
       <sourcefile name="Adapter.java"><line nr="1" ci="1"/>{counter(0, 1)}</sourcefile>
     </package>{counter(1, 2)}</report>"""
-    meter = JacocoMeter(choose("microraft"), ("java", f"@{tmp_path}/options"), tmp_path)
+    build = library_build(choose("microraft"), ("java", f"@{tmp_path}/options"))
+    meter = JacocoMeter(build, tmp_path)
     text, *sums = meter.restricted(xml)
     _package, total = ElementTree.fromstring(text)  # noqa: S314
     assert (sums, total.get("missed"), total.get("covered")) == ([1, 1], "0", "1")

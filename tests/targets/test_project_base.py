@@ -13,9 +13,9 @@ from zipfile import ZipFile
 
 import pytest
 
-from model_check.targets.base import choose_base, with_adapters
 from model_check.targets.catalogue import choose
 from model_check.targets.errors import TargetError
+from model_check.targets.loaders.library_base import choose_base, with_adapters
 from model_check.targets.projects import build
 from model_check.targets.projects.base import built_base, choose_project_base
 from model_check.targets.projects.file import find_project

@@ -69,7 +69,9 @@ def test_a_dependency_in_any_folder_is_not_named():
 
 def test_locating_ends_with_the_budget(raft_ref, monkeypatch):
     monkeypatch.setattr(locations, "LEAST_SECONDS", 0)
-    monkeypatch.setattr(locations, "with_probes", lambda _: time.sleep(600))
+    monkeypatch.setattr(
+        "model_check.targets.loaders.command.probed_script", lambda *_: time.sleep(600)
+    )
     monkeypatch.setattr(schedule, "located", partial(locations.located, seconds_left=0))
     write({"adapter.py": VOTES_TWICE, "run.txt": projects.TWO_VOTES})
     code, printed = raft_ref("conform", "replay", "run.txt", "--", sys.executable, "adapter.py")

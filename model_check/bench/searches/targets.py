@@ -12,7 +12,8 @@ from model_check.findings.signature import Signature, covering
 from model_check.stepped.protocol.settings import SettingPart
 from model_check.targets.catalogue import LibraryChoice, choose, libraries
 from model_check.targets.errors import TargetError
-from model_check.targets.known_bugs import KnownBug, known_bugs_of
+from model_check.targets.known_bugs import KnownBug
+from model_check.targets.loaders.library import load_library
 
 
 class BenchTarget(NamedTuple):
@@ -28,9 +29,7 @@ class BenchTarget(NamedTuple):
     @property
     def known(self) -> list[KnownBug]:
         """The known findings that the release may have: all, if the release was not tested."""
-        library, version = self.release.library, self.release.version
-        bugs = known_bugs_of(library)
-        return [bug for bug in bugs if version in bug.versions or version not in library.versions]
+        return load_library(self.release).possible_bugs
 
 
 def select_targets(names: Sequence[str]) -> list[BenchTarget]:

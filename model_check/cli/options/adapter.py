@@ -7,15 +7,16 @@ from dataclasses import dataclass, replace
 
 import click
 
+from model_check.cli.options.building import build_session
 from model_check.cli.options.groups import (
     option_field,
 )
-from model_check.cli.options.library import LibraryOptions, library_adapter
-from model_check.cli.options.project import project_command, project_use
+from model_check.cli.options.library import LibraryOptions
+from model_check.cli.options.project import project_use
 from model_check.cli.options.values import POSITIVE
 from model_check.stepped.protocol.cluster import Adapter, OptionsRefused
 from model_check.stepped.protocol.process import STEP_TIMEOUT, AdapterFailed
-from model_check.targets.projects.file import PROJECT_FILE, Project, ProjectAdapter
+from model_check.targets.projects.file import PROJECT_FILE
 from raft_ref.entry.systems import require
 
 
@@ -83,13 +84,8 @@ class AdapterOptions(LibraryOptions):
         help="Seconds that the adapter has to answer a request; at least 60 for init.",
     )
 
-    @property
-    def project(self) -> Project | None:
-        """The project whose file builds and starts the adapter."""
-        return project_use().project
-
     def unbuilt(self, servers: int) -> Adapter:
-        """The adapter with this many servers, still without the command of a library or project."""
+        """The adapter with this many servers, still without the command that a build gives it."""
         return Adapter(
             command=self.command,
             servers=servers,
@@ -99,19 +95,16 @@ class AdapterOptions(LibraryOptions):
         )
 
     def with_servers(self, servers: int) -> Adapter:
-        """The adapter, with this many servers. That of a library or project is built if need be.
+        """The adapter, with this many servers. It is built if need be.
 
         Raises:
-            click.ClickException: if none is given, or it cannot be built.
+            click.UsageError: if none is given.
+            TargetError: if it cannot be built.
         """
-        if not (self.has_adapter or self.project):
+        if not (self.has_adapter or project_use().starts_adapter):
             raise click.UsageError(
                 "Missing argument '-- COMMAND...', or --library NAME, or a "
                 f'{PROJECT_FILE} with adapter = "COMMAND" under [conform]'
             )
         require("adapters")  # before workers are started
-        adapter = self.unbuilt(servers)
-        if project := self.project:
-            adapter = replace(adapter, command=project_command(project))
-            return ProjectAdapter(**vars(adapter), project=project)
-        return adapter if self.library is None else library_adapter(self.library, adapter)
+        return self.target.adapter(self.unbuilt(servers), build_session())

@@ -1,4 +1,4 @@
-"""The progress, the errors and the time of a build, for libraries and projects alike."""
+"""Shows the progress of a command's builds, and keeps their time out of its budget."""
 
 from __future__ import annotations
 
@@ -6,36 +6,33 @@ import sys
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
+from functools import partial
+from typing import cast
 
 import click
 
-from model_check.cli.exit_codes import BuildStopped
 from model_check.cli.output import live_status, periodic_lines
-from model_check.targets.errors import TargetError, WriteDenied
+from model_check.targets.session import BuildSession
 from raft_ref.entry.systems import require
 
 
-def tell(line: str) -> None:
-    """Show a line of progress."""
-    click.echo(line, err=True)
+def build_session() -> BuildSession:
+    """Return the session of the running command, which ends with it."""
+    session = BuildSession(partial(click.echo, err=True), _building)
+    if (context := click.get_current_context(silent=True)) is None:
+        return session
+    if __name__ not in context.meta:
+        context.meta[__name__] = context.with_resource(session)
+    return cast("BuildSession", context.meta[__name__])
 
 
 @contextmanager
-def building(what: str) -> Iterator[None]:
-    """Show that ``what`` is being built, and stop the clock of ``--budget`` meanwhile.
-
-    Raises:
-        click.ClickException: for a `TargetError`.
-    """
+def _building(what: str) -> Iterator[None]:
+    """Show that ``what`` is being built, and stop the clock of ``--budget`` meanwhile."""
     require("adapters")
     start = time.monotonic()
-    try:
-        with (live_status if sys.stderr.isatty() else periodic_lines)(f"building {what}"):
-            yield
-    except WriteDenied as error:
-        raise BuildStopped(str(error)) from None
-    except TargetError as error:
-        raise click.ClickException(str(error)) from None
+    with (live_status if sys.stderr.isatty() else periodic_lines)(f"building {what}"):
+        yield
     context = click.get_current_context(silent=True)
     if context is not None and context.obj is not None:  # a cold cache must not change the verdict
         context.obj += time.monotonic() - start

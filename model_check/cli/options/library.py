@@ -1,35 +1,29 @@
-"""``--library`` and ``--source``, which stand for the command of a shipped adapter."""
+"""``--library`` and ``--source``, and the choice among them, a command and the project file."""
 
 from __future__ import annotations
 
-import shlex
-from collections.abc import Iterable, Mapping
-from contextlib import closing, suppress
-from dataclasses import dataclass, replace
-from functools import partial
+from collections.abc import Mapping
+from contextlib import suppress
+from dataclasses import dataclass
 from pathlib import Path
 from textwrap import TextWrapper
 from typing import Any
 
 import click
 
-from model_check.cli.options.building import building, tell
 from model_check.cli.options.groups import option_field, parameter_field
-from model_check.cli.options.project import use_project_file
+from model_check.cli.options.project import project_use, use_project_file
 from model_check.cli.verbose import is_verbose
-from model_check.kernel.distributed.pool import sent_to_actors
 from model_check.present.text.paragraph import WIDTH
 from model_check.present.text.summary import as_rows, count
-from model_check.stepped.protocol.cluster import Adapter
-from model_check.stepped.protocol.process import AdapterFailed
-from model_check.stepped.protocol.settings import BASE
-from model_check.targets.build import TOOLCHAINS, built
-from model_check.targets.catalogue import Library, LibraryAdapter, LibraryChoice, choose, libraries
+from model_check.targets.build import TOOLCHAINS
+from model_check.targets.catalogue import Library, LibraryChoice, choose, libraries
 from model_check.targets.errors import TargetError
 from model_check.targets.known_bugs import known_bugs_of
-from model_check.targets.toolchain import Instrumentation
-from model_check.targets.transfer import installer_of
-from spec.monitor.profiles import PAPER, Profile, profile_named
+from model_check.targets.loaders.command import load_command
+from model_check.targets.loaders.library import load_library
+from model_check.targets.loaders.project import load_project
+from model_check.targets.target import Target
 
 
 class _LibraryOption(click.Option):
@@ -121,13 +115,13 @@ class LibraryOptions:
     )
 
     def __post_init__(self) -> None:
-        if self.library is None and self.source is not None:
+        if self._library is None and self.source is not None:
             raise click.UsageError("--source needs --library NAME")
-        if self.library is not None and self.command:
+        if self._library is not None and self.command:
             raise click.UsageError(f"give --library or the command {self.command[0]}, not both")
 
     @property
-    def library(self) -> LibraryChoice | None:
+    def _library(self) -> LibraryChoice | None:
         """The chosen release or checkout."""
         try:
             return None if self.library_name is None else choose(self.library_name, self.source)
@@ -135,81 +129,15 @@ class LibraryOptions:
             raise click.UsageError(str(error)) from None
 
     @property
+    def target(self) -> Target:
+        """The target that the command line or the project file names. Nothing is built yet."""
+        if library := self._library:
+            return load_library(library)
+        if (use := project_use()).project:
+            return load_project(use.project, use.options)
+        return load_command(self.command)
+
+    @property
     def has_adapter(self) -> bool:
         """Whether the command line names an adapter."""
-        return bool(self.command or self.library)
-
-
-def first_profile(
-    given: Profile | None, choice: LibraryChoice | None, options: Iterable[tuple[str, str]] = ()
-) -> Profile:
-    """The profile with which a check begins: the user's, or else the library's for the adapter's
-    ``options``."""
-    if given or choice is None:
-        return given or PAPER
-    library = choice.library
-    special = (library.profile_with.get("=".join(option)) for option in options)
-    return profile_named(next(filter(None, special), library.profile))
-
-
-def limiting_profile(given: Profile | None, choice: LibraryChoice | None) -> Profile | None:
-    """The profile that decides which deviations a check may enable by itself. A library's own
-    profile lists all of its deviations, so a further one is a regression."""
-    return given or (None if choice is None else profile_named("strict"))
-
-
-def library_adapter(choice: LibraryChoice, settings: Adapter) -> LibraryAdapter:
-    """The library's adapter, which is built if need be, with all ``settings`` but the command.
-
-    Raises:
-        click.ClickException: if it lacks one of the options, or cannot be built.
-    """
-    if choice.library.has_threads:
-        raise click.UsageError(
-            f"{choice.name} owns its threads, so no adapter can step it: check it with raft-ref "
-            f"conform {shlex.join(choice.arguments)}"
-        )
-    command = library_command(choice)
-    adapter = LibraryAdapter(**vars(replace(settings, command=command)), choice=choice)
-    _require_known_options(adapter)
-    return adapter
-
-
-def _require_known_options(adapter: LibraryAdapter) -> None:
-    """Refuse an option that is neither in the manifest nor a setting that the adapter declares."""
-    library = adapter.choice.library
-    if all(name in library.options for name, _ in adapter.options):
-        return
-    listed = tuple(option for option in adapter.options if option[0] in library.options)
-    try:
-        with closing(replace(adapter, options=listed).start()) as cluster:
-            declared = {setting.option: setting.name for setting in cluster.init.settings}
-    except AdapterFailed:
-        return  # the check starts the adapter, too, and reports a failure in full
-    known = [*library.options, *([BASE] if declared else []), *declared]
-    by_own_name = {name: option for option, name in declared.items()}  # as findings print them
-    for name, value in adapter.options:
-        if name in known:
-            continue
-        if name in by_own_name:
-            raise click.UsageError(f"to set {name}, write --option {by_own_name[name]}={value}")
-        raise click.UsageError(f"{library.name} has no option {name}, only {', '.join(known)}")
-
-
-def library_command(
-    choice: LibraryChoice, instrumentation: Instrumentation = "probes", name: str = ""
-) -> tuple[str, ...]:
-    """The command of the library's adapter or harness, which is built if need be. Progress lines
-    call it ``name``, if that is given.
-
-    Raises:
-        click.ClickException: if it cannot be built.
-    """
-    name = name or str(choice)
-    with building(f"the adapter for {name}"):
-        command = built(
-            choice, lambda line: tell(line.replace(str(choice), name, 1)), instrumentation
-        )
-    if (context := click.get_current_context(silent=True)) is not None:
-        context.with_resource(sent_to_actors(partial(installer_of, choice, command)))
-    return command
+        return bool(self.command or self._library)

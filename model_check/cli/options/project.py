@@ -1,4 +1,4 @@
-"""Takes the defaults of a command's options from the project file, and runs the project's build."""
+"""Takes the defaults of a command's options from the project file."""
 
 from __future__ import annotations
 
@@ -12,15 +12,12 @@ from typing import Any
 import click
 from msgspec import structs
 
-from model_check.cli.options.building import building, tell
 from model_check.cli.options.profile import has_profile
 from model_check.cli.options.usage import given
 from model_check.targets.catalogue import as_folder, choose
 from model_check.targets.errors import TargetError
 from model_check.targets.known_bugs import known_bugs_of
-from model_check.targets.projects.build import build_project
 from model_check.targets.projects.file import Project, find_project
-from raft_ref.files.text import abridged
 from spec.monitor.profiles import PROFILES
 
 _PARAMETERS = {
@@ -47,7 +44,11 @@ class ProjectUse:
     options: dict[str, str] = field(default_factory=dict)
     """The adapter's options that the command line does not set."""
     has_base: bool = False
-    is_built: bool = False
+
+    @property
+    def starts_adapter(self) -> bool:
+        """Whether the file's commands build and start the adapter."""
+        return self.project is not None
 
 
 def project_use() -> ProjectUse:
@@ -149,18 +150,3 @@ def _require_known_bugs(project: Project) -> None:
     if (path := project.known_bugs_file) and not path.is_file():
         raise project.error("known_bugs", f"there is no file {path}", "correct the path")
     known_bugs_of(project)
-
-
-def project_command(project: Project) -> tuple[str, ...]:
-    """Return the command of the project's adapter. The build runs once in a command.
-
-    Raises:
-        click.ClickException: if it fails.
-    """
-    if not (use := project_use()).is_built:
-        if project.table.build:
-            tell(f"building the adapter: {abridged(project.table.build.strip())}")
-        with building("the adapter"):
-            build_project(project, tell)
-        use.is_built = True
-    return project.command

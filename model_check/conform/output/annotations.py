@@ -12,7 +12,7 @@ from model_check.present.text.commands import replay_command
 from model_check.present.text.locations import location_annotations
 from model_check.present.text.summary import as_rows
 from model_check.present.text.verdict_text import VerdictText, verdict_on_finding
-from model_check.targets.catalogue import choice_of
+from model_check.targets.target import target_of
 from raft_ref.entry.github import annotation
 
 
@@ -35,7 +35,7 @@ def annotations_of(
         title = verdict_on_finding(cause.worst) if cause.fails else "tolerated"
         yield annotation(title, "\n".join(lines), is_error=cause.fails)
     # A release has no files in the user's repository that GitHub could annotate.
-    if (choice := choice_of(outcome.setup.adapter)) is None or choice.source:
+    if target_of(outcome.setup.adapter).is_editable:
         for cause, details in described:
             yield from location_annotations(cause.location, details) if cause.location else ()
     if not outcome.causes and outcome.verdict != "conforms":

@@ -32,7 +32,7 @@ from model_check.present.text.verdict_text import (
 from model_check.present.text.wording import plain, unjudged_rows
 from model_check.stepped.confirming.finding import Finding
 from model_check.stepped.schedules.writer import schedule_text
-from model_check.targets.catalogue import choice_of
+from model_check.targets.target import target_of
 from raft_ref import PreVote, PreVoteReply, RequestVote, RequestVoteReply
 from spec.describe import describe_undecidable, unknown_kinds
 
@@ -54,7 +54,7 @@ def answer_of(
     runs = [explained(outcome, cause.worst) for cause in causes]
     is_pass = not causes and outcome.status == "passed"
     options = ", ".join(map("=".join, setup.adapter.options))
-    name = f"{choice_of(setup.adapter) or outcome.name}{options and f' ({options})'}"
+    name = f"{target_of(setup.adapter).title or outcome.name}{options and f' ({options})'}"
     answer = ShortAnswer(
         headline=f"{word_without_findings(outcome.verdict)}: {plain(text.otherwise)}",
         is_pass=is_pass,

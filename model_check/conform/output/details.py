@@ -18,7 +18,7 @@ from model_check.stepped.confirming.result import ReplayResult
 from model_check.stepped.protocol.observed import ForeignReplay
 from model_check.stepped.schedules.interpreter import PlayedSchedule
 from model_check.stepped.schedules.writer import schedule_text
-from model_check.targets.catalogue import choice_of
+from model_check.targets.target import target_of
 from spec.describe import describe_undecidable
 
 MOST_ACTIONS = 100
@@ -36,7 +36,7 @@ def show_details(
     """
     searched = outcome.searched
     if isinstance(searched, ReplayResult):  # its schedule has the setup
-        lines = [*as_rows([("library", str(choice_of(outcome.setup.adapter) or ""))])]
+        lines = [*as_rows([("library", target_of(outcome.setup.adapter).title)])]
     else:
         unjudged = [
             f"not judged: {name}, since {describe_undecidable(lacking, outcome.hidden)}"

@@ -23,7 +23,7 @@ from model_check.stepped.confirming.result import ReplayResult
 from model_check.stepped.exploring.exploration import Conformance
 from model_check.stepped.play.campaign import Campaign
 from model_check.stepped.schedules.interpreter import PlayedSchedule
-from model_check.targets.catalogue import choice_of
+from model_check.targets.target import target_of
 
 
 def report_of(outcome: SteppedOutcome, command: str) -> Report:
@@ -62,7 +62,7 @@ def report_of(outcome: SteppedOutcome, command: str) -> Report:
             return ScheduleReport(
                 verdict="not_reproduced",
                 finding=None,
-                library=choice_of(outcome.setup.adapter),
+                library=target_of(outcome.setup.adapter).library_part,
                 actions_taken=searched.actions,
                 not_enabled=None,
             )

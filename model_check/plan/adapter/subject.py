@@ -27,7 +27,7 @@ from model_check.kernel.monitor import TOTALITY
 from model_check.kernel.node import ExternalFailure
 from model_check.plan.adapter.results import search_finding
 from model_check.plan.adapter.searches import AdapterSearches
-from model_check.plan.plan import for_library
+from model_check.plan.plan import trimmed
 from model_check.plan.results import SearchFinding, SearchResult
 from model_check.plan.search import Depth, ExhaustiveSearch, PlannedSearch
 from model_check.plan.subject import NONDETERMINISM, ObservedRun, Subject
@@ -58,7 +58,7 @@ from model_check.stepped.servers.against import ComparedFinding, compare_finding
 from model_check.stepped.servers.confirmation import confirmed
 from model_check.stepped.setup import ForeignSetup
 from model_check.stepped.simulation.search import can_simulate
-from model_check.targets.catalogue import choice_of
+from model_check.targets.target import target_of
 from raft_ref import ContactLost, NodeState
 from spec.milestones import RaftMilestone, reachable_milestones
 from spec.monitor.checker import RuleChecker
@@ -116,11 +116,11 @@ class AdapterSubject(Subject[Finding]):
             )
 
     def plan(self, depth: Depth) -> tuple[PlannedSearch, ...]:
-        """Return the searches of its check at ``depth``; for a shipped library, fewer."""
-        searches, choice = super().plan(depth), choice_of(self.given.adapter)
-        if choice is None or not self.simulates:
+        """Return the searches of its check at ``depth``; fewer, if the target declares that."""
+        searches, share = super().plan(depth), target_of(self.given.adapter).quick_share
+        if share is None or not self.simulates:
             return searches
-        return for_library(searches, depth, choice.library.quick_share)
+        return trimmed(searches, depth, share)
 
     def refuse_undeclared_size(self) -> None:
         """Search nothing if the Raft ignores the size of its cluster: findings would be false."""

@@ -64,7 +64,8 @@ from model_check.stepped.protocol.schedule import (
     schedule_part,
 )
 from model_check.stepped.setup import ForeignSetup, schedule_of
-from model_check.targets.catalogue import LibraryChoice, choice_of
+from model_check.targets.library_part import LibraryPart
+from model_check.targets.target import target_of
 
 Judgement: TypeAlias = Literal["conforms", "violates", "failed-step", "inconclusive"]
 
@@ -76,7 +77,7 @@ AdapterOptions = Annotated[
 ]
 AdapterName = Annotated[str, Meta(description="The adapter's name for its implementation.")]
 CheckedLibrary = Annotated[
-    LibraryChoice | None, Meta(description="The library of `--library`; otherwise null.")
+    LibraryPart | None, Meta(description="The library of `--library`; otherwise null.")
 ]
 DeclaredFeatures = Annotated[
     Sequence[str], Meta(description="The features that it declares, whose rules bind it, too.")
@@ -354,7 +355,7 @@ def _shared_fields(result: Conformance | Campaign) -> dict[str, object]:
         "adapter": setup.adapter.command,
         "options": dict(setup.adapter.options),
         "name": result.name,
-        "library": choice_of(setup.adapter),
+        "library": target_of(setup.adapter).library_part,
         "features": sorted(setup.features),
         "network": setup.space.network,
         "departures": {departure.id: departure.rule.id for departure in setup.profile.departures},
@@ -378,7 +379,7 @@ def conform_replay_report(replay: ReplayResult) -> ScheduleReport:
         verdict="violates" if replay.findings else otherwise,
         failed_step=replay.verdict == "failed-step",
         finding=_finding_or_none(replay.setup, next(iter(replay.findings), None)),
-        library=choice_of(replay.setup.adapter),
+        library=target_of(replay.setup.adapter).library_part,
         actions_taken=len(run.moments),
         not_enabled=None if run.not_enabled is None else encode_action(run.not_enabled),
         undecided_healing=replay.undecided_healing,

@@ -15,7 +15,7 @@ from model_check.present.json.report import Count, Report, ReportPart, part_from
 from model_check.stepped.self_test.checks import SelfTest, SelfTestVerdict
 from model_check.stepped.self_test.repeating import AdapterCheck
 from model_check.stepped.self_test.visibility import Visibility
-from model_check.targets.catalogue import choice_of
+from model_check.targets.target import target_of
 
 
 class AdapterFaultPart(ReportPart, frozen=True, kw_only=True):
@@ -52,4 +52,5 @@ class SelfTestReport(Report, frozen=True, kw_only=True):
 
 def self_test_report(result: SelfTest, visible: Visibility | None) -> SelfTestReport:
     """Return the report of an adapter's self-test."""
-    return part_from(SelfTestReport, result, visibility=visible, library=choice_of(result.adapter))
+    library = target_of(result.adapter).library_part
+    return part_from(SelfTestReport, result, visibility=visible, library=library)

@@ -12,9 +12,7 @@ from collections.abc import Iterator
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.process import STEP_TIMEOUT
 from model_check.stepped.setup import JUDGED_AS_RULES, ForeignSetup
-from model_check.targets.catalogue import choice_of
-from model_check.targets.projects.file import project_of
-from spec.monitor.profiles import PAPER
+from model_check.targets.target import target_of
 from spec.properties import RUN_PROPERTIES, WITHOUT_REDIRECTS
 
 
@@ -48,10 +46,7 @@ def adapter_arguments(adapter: Adapter) -> Iterator[str]:
 def profile_arguments(setup: ForeignSetup) -> tuple[str, ...]:
     """Return ``--profile NAME``, which chooses the allowed deviations from Raft's rules; nothing if
     that profile is the default for the adapter."""
-    choice = choice_of(setup.adapter)
-    default = PAPER.name if choice is None else choice.library.profile
-    if (project := project_of(setup.adapter)) and project.table.profile:
-        return "--profile", setup.profile.name  # a flag may have overruled the file
+    default = target_of(setup.adapter).implied_profile
     return () if setup.profile.name == default else ("--profile", setup.profile.name)
 
 

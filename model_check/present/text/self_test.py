@@ -18,7 +18,7 @@ from model_check.stepped.protocol.declarations import PARTIAL_FINGERPRINTS
 from model_check.stepped.protocol.settings import SettingPart
 from model_check.stepped.self_test.checks import CHECKS, SelfTest
 from model_check.stepped.self_test.visibility import Visibility
-from model_check.targets.catalogue import choice_of
+from model_check.targets.target import target_of
 
 _HIDDEN_WITHOUT = {"answers": "wrong answers to clients' writes"}
 """What goes unseen without an optional field, for fields on which no known bug depends."""
@@ -87,7 +87,7 @@ def _simulation_rows(result: SelfTest, declared: int) -> Iterator[tuple[str, str
         replayed = f"a replay of {result.replayed_steps:,} steps does the same"
         text = f"{replayed}; it declares {declared:,} steps a second"
     yield "simulation", text
-    if result.low_speed and not choice_of(result.adapter):  # users do not edit shipped adapters
+    if result.low_speed and target_of(result.adapter).has_own_adapter:
         measured = f"only {ceil(result.low_speed):,} steps a second"
         yield "speed", f"{measured}: declare that as its simulation speed, or conform will be slow"
 

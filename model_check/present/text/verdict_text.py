@@ -6,7 +6,6 @@ that with the verdict and the causes of the check.
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
@@ -38,8 +37,7 @@ from model_check.stepped.protocol.observed import settings_of
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.protocol.timers import timer_rules
 from model_check.stepped.setup import ForeignSetup, reported_rules
-from model_check.targets.catalogue import choice_of
-from model_check.targets.projects.file import project_of
+from model_check.targets.target import target_of
 from spec.monitor.run import RuleViolation
 
 MAY_BE_FIXED = "the saved run no longer fits, so the bug may be fixed; raft-ref conform checks that"
@@ -126,16 +124,15 @@ def _describe_breach(label: str, breach: RuleViolation) -> list[str]:
 
 def describe_adapter(name: str, setup: ForeignSetup) -> Iterator[tuple[str, str]]:
     """Yield the rows that name the implementation, its options and its features."""
-    yield "adapter", f"{choice_of(setup.adapter) or name} ({describe_command(setup.adapter)})"
+    title = target_of(setup.adapter).title or name
+    yield "adapter", f"{title} ({describe_command(setup.adapter)})"
     yield "options", _describe_options(setup)
     yield "features", ", ".join(sorted(setup.features))
 
 
 def describe_command(adapter: Adapter) -> str:
     """Return the adapter's command line, or the options that name its shipped library."""
-    project = project_of(adapter)
-    words = project.table.adapter if project else shlex.join(adapter.arguments).removeprefix("-- ")
-    return f"{words}{project_file_phrase(adapter)}"
+    return f"{target_of(adapter).description}{project_file_phrase(adapter)}"
 
 
 def project_file_phrase(adapter: Adapter) -> str:

@@ -148,7 +148,7 @@ def _caveats(report: ThreadedReport, outcome: ThreadedResult) -> Iterator[Caveat
     if outcome.search.stop_at_first and report.causes:
         yield FIRST_ONLY
     if not report.causes:
-        yield "limits", ", ".join(filter(None, ["random runs", report.library.library.limits]))
+        yield "limits", ", ".join(filter(None, ["random runs", outcome.search.limits]))
 
 
 def _answer_cause(found: FindingGroup, part: ThreadedCause, report: ThreadedReport) -> AnswerCause:

@@ -34,8 +34,9 @@ from model_check.recorded.threaded.finding_text import described
 from model_check.recorded.threaded.runs import HarnessRun
 from model_check.recorded.threaded.search import ThreadedResult
 from model_check.recorded.threaded.sources import FindingSource
-from model_check.targets.catalogue import LibraryChoice
 from model_check.targets.coverage.meter import CodeCoverage
+from model_check.targets.library_part import LibraryPart
+from model_check.targets.target import Target
 
 
 class ThreadedCause(ReportPart, frozen=True, kw_only=True):
@@ -95,7 +96,7 @@ class ThreadedReport(Report, frozen=True, kw_only=True):
     verdict: Literal["violates", "inconclusive", "conforms"]
     """The verdict. With known findings alone it is `violates`, but the exit code is 0."""
     reason: str
-    library: LibraryChoice
+    library: LibraryPart
     seed: Count
     runs: Count
     planned: Count
@@ -115,9 +116,10 @@ class ThreadedReport(Report, frozen=True, kw_only=True):
     """Warnings, such as on changed lines that no run has reached."""
 
 
-def threaded_report(outcome: ThreadedResult, library: LibraryChoice) -> ThreadedReport:
+def threaded_report(outcome: ThreadedResult, target: Target) -> ThreadedReport:
     """Return the report on all runs. A new cause outweighs an incomplete check."""
-    causes = [_cause_part(cause, outcome, library) for cause in outcome.causes]
+    assert target.library_part is not None  # only libraries have a harness
+    causes = [_cause_part(cause, outcome, target) for cause in outcome.causes]
     verdict: Literal["violates", "inconclusive", "conforms"] = "violates"
     against = against_part(base.name, outcome.old) if (base := outcome.search.base) else None
     if causes:
@@ -136,7 +138,7 @@ def threaded_report(outcome: ThreadedResult, library: LibraryChoice) -> Threaded
     return ThreadedReport(
         verdict=verdict,
         reason=reason,
-        library=library,
+        library=target.library_part,
         seed=outcome.search.seed,
         runs=outcome.runs,
         planned=outcome.search.runs,
@@ -145,15 +147,13 @@ def threaded_report(outcome: ThreadedResult, library: LibraryChoice) -> Threaded
         against=against,
         doubts=outcome.inconclusive_reasons,
         baseline=known_parts(outcome.search.baseline, outcome.seen),
-        availability_limits=[_with_run(limit, run, library) for limit, run in outcome.limits],
+        availability_limits=[_with_run(limit, run, target) for limit, run in outcome.limits],
     )
 
 
-def _with_run(
-    limit: AvailabilityLimit, run: HarnessRun, library: LibraryChoice
-) -> AvailabilityLimit:
+def _with_run(limit: AvailabilityLimit, run: HarnessRun, target: Target) -> AvailabilityLimit:
     """Return ``limit`` with the settings of its run, and the command that repeats it."""
-    replay = ["raft-ref", "conform", "replay", str(run.seed), *library.arguments, *_options(run)]
+    replay = ["raft-ref", "conform", "replay", str(run.seed), *target.arguments, *_options(run)]
     return structs.replace(limit, settings=settings_phrase(run.settings), replay=shlex.join(replay))
 
 
@@ -161,9 +161,7 @@ def _options(run: HarnessRun) -> list[str]:
     return [f"--option={name}={value}" for name, value in run.options.items()]
 
 
-def _cause_part(
-    cause: FindingGroup, outcome: ThreadedResult, library: LibraryChoice
-) -> ThreadedCause:
+def _cause_part(cause: FindingGroup, outcome: ThreadedResult, target: Target) -> ThreadedCause:
     """Return a cause as the report has it.
 
     Its replay command checks the saved file that proves it. For a finding of the harness, the
@@ -175,7 +173,7 @@ def _cause_part(
     if finding.judge == "history":
         replay = ["linearizable", files["history"]]
     elif finding.judge == "harness" and seed not in outcome.unrepeated:
-        replay = ["conform", *library.arguments, "--seed", str(seed), "--stop-at-first"]
+        replay = ["conform", *target.arguments, "--seed", str(seed), "--stop-at-first"]
         replay += _options(cause.run)
     mark = finding.symptom or " and ".join(sorted(cause.signature.needs))
     if finding.promise:

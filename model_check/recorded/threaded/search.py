@@ -59,6 +59,8 @@ class ThreadedSearch:
     workers: int = 1
     stop_at_first: bool = False
     baseline: Baseline = ()
+    limits: str = ""
+    """The parts of the library that the harness leaves out."""
     keep: Path | None = None
     """The directory for the recordings of findings; by default, a new temporary one."""
     options: Mapping[str, str] = field(default_factory=dict)

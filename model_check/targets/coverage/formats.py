@@ -4,10 +4,18 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
 from pathlib import Path
+from typing import NamedTuple
 
-from model_check.targets.coverage.meter import CoverageFile
 from model_check.targets.probes.table import ProbeTable, SourceProbe
 from model_check.targets.source_code import SourceFunction
+
+
+class CoverageFile(NamedTuple):
+    """The text of a coverage file, and its numbers of covered and of all statements or lines."""
+
+    text: str
+    covered: int
+    total: int
 
 
 def cover_profile(

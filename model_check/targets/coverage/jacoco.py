@@ -1,37 +1,39 @@
-"""Measures the code coverage of a Java library with JaCoCo, as its XML report.
-
-The *adapter* is the program through which the checker runs the library. Only *protocol code*
-counts: the library's ``library.toml`` leaves out generated code, transports and the like.
-"""
+"""Measures the code coverage of a Java library with JaCoCo, as its XML report."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
+from pathlib import Path
 from xml.etree import ElementTree
 
-from model_check.targets.coverage.meter import CoverageFile, CoverageMeter
+from model_check.targets.coverage.formats import CoverageFile
+from model_check.targets.coverage.meter import ToolMeter
 from model_check.targets.maven import JACOCO_AGENT, JACOCO_CLI, SOURCES, Maven
 
 
-class JacocoMeter(CoverageMeter):
+class JacocoMeter(ToolMeter):
     """Runs the adapter with JaCoCo's agent, whose data ``CoverageOutput.java`` saves before each
     reply. The agent itself would save only at a normal exit, but the checker kills adapters."""
 
+    @property
+    def _built(self) -> Path:
+        return Maven.build_of(self.build.command)
+
     def start(self) -> Sequence[str]:
         """Return a command that keeps a file of execution data for its process."""
-        java, *arguments = self.command
+        java, *arguments = self.build.command
         folders = {
-            file.removeprefix(f"{SOURCES}/").rpartition("/")[0] for file in self.table.sources
+            file.removeprefix(f"{SOURCES}/").rpartition("/")[0] for file in self.build.table.sources
         }
         classes = ":".join(f"{folder.replace('/', '.')}.*" for folder in sorted(folders) if folder)
-        agent = f"-javaagent:{self.build / JACOCO_AGENT}=output=none,includes={classes}"
+        agent = f"-javaagent:{self._built / JACOCO_AGENT}=output=none,includes={classes}"
         return java, agent, f"-Draftref.coverage={self.directory}", *arguments
 
     def read(self) -> CoverageFile:
         """Return the report, which names files by their packages."""
         data = (path.name for path in self.directory.glob("*.exec"))
-        options = "--classfiles", self.build / Maven.program, "--name", str(self.choice)
-        tool = self.command[0], "-jar", self.build / JACOCO_CLI
+        options = "--classfiles", self._built / Maven.program, "--name", self.title
+        tool = self.build.command[0], "-jar", self._built / JACOCO_CLI
         self.run(*tool, "report", *data, *options, "--xml", "report.xml")
         return self.restricted((self.directory / "report.xml").read_text("utf-8"))
 

@@ -1,8 +1,4 @@
-"""Measures the code coverage of a Rust library with ``-C instrument-coverage``, as LCOV.
-
-Only *protocol code* counts: the library's ``library.toml`` leaves out generated code, transports
-and the like. The meter's ``table`` has the library's source files and their functions.
-"""
+"""Measures the code coverage of a Rust library with ``-C instrument-coverage``, as LCOV."""
 
 from __future__ import annotations
 
@@ -14,14 +10,14 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from model_check.targets.cargo import Cargo
-from model_check.targets.coverage.formats import lcov_file
-from model_check.targets.coverage.meter import CoverageFile, CoverageMeter
+from model_check.targets.coverage.formats import CoverageFile, lcov_file
+from model_check.targets.coverage.meter import ToolMeter
 from model_check.targets.errors import TargetError
 from model_check.targets.locating.stacks import library_file
 from model_check.targets.processes import run_tool
 
 
-class LlvmMeter(CoverageMeter):
+class LlvmMeter(ToolMeter):
     """Runs ``llvm-profdata`` and ``llvm-cov`` on the profiles of an instrumented build."""
 
     @classmethod
@@ -51,7 +47,7 @@ class LlvmMeter(CoverageMeter):
 
     def start(self) -> Sequence[str]:
         """Return a command whose counters are mapped (``%c``) to one of 8 shared files."""
-        return "env", f"LLVM_PROFILE_FILE={self.directory}/%c%8m.profraw", *self.command
+        return "env", f"LLVM_PROFILE_FILE={self.directory}/%c%8m.profraw", *self.build.command
 
     def read(self) -> CoverageFile:
         """Return LCOV with absolute paths, in the checkout or in Cargo's copy of the release."""
@@ -60,21 +56,18 @@ class LlvmMeter(CoverageMeter):
         # A process that is killed as it starts may leave a partial file, which has no counts yet.
         self.run(profdata, "merge", "--sparse", "--failure-mode=all", "-o", "merged", *profiles)
         options = "--format=lcov", "--skip-functions", "--instr-profile=merged"
-        return self.restricted(self.run(cov, "export", *options, self.command[0]))
+        return self.restricted(self.run(cov, "export", *options, self.build.command[0]))
 
     def restricted(self, lcov: str) -> CoverageFile:
         """Return the part of ``lcov`` that is about the protocol code."""
-        root, source = Path(self.table.origin), self.choice.source
-        if source is not None:
-            root = Cargo.find_package(self.choice.library, Path(source).resolve())
         # A file has a record for the library, and one for its generic code in the adapter.
         by_file = defaultdict[str, Counter[int]](Counter)
         for path, record in re.findall(r"(?ms)^SF:(.*?)\n(.*?)^end_of_record", lcov):
-            file = library_file(self.table, path)
+            file = library_file(self.build.table, path)
             for line, count in re.findall(r"(?m)^DA:(\d+),(\d+)", record):
                 if self.is_protocol_code(file, int(line)):
                     by_file[file][int(line)] += int(count)
-        return lcov_file(by_file, self.table, root)
+        return lcov_file(by_file, self.build.table, self.build.root)
 
 
 def _printed(*command: str) -> str:

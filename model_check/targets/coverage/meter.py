@@ -1,28 +1,23 @@
-"""The base class for measuring a library's code coverage, and the result of a measurement.
-
-Only *protocol code* counts: the library's ``library.toml`` leaves out generated code, transports
-and the like.
-"""
+"""The meters of code coverage, and the result of a measurement."""
 
 from __future__ import annotations
 
 import os
-import shlex
 from abc import ABC, abstractmethod
+from collections import Counter, defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass
-from functools import cached_property
+from functools import cache, cached_property
 from pathlib import Path
-from typing import ClassVar, Literal, NamedTuple
+from typing import Literal
 
 import msgspec
 
-from model_check.targets.build import TOOLCHAINS
-from model_check.targets.catalogue import LibraryChoice
+from model_check.targets.coverage.formats import CoverageFile, cover_profile, lcov_file
 from model_check.targets.errors import TargetError
-from model_check.targets.probes.table import VARIABLE, ProbeTable, read_probe_table
+from model_check.targets.probed import CodeFilter, ProbedBuild, hit_probes
+from model_check.targets.probes.table import VARIABLE, ProbeTable
 from model_check.targets.processes import run_tool
-from model_check.targets.toolchain import Instrumentation
 from raft_ref.files.text import abridged
 
 
@@ -40,41 +35,84 @@ class CodeCoverage(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fie
         return f"{share}% of the protocol code ({self.covered:,} of {self.total:,} {self.unit})"
 
 
-class CoverageFile(NamedTuple):
-    """The text of a coverage file, and its numbers of covered and of all statements or lines."""
-
-    text: str
-    covered: int
-    total: int
-
-
 def recording_hits(command: Sequence[str], table: ProbeTable, hits: Path) -> tuple[str, ...]:
     """Create the file ``hits``, and return ``command`` such that its probes write there."""
     hits.write_bytes(bytes(len(table.probes) or 1))  # an empty file cannot be mapped
     return "env", f"{VARIABLE}={hits}", f"{VARIABLE}_KEPT=1", *command
 
 
-def launcher_of(command: Sequence[str], directory: Path) -> Path:
-    """Return a new script that runs ``command``. The checker starts a harness by its path alone."""
-    script = directory / "adapter"
-    script.write_bytes(os.fsencode(f'#!/bin/sh\nexec {shlex.join(command)} "$@"\n'))
-    script.chmod(0o700)
-    return script
-
-
 @dataclass(frozen=True)
 class CoverageMeter(ABC):
-    """One measurement, over all processes of the program that runs the library for the checker: its
-    *adapter*, or its *harness* if the library has threads of its own."""
+    """One measurement over all processes of an adapter or harness."""
 
-    choice: LibraryChoice
-    command: tuple[str, ...]
-    """The command of a build with the meter's `instrumentation`."""
+    build: ProbedBuild
     directory: Path
     """An empty directory for the counts."""
 
-    instrumentation: ClassVar[Instrumentation] = "coverage"
-    unit: ClassVar[Literal["statements", "lines"]] = "lines"
+    @abstractmethod
+    def start(self) -> Sequence[str]:
+        """Prepare the counts, and return the command of an adapter that adds to them."""
+
+    @abstractmethod
+    def read(self) -> CoverageFile:
+        """Return the coverage of the protocol code so far."""
+
+    @property
+    def unit(self) -> Literal["statements", "lines"]:
+        """The things that are counted."""
+        return "statements" if self.build.language == "go" else "lines"
+
+    @property
+    def hits(self) -> Path | None:
+        """The file that the probes write; None if the language's own tool counts."""
+        return None
+
+    def counted_adapter(self) -> Sequence[str]:
+        """Return the adapter's files that count, because no Raft was found outside them."""
+        return self.build.counted_adapter(hit_probes(self.hits.read_bytes())) if self.hits else ()
+
+    def _counts(self, code: CodeFilter, file: str, line: int) -> bool:
+        function = self.build.table.function_at(file, line)
+        return file in self.build.table.sources and code(file, function.name if function else "")
+
+
+class ProbeMeter(CoverageMeter):
+    """Reads raft-ref's own probes, and so needs no further tool."""
+
+    @property
+    def hits(self) -> Path:
+        """The file that the probes of all processes write."""
+        return self.directory / "hits"
+
+    def start(self) -> Sequence[str]:
+        """Create the file `hits`, and return the command that writes to it."""
+        return recording_hits(self.build.command, self.build.table, self.hits)
+
+    def read(self) -> CoverageFile:
+        """Return a cover profile for Go, and otherwise LCOV with absolute paths."""
+        build, hits = self.build, self.hits.read_bytes()
+        code = build.protocol_code(hit_probes(hits))
+        blocks = [
+            (probe, hit)
+            for probe, hit in zip(build.table.probes, hits, strict=False)
+            if self._counts(code, probe.file, probe.line)
+        ]
+        if build.language == "go":
+            return cover_profile(blocks, cache(build.import_path))
+        by_file = defaultdict[str, Counter[int]](Counter)
+        for probe, hit in blocks:
+            for line in probe.lines:
+                by_file[probe.file][line] |= hit
+        return lcov_file(by_file, build.table, build.root)
+
+
+@dataclass(frozen=True)
+class ToolMeter(CoverageMeter):
+    """A meter that runs the language's own tool. Its build has that tool's counters, and no
+    probes."""
+
+    title: str = ""
+    """The name of the target, for the formats that have one."""
 
     @classmethod
     def find_tools(cls) -> Sequence[str]:
@@ -85,35 +123,13 @@ class CoverageMeter(ABC):
         """
         return ()
 
-    @abstractmethod
-    def start(self) -> Sequence[str]:
-        """Prepare the counts, and return the command of an adapter that adds to them."""
-
-    @abstractmethod
-    def read(self) -> CoverageFile:
-        """Return the coverage of the protocol code so far."""
-
-    def launcher(self) -> Path:
-        """Call `start`, and return a script that runs the resulting command."""
-        return launcher_of(self.start(), self.directory)
-
-    @property
-    def build(self) -> Path:
-        """The directory of the measured build."""
-        return TOOLCHAINS[self.choice.library.language].build_of(self.command)
-
     @cached_property
-    def table(self) -> ProbeTable:
-        """The library's source files in the measured build, and the blocks into which raft-ref has
-        inserted counters. There are no such blocks if the language's own tool counts."""
-        if (table := read_probe_table(self.build)) is None:
-            raise TargetError(f"{self.choice} does not compile with counters: leave out --coverage")
-        return table
+    def _code(self) -> CodeFilter:
+        return self.build.protocol_code(())
 
     def is_protocol_code(self, file: str, line: int) -> bool:
-        """Return whether this line of a file in the library's package counts."""
-        function, protocol = self.table.function_at(file, line), self.choice.library.protocol_code
-        return file in self.table.sources and protocol.has(file, function.name if function else "")
+        """Return whether this line of a source file counts."""
+        return self._counts(self._code, file, line)
 
     def run(self, *command: str | Path) -> str:
         """Run a tool, and return its output.

@@ -1,8 +1,7 @@
-"""Names the functions of a Raft library in which to look for the cause of a finding.
+"""Names the functions of a target in which to look for the cause of a finding.
 
 `recording` takes the finding's run and some passing runs and notes the code that they execute.
 `ranking` orders the functions by what sets the finding's run apart: spectrum-based fault
 localisation. `stacks` reads the stack of a crash, and `changes` compares the sources with those of
-another build. `locator` combines these into a `CauseLocation`. `project` adapts it to a
-user's own Raft. No verdict depends on any of it.
+the base. `locator` combines these into a location. No verdict depends on any of it.
 """

@@ -1,21 +1,17 @@
-"""Names the functions of a Raft library that most likely have the bug behind a finding.
+"""Names the functions of a target that most likely have the bug behind a finding.
 
 *Probes* in the build record the blocks of code that each step executes: the step's *spectrum*.
 Functions rank high if the finding's run executes them, and passing runs seldom do. Given a *base*,
 the build before the user's change, changed functions come first, led by those that run in the first
 step on which the two builds differ.
-
-A *cause* is one presumed bug, a *breach* is a step that breaks a rule of Raft, and `TOTALITY` is
-the property that a crash violates.
 """
 
 from __future__ import annotations
 
-from abc import ABC, abstractmethod
 from collections.abc import Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, suppress
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import cached_property
 
 from model_check.findings.location import CauseLocation, CodePlace
@@ -30,8 +26,7 @@ from model_check.stepped.protocol.observed import ForeignReplay
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.protocol.schedule import local_event
 from model_check.stepped.setup import ForeignSetup
-from model_check.targets.build import TOOLCHAINS
-from model_check.targets.catalogue import Library
+from model_check.targets.base import BuiltBase
 from model_check.targets.errors import TargetError
 from model_check.targets.locating.changes import changed_lines
 from model_check.targets.locating.ranking import FunctionRanking, SuspectFunction, step_weights
@@ -41,8 +36,7 @@ from model_check.targets.locating.recording import (
     passing_spectra,
     run_spectra,
 )
-from model_check.targets.locating.stacks import library_stack, stack_without_sources
-from model_check.targets.probes.table import ProbeTable, read_probe_table
+from model_check.targets.probed import ProbedBuild
 from model_check.targets.source_code import SourceFunction
 from spec.monitor.run import RuleViolation
 
@@ -50,11 +44,6 @@ MOST_FUNCTIONS = 5
 """The maximum number of functions that are named for one cause."""
 MOST_PROCESSES = 2
 """The number of runs that are recorded at the same time."""
-
-
-def probe_table_of(library: Library, command: Sequence[str]) -> ProbeTable | None:
-    """Return the table of the build that ``command`` starts; None if it has no probes."""
-    return read_probe_table(TOOLCHAINS[library.language].build_of(command))
 
 
 def with_crash_first(places: list[CodePlace], stack: Sequence[CodePlace]) -> list[CodePlace]:
@@ -73,12 +62,15 @@ def with_crash_first(places: list[CodePlace], stack: Sequence[CodePlace]) -> lis
     ]
 
 
-class SourceLocator(ABC):
-    """Locates the findings of one check, in a shipped library or in a user's project."""
+class SourceLocator:
+    """Locates the findings of a check with ``setup``, by the probes of the target's ``build``."""
 
-    setup: ForeignSetup
-    base: tuple[str, ...] | None
-    """The command of the adapter for the library as it was before the user's change."""
+    def __init__(
+        self, build: ProbedBuild, setup: ForeignSetup, base: BuiltBase | None = None
+    ) -> None:
+        self._build, self._table, self._base = build, build.table, base
+        adapter = replace(setup.adapter, command=build.command)
+        self._setup = replace(setup, adapter=adapter, base=None, baseline=())
 
     def locate(
         self, causes: Mapping[int, tuple[ForeignReplay, RuleViolation | None]]
@@ -87,7 +79,15 @@ class SourceLocator(ABC):
 
         Raises:
             AdapterFailed: if the adapter fails.
+            TargetError: if the build has no probes. The stacks of crashes are yielded before that.
         """
+        if not self._table.probes:
+            for cause, (run, _) in causes.items():
+                if run.violation and run.violation.property == TOTALITY:
+                    printed = run_spectra(self._setup_of(run), self._table, run).printed
+                    if (location := self._build.crash_location(cause, printed)).stack:
+                        yield location
+            raise TargetError("the Raft has no sources that compile with raft-ref's probes")
         # Each run needs a new process, whose start takes most of the time in a JVM.
         pool = ThreadPoolExecutor(min(cores(), MOST_PROCESSES))
         try:
@@ -96,7 +96,8 @@ class SourceLocator(ABC):
                 for cause, (run, _) in causes.items()
             }
             for cause, (run, breach) in causes.items():
-                yield self._location(cause, run, breach, recorded[cause].result())
+                location = self._location(cause, run, breach, recorded[cause].result())
+                yield location.below(self._build.folder)
         finally:
             pool.shutdown(cancel_futures=True)
 
@@ -109,7 +110,8 @@ class SourceLocator(ABC):
         assert run.violation is not None
         violated, explanation = run.violation.property, run.violation.explanation
         crash = f"{printed}\n{explanation}" if violated == TOTALITY else ""
-        stack = self._stack(crash, spectra) if crash else []
+        code = self._build.protocol_code(frozenset().union(*self._passing.steps, *steps))
+        stack = self._build.stack(crash, code) if crash else []
         weights = step_weights(run, breach.action if breach else len(run.moments))
         # A traceback quotes the callers' code, which would then seem to fit the finding's words.
         explanation = explanation.partition("\nTraceback ")[0]
@@ -127,7 +129,11 @@ class SourceLocator(ABC):
         suspects.sort(
             key=lambda suspect: (suspect.function not in first, suspect.function not in changed)
         )
-        places = self._shown([*map(self._place_of, suspects)], spectra)
+        places = [
+            place
+            for place in map(self._place_of, suspects)
+            if code(place.file, place.name) or (place.changed and self._build.has_only_the_raft)
+        ]
         places = with_crash_first(places, stack)
         return CauseLocation(
             cause=cause, functions=places[:MOST_FUNCTIONS], stack=stack, diverges_at=diverges_at
@@ -140,26 +146,9 @@ class SourceLocator(ABC):
         return CodePlace(name=function.name, file=function.file, line=line, changed=bool(changes))
 
     @cached_property
-    @abstractmethod
-    def _table(self) -> ProbeTable:
-        """The sources and the probes of the adapter's build."""
-
-    @abstractmethod
-    def _base_sources(self) -> Mapping[str, str] | None:
-        """Return the text of the base's files, if there is a base."""
-
-    @abstractmethod
-    def _stack(self, crash: str, spectra: RunSpectra) -> list[CodePlace]:
-        """Return the library's frames in the output of a ``crash``."""
-
-    @abstractmethod
-    def _shown(self, places: list[CodePlace], spectra: RunSpectra) -> list[CodePlace]:
-        """Return the ``places`` of a run that may be named."""
-
-    @cached_property
     def _passing(self) -> PassingSpectra:
         all_are_named = 0 < len(self._changed) <= MOST_FUNCTIONS
-        return passing_spectra(self.setup, self._table, is_brief=all_are_named)
+        return passing_spectra(self._setup, self._table, is_brief=all_are_named)
 
     @cached_property
     def _ranking(self) -> FunctionRanking:
@@ -174,21 +163,21 @@ class SourceLocator(ABC):
     @cached_property
     def _changed(self) -> dict[SourceFunction, list[int]]:
         """The functions that differ from the base, with the first line of each change."""
-        base = self._base_sources()
+        base = self._build.sources_of(self._base) if self._base else None
         return changed_lines(self._table.sources, base) if base else {}
 
     def _setup_of(self, run: ForeignReplay) -> ForeignSetup:
         """Return the setup in which the servers start as in ``run``."""
-        setup, servers = self.setup.configured_like(run.initial), len(run.initial)
+        setup, servers = self._setup.configured_like(run.initial), len(run.initial)
         bounds = replace(setup.space.bounds, servers=servers, voters=voters_at_start(run.initial))
         space = replace(setup.space, bounds=bounds, age=setup.space.age or age_of(run.initial))
         return replace(setup, adapter=replace(setup.adapter, servers=servers), space=space)
 
     def _divergence(self, setup: ForeignSetup, run: ForeignReplay) -> int | None:
         """Return the number of the first action that has another outcome on the base, if any."""
-        if self.base is None:
+        if self._base is None:
             return None
-        adapter = replace(setup.adapter, command=self.base)
+        adapter = replace(setup.adapter, command=self._base.command)
         # The base may lack a setting or an event of the run.
         with suppress(AdapterFailed), closing(adapter.start()) as cluster:
             servers = LiveServers(cluster, StepReader.of(adapter, cluster))
@@ -198,44 +187,3 @@ class SourceLocator(ABC):
                     if outcome_change(moment.outcome, outcome, is_exact=False):
                         return number
         return None
-
-
-@dataclass(frozen=True)
-class FindingLocator(SourceLocator):
-    """Locates findings in a shipped library. The resulting paths are relative to its package."""
-
-    library: Library
-    setup: ForeignSetup
-    base: tuple[str, ...] | None = None
-
-    def locate(
-        self, causes: Mapping[int, tuple[ForeignReplay, RuleViolation | None]]
-    ) -> Iterator[CauseLocation]:
-        """Yield the location of each numbered cause.
-
-        Raises:
-            TargetError: if the build has no probes. The stacks of Java are yielded before that.
-        """
-        if not self._table.probes:
-            for cause, (run, _) in causes.items() if self.library.language == "java" else ():
-                if run.violation and run.violation.property == TOTALITY:
-                    printed = run_spectra(self._setup_of(run), self._table, run).printed
-                    stack = stack_without_sources(printed, self.library)
-                    yield CauseLocation(cause=cause, stack=stack)
-            raise TargetError("the library has no sources that compile with raft-ref's probes")
-        yield from super().locate(causes)
-
-    @cached_property
-    def _table(self) -> ProbeTable:
-        return probe_table_of(self.library, self.setup.adapter.command) or ProbeTable({})
-
-    def _base_sources(self) -> Mapping[str, str] | None:
-        base = probe_table_of(self.library, self.base) if self.base else None
-        return base.sources if base else None
-
-    def _stack(self, crash: str, spectra: RunSpectra) -> list[CodePlace]:
-        return library_stack(crash, self._table, self.library)
-
-    def _shown(self, places: list[CodePlace], spectra: RunSpectra) -> list[CodePlace]:
-        code = self.library.protocol_code
-        return [place for place in places if place.changed or code.has(place.file, place.name)]

@@ -1,20 +1,16 @@
-"""Finds a library's frames in the stack that a program prints at a crash.
-
-A `ProbeTable` has the library's source files and their functions. Only frames in *protocol code*
-are kept: the library's ``library.toml`` leaves out generated code, transports and the like.
-"""
+"""Finds the frames of the protocol code in the stack that a program prints at a crash."""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Iterable, Iterator
 from itertools import groupby
 from operator import eq
 from pathlib import Path
 
 from model_check.findings.location import CodePlace
-from model_check.targets.catalogue import Library
 from model_check.targets.maven import SOURCES
+from model_check.targets.probed import CodeFilter
 from model_check.targets.probes.table import ProbeTable
 
 MOST_FRAMES = 20
@@ -39,27 +35,29 @@ def library_file(table: ProbeTable, path: str) -> str:
     return "" if _OTHER_CRATES.search(path) else table.file_named(path)
 
 
-def library_stack(printed: str, table: ProbeTable, library: Library) -> list[CodePlace]:
-    """Return the frames in the library's Raft code, innermost first, from the first ``printed``
-    stack that has such frames."""
-    stacks = (_places(stack, table) for stack in _stacks(printed, table, library.language))
-    return _first_with_protocol_code(stacks, library.protocol_code.has)
+def library_stack(
+    printed: str, table: ProbeTable, language: str, has: CodeFilter
+) -> list[CodePlace]:
+    """Return the frames that the protocol code ``has``, innermost first, from the first
+    ``printed`` stack with such frames. raft-ref has compiled the program, and knows its paths."""
+    stacks = (_places(stack, table) for stack in _stacks(printed, table, language))
+    return _first_with_protocol_code(stacks, has)
 
 
-def stack_without_sources(printed: str, library: Library) -> list[CodePlace]:
-    """Return the `library_stack` of a compiled jar: the frames in the packages of its group."""
-    folder = f"{SOURCES}/{library.package.partition(':')[0].replace('.', '/')}/"
+def stack_without_sources(printed: str, package: str, has: CodeFilter) -> list[CodePlace]:
+    """Return the `library_stack` of a compiled jar: the frames in the group of its ``package``."""
+    folder = f"{SOURCES}/{package.partition(':')[0].replace('.', '/')}/"
     stacks = (
         [frame for frame in stack if frame.file.startswith(folder)]
         for stack in _java_stacks(printed)
     )
-    return _first_with_protocol_code(stacks, library.protocol_code.has)
+    return _first_with_protocol_code(stacks, has)
 
 
 def project_stack(
-    printed: str, table: ProbeTable, language: str, has: Callable[[str, str], bool]
+    printed: str, table: ProbeTable, language: str, has: CodeFilter
 ) -> list[CodePlace]:
-    """Return the `library_stack` of a user's project, whose protocol code ``has`` some functions.
+    """Return the `library_stack` of a program that the user's own commands have built.
 
     The user's build decides how paths are printed. So a frame is matched by its function, its line
     and the end of its path.
@@ -105,7 +103,7 @@ def _places(sites: Iterable[tuple[str, str]], table: ProbeTable) -> list[CodePla
 
 
 def _first_with_protocol_code(
-    stacks: Iterable[list[CodePlace]], has: Callable[[str, str], bool]
+    stacks: Iterable[list[CodePlace]], has: CodeFilter
 ) -> list[CodePlace]:
     for stack in stacks:
         frames = [frame for frame in stack if has(frame.file, frame.name)]

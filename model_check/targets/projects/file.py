@@ -12,7 +12,6 @@ from typing import Annotated, Any, Literal
 
 import msgspec
 
-from model_check.stepped.protocol.cluster import Adapter
 from model_check.targets.catalogue import ProtocolCode
 from model_check.targets.errors import TargetError
 from raft_ref.files.documents import read_text, read_toml
@@ -145,32 +144,9 @@ class Project:
         return _error(Path(str(self)), key, cause, remedy)
 
 
-@dataclass(frozen=True, kw_only=True)
-class ProjectAdapter(Adapter):
-    """The adapter that a project file starts."""
-
-    project: Project
-
-    @property
-    def arguments(self) -> tuple[str, ...]:
-        """No words: a command finds the project file again, and repeats its build."""
-        return ()
-
-    @property
-    def named_files(self) -> list[Path]:
-        """The paths that the words of the file's command would have as files."""
-        words = shlex.split(self.project.table.adapter or "", comments=True)
-        return [*super().named_files, *(self.project.directory / word for word in words)]
-
-
 def as_argument(text: str) -> str:
     """Return the argument that gives a program ``text`` in UTF-8, whatever the locale."""
     return os.fsdecode(text.encode(errors="surrogateescape"))
-
-
-def project_of(adapter: Adapter) -> Project | None:
-    """Return the project whose file starts ``adapter``, if there is one."""
-    return adapter.project if isinstance(adapter, ProjectAdapter) else None
 
 
 def repository_root(directory: Path) -> Path | None:

@@ -12,15 +12,14 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Callable, Collection, Iterable, Mapping
-from dataclasses import dataclass, field, replace
+from collections.abc import Callable, Collection, Mapping, Sequence
+from dataclasses import replace
 from functools import partial
 from pathlib import Path, PurePosixPath
 
 from model_check.adapters.libraries import SHIPPED
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.process import AdapterFailed
-from model_check.targets.catalogue import ProtocolCode
 from model_check.targets.checkout import Tree, TreeFile
 from model_check.targets.errors import TargetError
 from model_check.targets.go import find_go
@@ -35,14 +34,13 @@ from model_check.targets.projects.dependencies import (
     IgnoredDependencies,
     with_dependencies_if_needed,
 )
-from model_check.targets.projects.file import PROJECT_FILE, Project, project_of, repository_root
+from model_check.targets.projects.file import PROJECT_FILE, Project, repository_root
 from model_check.targets.projects.omissions import Omissions
+from model_check.targets.projects.probed_build import ProbedProject
 from model_check.targets.projects.protocol_code import (
     SUFFIXES,
-    ProjectCode,
     handwritten,
     is_adapter,
-    project_code,
 )
 from raft_ref.entry import CLASS_ADAPTER
 from raft_ref.files.packages import is_installed
@@ -63,42 +61,26 @@ _OWN_FOLDERS = {
 }
 
 
-@dataclass(frozen=True)
-class ProbedProject:
-    """A user's adapter with probes."""
+def probed_script(adapter: Adapter, scratch: Path) -> ProbedProject:
+    """Return the adapter of a `python_program` with probes. ``scratch`` must outlast its use.
 
-    language: str
-    command: tuple[str, ...]
-    table: ProbeTable
-    root: Path
-    """The user's directory at which the paths of the `table` begin."""
-    adapter_files: Collection[str] = ()
-    """The files that the project file calls the adapter's."""
-    declared: ProtocolCode | None = None
-    python_files: Mapping[Path, str] = field(default_factory=dict)
-    """The name in the `table` of each file that Python may load."""
-
-    def protocol_code(self, hit: Iterable[int]) -> ProjectCode:
-        """Return the code to rank and to count, given the probes that some runs have ``hit``."""
-        return project_code(self.table, hit, self.adapter_files, self.declared or ProtocolCode())
+    Raises:
+        TargetError: if it does not start with them.
+    """
+    program = python_program(adapter.command)
+    assert program is not None
+    root = Path.cwd() if program.is_relative_to(Path.cwd()) else program.parent
+    return _traced(adapter, repository_root(program.parent) or root, {}, scratch)
 
 
-def has_sources(adapter: Adapter) -> bool:
-    """Return whether a project file, or the command of a Python program, leads to the sources."""
-    return project_of(adapter) is not None or _python_program(adapter) is not None
-
-
-def probed_project(adapter: Adapter, scratch: Path, say: Callable[[str], None]) -> ProbedProject:
-    """Return ``adapter`` with probes. `has_sources` must hold, and ``scratch`` outlast its use.
+def probed_project(
+    project: Project, adapter: Adapter, scratch: Path, say: Callable[[str], None]
+) -> ProbedProject:
+    """Return the ``adapter`` of ``project`` with probes. ``scratch`` must outlast its use.
 
     Raises:
         TargetError: if its language has no probes, or it does not build or start with them.
     """
-    if (project := project_of(adapter)) is None:
-        program = _python_program(adapter)
-        assert program is not None
-        root = Path.cwd() if program.is_relative_to(Path.cwd()) else program.parent
-        return _traced(adapter, repository_root(program.parent) or root, {}, scratch)
     tree = project_tree(project, omissions := Omissions(project))
     language = language_of(project, tree)
     sources = sources_in(tree, language)
@@ -115,13 +97,18 @@ def probed_project(adapter: Adapter, scratch: Path, say: Callable[[str], None]) 
                 copy = built_copy(project, ignored.files | edited, place, say, _WITH_LINE_NUMBERS)
             except TargetError as error:
                 raise type(error)(f"a copy with probes does not build: {error}") from None
-            built = ProbedProject(language, copy.command, table, project.root)
+            built = ProbedProject(
+                language=language, command=copy.command, table=table, root=project.root
+            )
             _require_hits(adapter, built, scratch / "first hits")
             return built
 
         probed = with_dependencies_if_needed(project, edited, attempt, say)
     named = adapter_files(project, tree) if project.table.adapter_files else ()
-    return replace(probed, adapter_files=named, declared=project.table.protocol_code)
+    shared = {file: text for file, text in probed.table.sources.items() if file not in tree}
+    return replace(
+        probed, adapter_files=named, declared=project.table.protocol_code, shared_sources=shared
+    )
 
 
 def sources_in(tree: Tree, language: str) -> dict[str, str]:
@@ -232,9 +219,9 @@ def _start(adapter: Adapter, command: tuple[str, ...], remedy: str) -> None:
         raise TargetError(f"the adapter does not start with probes ({failed}): {remedy}") from None
 
 
-def _python_program(adapter: Adapter) -> Path | None:
-    """Return the script or module that the command runs, unless it is part of raft-ref."""
-    for before, word in zip(("", *adapter.command), adapter.command, strict=False):
+def python_program(command: Sequence[str]) -> Path | None:
+    """Return the script or module that ``command`` runs, unless it is part of raft-ref."""
+    for before, word in zip(("", *command), command, strict=False):
         module = word.replace(".", "/")
         for name in (f"{module}.py", f"{module}/__main__.py") if before == "-m" else (word,):
             if word != CLASS_ADAPTER and name.endswith(".py") and os.path.isfile(name):
@@ -261,7 +248,14 @@ def _traced(adapter: Adapter, root: Path, known: Mapping[str, str], scratch: Pat
                 names[path] = original
             elif not is_installed(str(path)) and handwritten({name: text}):
                 names[path] = name
-    return ProbedProject("python", command, tracer.watch(names), root, python_files=names)
+    return ProbedProject(
+        language="python",
+        command=command,
+        table=tracer.watch(names),
+        root=root,
+        python_command=adapter.command,
+        python_files=names,
+    )
 
 
 def _may_be_the_users(folder: Path) -> bool:

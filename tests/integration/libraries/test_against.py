@@ -77,7 +77,7 @@ def conform(monkeypatch, capsys, tmp_path):
             raise TargetError("syntax error")
         return sys.executable, str(path)
 
-    monkeypatch.setattr("model_check.cli.options.library.built", built)
+    monkeypatch.setattr("model_check.targets.loaders.library.built", built)
 
     def check(old, new, *options):
         text = Path(toy.__file__).read_text("utf-8")

@@ -8,15 +8,18 @@ import pytest
 
 from model_check.cli import schedule
 from model_check.cli.locations import located
+from model_check.cli.options.building import build_session
 from model_check.conform.output.annotations import annotations_of
 from model_check.conform.output.text import text_of
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.targets.catalogue import choose
-from model_check.targets.coverage.go import GoMeter
-from model_check.targets.locating import locator, recording
+from model_check.targets.coverage.meter import ProbeMeter
+from model_check.targets.loaders import library_build
+from model_check.targets.locating import recording
 from raft_ref import ElectionTimeout
 from tests.support.edits import TextEdit, edited_release
 from tests.support.libraries import adapter_command, report_on, run_on
+from tests.support.targets import library_target
 
 PANIC = "conform", "replay", "panics-at-a-removed-leader"
 
@@ -33,7 +36,7 @@ def test_a_crash_has_the_librarys_stack():
 
 
 def test_a_build_without_probes_keeps_its_verdict(monkeypatch):
-    monkeypatch.setattr(locator, "read_probe_table", lambda _: None)
+    monkeypatch.setattr(library_build, "read_probe_table", lambda _: None)
     done = run_on("raft-rs", *PANIC)
     assert done.returncode == 1
     assert "not all causes were located" in done.stdout
@@ -44,9 +47,10 @@ def test_a_missing_line_is_annotated_in_the_checkout(tmp_path, monkeypatch):
     source = edited_release("etcd-raft", tmp_path / "module", [[edit]])
     (tmp_path / ".git").mkdir()
     (path := tmp_path / "run.txt").write_text("servers 3\ntimeout 1\nsettle\n")
-    base = adapter_command("etcd-raft")
 
     def compared(outcome, observer):
+        target = library_target("etcd-raft", source)
+        base = target.base(target.tested_versions[0], outcome.setup.adapter, build_session())
         outcome = located(outcome, observer, base)
         print(*annotations_of(outcome, text_of(outcome), {}), sep="\n")
         return outcome
@@ -69,8 +73,9 @@ def test_the_page_of_a_known_crash_has_its_kind_and_places(tmp_path):
 
 
 def test_killed_processes_add_up(tmp_path):
-    meter = GoMeter(choose("etcd-raft"), adapter_command("etcd-raft"), tmp_path)
-    adapter = Adapter(command=(str(meter.launcher()),), servers=3, step_timeout=60)
+    build = library_build.library_build(choose("etcd-raft"), adapter_command("etcd-raft"))
+    meter = ProbeMeter(build, tmp_path)
+    adapter = Adapter(command=tuple(meter.start()), servers=3, step_timeout=60)
     covered = []
     for events in ([], [ElectionTimeout()], []):
         cluster = adapter.start()

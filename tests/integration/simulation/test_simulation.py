@@ -301,7 +301,7 @@ def test_only_an_exit_that_the_base_lacks_is_new(faulty, monkeypatch, tmp_path, 
     manifest = b'name = "toy"\nlanguage = "go"\npackage = "toy"\nversions = ["1.0.0"]'
     mirror({"toy/library.toml": manifest}, tmp_path / "shipped")
     monkeypatch.setattr("model_check.targets.catalogue.SHIPPED", tmp_path / "shipped")
-    monkeypatch.setattr("model_check.cli.options.library.built", built)
+    monkeypatch.setattr("model_check.targets.loaders.library.built", built)
     monkeypatch.setattr("model_check.plan.subject.Subject.plan", lambda *_: [SEARCH])
     options = "--source=.", "--against=1.0.0", "--workers=1", "--stop-at-first"
     report = report_on("toy", "conform", *options)

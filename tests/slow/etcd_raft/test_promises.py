@@ -9,7 +9,6 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
-from model_check.cli.options.library import first_profile
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.stepped.confirming.promises import promise_findings
@@ -17,10 +16,10 @@ from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.setup import ForeignSetup
 from model_check.stepped.simulation.search import SimulationSearch
-from model_check.targets.catalogue import choose
 from tests.slow.etcd_raft import ATOMIC_SNAPSHOTS
 from tests.support.edits import edited_release, read_edits
 from tests.support.libraries import LIBRARIES, adapter_command, played_on
+from tests.support.targets import library_target
 
 NAME = "etcd-raft"
 MUTANTS = read_edits(NAME, "mutants.toml")
@@ -81,7 +80,7 @@ def setup_of(command):
             command=command, servers=4, voters=3, options=ATOMIC_SNAPSHOTS, step_timeout=60
         ),
         space=Setup(bounds=Bounds(servers=4, voters=3), rules=True),
-        profile=first_profile(None, choose(NAME)),
+        profile=library_target(NAME).first_profile(),
     )
 
 

@@ -3,7 +3,6 @@
 from contextlib import closing, contextmanager
 
 from model_check.bench.real_bugs.corpus import files_with_bug, select_bugs
-from model_check.cli.options.library import first_profile, library_adapter
 from model_check.cli.schedule import read_schedule
 from model_check.conform.replay import scheduled_setup
 from model_check.raft.bounds import Bounds
@@ -19,7 +18,9 @@ from model_check.stepped.setup import ForeignSetup
 from model_check.targets.build import built
 from model_check.targets.catalogue import choose
 from model_check.targets.checkout import mirror
+from model_check.targets.loaders.library import load_library
 from model_check.targets.release import release_files
+from model_check.targets.session import BuildSession
 from raft_ref import ReadRequest
 from raft_ref.disk import WriteCompleted
 from tests.support.edits import TextEdit, edited_release
@@ -29,13 +30,14 @@ from tests.support.libraries import LIBRARIES, played_on
 @contextmanager
 def played(choice, release, path, ignored=frozenset()):
     """Gives the run of a schedule up to its first finding, and the servers of the release."""
-    adapter = library_adapter(choice, Adapter(command=(), servers=3, step_timeout=30))
+    target = load_library(choice)
+    adapter = target.adapter(Adapter(command=(), servers=3, step_timeout=30), BuildSession())
     space, schedule = (
         Setup(bounds=Bounds(), rules=True, ignored=ignored),
         read_schedule(LIBRARIES / path),
     )
     setup = scheduled_setup(
-        schedule, ForeignSetup(adapter=adapter, space=space, profile=first_profile(None, choice))
+        schedule, ForeignSetup(adapter=adapter, space=space, profile=target.first_profile())
     )
     first = play_schedule(setup, schedule=schedule).replay.findings[0]
     build = AdapterBuild(tuple(built(choose(f"{choice.library.name}@{release}"))))

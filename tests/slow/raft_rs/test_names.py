@@ -16,15 +16,15 @@ from model_check.plan.verdict import PlanResult
 from model_check.stepped.confirming.finding import monitored_steps
 from model_check.stepped.confirming.signatures import signatures_of
 from model_check.stepped.schedules.interpreter import play_schedule
-from model_check.targets.catalogue import choose
 from spec.properties import PROPERTY_NAMES
 from spec.rules import RULES_BY_ID
 from tests.support.libraries import LIBRARIES, played_on
+from tests.support.targets import library_target
 
 
 @pytest.fixture(autouse=True)
 def checks_the_release(monkeypatch):
-    monkeypatch.setattr(known_bugs, "choice_of", lambda _: choose("raft-rs@0.7.0"))
+    monkeypatch.setattr(known_bugs, "target_of", lambda _: library_target("raft-rs@0.7.0"))
 
 
 def names_of(schedule, *, is_shortened=True, has_full_harm=False):

@@ -1,0 +1,19 @@
+"""The value of the field ``library`` in JSON reports."""
+
+from __future__ import annotations
+
+import msgspec
+
+
+class LibraryPart(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+    """A release of a library, or a checkout of it."""
+
+    name: str
+    version: str | None = None
+    source: str | None = None
+    """The directory of the checkout, as it was given. There is then no version."""
+    folder: str | msgspec.UnsetType = msgspec.UNSET
+    """The directory of the user's copy of the adapter, if that replaces the shipped one."""
+
+    def __str__(self) -> str:
+        return f"{self.name} {self.version or f'in {self.source}'}"

@@ -1,0 +1,29 @@
+"""Loads the target that a command starts."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from functools import partial
+
+from model_check.stepped.protocol.cluster import Adapter
+from model_check.targets.probed import ProbedBuild
+from model_check.targets.projects.probed import probed_script, python_program
+from model_check.targets.session import BuildSession
+from model_check.targets.target import CommandTarget, Target
+
+
+def load_command(words: tuple[str, ...]) -> Target:
+    """Return the target of ``-- COMMAND``. Its sources are known if it is a Python program."""
+    return (_ScriptTarget if python_program(words) else CommandTarget).of(words)
+
+
+@dataclass(frozen=True, kw_only=True)
+class _ScriptTarget(CommandTarget):
+    """A Python program, which is traced where it is."""
+
+    has_sources: bool = True
+
+    def probed(self, settings: Adapter, session: BuildSession) -> ProbedBuild:
+        adapter = replace(settings, command=self.words)
+        build = partial(probed_script, adapter, session.scratch())
+        return session.once((self, "probes"), "the adapter with probes", build)

@@ -1,0 +1,124 @@
+"""Measures which of a target's code a check runs: for ``--coverage``, all of its protocol code, and
+for ``--against``, the changed lines."""
+
+from __future__ import annotations
+
+import os
+import shlex
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
+from pathlib import Path
+
+from model_check.stepped.protocol.cluster import Adapter
+from model_check.targets.base import BuiltBase
+from model_check.targets.cache import cache_directory
+from model_check.targets.coverage.changes import SourceLines, unreached_lines
+from model_check.targets.coverage.meter import CodeCoverage, recording_hits
+from model_check.targets.errors import TargetError
+from model_check.targets.session import BuildSession
+from model_check.targets.target import Target
+
+
+class CoverageRecorder:
+    """A measurement that lasts until the ``session`` ends, and the file for its result.
+
+    Raises:
+        TargetError: if the target cannot be measured, or a tool is missing.
+    """
+
+    def __init__(
+        self, target: Target, settings: Adapter, path: Path, session: BuildSession
+    ) -> None:
+        self._path, self._session = path, session
+        self.meter = target.meter(settings, session)
+        self.command = _startable(self.meter.start(), target, session)
+        """The command of the adapter or harness whose processes count."""
+
+    def write(self) -> CodeCoverage | None:
+        """Write the file, and return its totals. If a tool fails, warn: the verdict still
+        stands."""
+        try:
+            text, covered, total = self.meter.read()
+            self._path.write_text(text, "utf-8")
+        except (TargetError, OSError) as error:
+            self._session.say(f"warning: {self._path} was not written: {error}")
+            return None
+        return CodeCoverage(
+            file=str(self._path), unit=self.meter.unit, covered=covered, total=total
+        )
+
+
+class ChangeRecorder:
+    """A measurement of the lines that differ from ``base``, which lasts until the ``session`` ends.
+    It shares the counts of ``coverage``. A failure to measure never fails the check.
+
+    ``is_remote`` says that Ray runs the check, and ``stops_at_first`` that it should be fast.
+    """
+
+    def __init__(
+        self,
+        target: Target,
+        settings: Adapter,
+        base: BuiltBase,
+        coverage: CoverageRecorder | None,
+        session: BuildSession,
+        *,
+        is_remote: bool = False,
+        stops_at_first: bool = False,
+    ) -> None:
+        self.command = coverage.command if coverage else target.command(session)
+        """The command of the adapter or harness that the check must use."""
+        self._has_coverage = coverage is not None
+        self._read: Callable[[], SourceLines] = list
+        self._obstacle = ""
+        if base.is_unchanged:
+            return
+        with self._noting_obstacles():
+            if is_remote:
+                raise TargetError("Ray's workers do not report them")
+            may_build = self._has_coverage or not stops_at_first
+            if not (
+                build := target.probed_if_changed(base, settings, session, may_build=may_build)
+            ):
+                return
+            if (old := build.sources_of(base)) is None or not build.table.sources:
+                raise TargetError("a build has no sources, or compiles only without probes")
+            if coverage is None:
+                hits = session.scratch() / "hits"
+                command = build.watching_changes(old, session.scratch())
+                self.command = _startable(
+                    recording_hits(command, build.table, hits), target, session
+                )
+            elif coverage.meter.hits is None:
+                raise TargetError("see the file of --coverage, whose build has no probes")
+            else:
+                hits = coverage.meter.hits
+            self._read = lambda: unreached_lines(build, old, hits.read_bytes())
+
+    def unreached(self, *, fails: bool) -> tuple[SourceLines, str]:
+        """Return the changed lines that no run has reached, and the reason if they are unknown. A
+        check that ``fails`` may have ended early, so it gets neither without ``--coverage``."""
+        if fails and not self._has_coverage:
+            return [], ""
+        lines: SourceLines = []
+        with self._noting_obstacles():
+            lines = self._read()
+        return lines, self._obstacle
+
+    @contextmanager
+    def _noting_obstacles(self) -> Iterator[None]:
+        try:
+            yield
+        except (TargetError, OSError) as error:
+            self._obstacle = str(error)
+
+
+def _startable(command: Sequence[str], target: Target, session: BuildSession) -> tuple[str, ...]:
+    """Return ``command``, or a script that runs it: a harness is started by its path alone."""
+    if not target.has_threads:
+        return tuple(command)
+    # Unlike /tmp, the cache surely allows running a script.
+    script = session.scratch(cache_directory()) / "harness"
+    script.write_bytes(os.fsencode(f'#!/bin/sh\nexec {shlex.join(command)} "$@"\n'))
+    script.chmod(0o700)
+    return (str(script),)

@@ -1,0 +1,81 @@
+"""A target's build with probes, as locating and coverage see it."""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import TypeAlias
+
+from model_check.findings.location import CauseLocation, CodePlace
+from model_check.targets.base import BuiltBase
+from model_check.targets.probes.table import ProbeTable, SourceProbe
+
+CodeFilter: TypeAlias = Callable[[str, str], bool]
+"""Tells whether the function of some name, in some file, is protocol code: a part of the Raft, and
+no generated code, test helper or transport. Its arguments are the file and the name."""
+Blocks: TypeAlias = Iterable[tuple[SourceProbe, int]]
+"""Blocks of code, each with 1 if it has run, and otherwise 0."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class ProbedBuild(ABC):
+    """A program whose probes record the code that runs, and the sources that they refer to."""
+
+    language: str
+    command: tuple[str, ...]
+    table: ProbeTable
+    """It has no probes if the sources are missing, or compile only without probes."""
+    root: Path
+    """The directory on this machine at which the paths of the `table` begin."""
+    folder: Path = Path()
+    """The path of `root` in the user's repository. Locations begin with it."""
+    has_only_the_raft: bool = False
+    """Whether the `table` leaves out the adapter, and the program around the Raft."""
+    shared_sources: Mapping[str, str] = field(default_factory=dict)
+    """The files of the `table` that are no part of the target, so that a base loads them, too."""
+
+    @abstractmethod
+    def protocol_code(self, hit: Iterable[int]) -> CodeFilter:
+        """Return the code to rank and to count, given the probes that some runs have ``hit``."""
+
+    @abstractmethod
+    def stack(self, printed: str, code: CodeFilter) -> list[CodePlace]:
+        """Return the frames in ``code``, innermost first, of the first ``printed`` stack that has
+        such frames."""
+
+    @abstractmethod
+    def import_path(self, file: str) -> str:
+        """Return the name by which ``go tool cover`` finds a file of the `table`."""
+
+    @abstractmethod
+    def changed_blocks(self, old: Mapping[str, str], hits: bytes) -> Blocks:
+        """Return the basic blocks of at least the files that differ from the sources ``old``.
+
+        Raises:
+            TargetError: if ``hits`` does not tell which of them have run.
+        """
+
+    def watching_changes(self, old: Mapping[str, str], scratch: Path) -> tuple[str, ...]:
+        """Return the fastest command that has probes wherever the sources differ from ``old``."""
+        return self.command
+
+    def counted_adapter(self, hit: Iterable[int]) -> Sequence[str]:
+        """Return the adapter's files that are protocol code, as no Raft was found outside them."""
+        return ()
+
+    def sources_of(self, base: BuiltBase) -> Mapping[str, str] | None:
+        """Return the files of ``base`` to compare with the `table`; None if they are unknown."""
+        own = base.sources(self.language)
+        return None if own is None else {**self.shared_sources, **own}
+
+    def crash_location(self, cause: int, printed: str) -> CauseLocation:
+        """Return the location of a crash of which only the ``printed`` output is known."""
+        code = self.protocol_code(range(len(self.table.probes)))
+        return CauseLocation(cause=cause, stack=self.stack(printed, code)).below(self.folder)
+
+
+def hit_probes(hits: bytes) -> list[int]:
+    """Return the numbers of the probes that have set their byte in ``hits``."""
+    return [number for number, hit in enumerate(hits) if hit]
