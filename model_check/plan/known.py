@@ -22,6 +22,7 @@ from model_check.findings.settings import SettingValue
 from model_check.findings.signature import Signature
 from model_check.findings.stall import Stall
 from model_check.kernel.deadline import Deadline
+from model_check.plan.adapter.setups import setup_for
 from model_check.plan.adapter.subject import AdapterSubject, KnownBugs
 from model_check.plan.results import SearchFinding
 from model_check.raft.age import OLD, age_of
@@ -181,7 +182,7 @@ def _finding_in(
 ) -> SearchFinding[Finding] | None:
     """Play ``schedule`` up to the violation of the run ``like``, and return its finding, if any."""
     bounds = Bounds(servers=schedule.servers, voters=schedule.voters)
-    setup = subject.searches.setup_for(bounds, frozenset()).aged(schedule.age)
+    setup = setup_for(subject.setup, bounds).aged(schedule.age)
     if schedule.network.name != setup.space.network:
         return None
     adapter = replace(setup.adapter, options=(*schedule.options.items(),))

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from typing import Literal, TypeAlias, cast
 
 from msgspec import UNSET
@@ -24,6 +24,7 @@ from model_check.stepped.protocol.schedule import HealPart, NetworkPart, Schedul
 from raft_ref import NodeState
 from spec.describe import DISCARDED
 from spec.monitor.checker import RuleChecker
+from spec.monitor.fallbacks import FallbackChoice
 from spec.monitor.profiles import PAPER, Profile
 from spec.properties import RUN_PROPERTIES, WITHOUT_REDIRECTS
 from spec.property_forms import Property
@@ -50,6 +51,8 @@ class ForeignSetup:
     profile: Profile = PAPER
     escalates: bool = True
     """Whether to look for a run in which a broken rule also violates a property."""
+    fallbacks: FallbackChoice | None = field(default=None, compare=False, repr=False)
+    """The deviations that the caller enables when a finding needs them, and then checks again."""
     confirmed_walks: int = 20
     """How many random runs are repeated, each on a new process, if an exploration found nothing."""
     baseline: Baseline = ()

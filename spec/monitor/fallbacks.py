@@ -144,12 +144,12 @@ class FallbackChoice:
         self.profile = start
         """The one in force."""
         self._start, self._fallbacks = start, fallbacks
-        self._cleared: list[Accusation] = []
+        self._cleared: tuple[Accusation, ...] = ()
 
     def clears(self, accusation: Accusation) -> bool:
         """Put a profile in force that also clears ``accusation``, if there is one."""
         found = clearing(self._start, self._fallbacks, [*self._cleared, accusation])
         if found is not None:
             self.profile = found
-            self._cleared.append(accusation)
+            self._cleared += (accusation,)
         return found is not None

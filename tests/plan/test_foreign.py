@@ -31,6 +31,7 @@ from model_check.stepped.setup import ForeignSetup
 from spec.monitor.profiles import PAPER
 from tests.plan.test_plan import search_named
 from tests.support import in_process, odd_raft
+from tests.support.conversations import setup_of
 from tests.support.paths import PEERS
 
 
@@ -169,3 +170,18 @@ def test_a_check_that_stops_at_first_allows_what_a_whole_check_allows():
         assert subject.profile == PAPER  # only the search for consequences meets the deviation
         costs = with_costs(found, Deadline(), stop_at_first=True).costs
     assert [(cost.rules, cost.violated) for cost in costs] == [(("TIMER-RESET",), ())]
+
+
+@pytest.mark.expensive
+@pytest.mark.parametrize(
+    ("words", "names", "actions"),
+    [
+        ("toy bug=votes-twice", ("VoteOncePerTerm", "VOTE-ONCE"), 4),
+        ("misbehaving begins-with-own-log", ("LogMatching",), 0),
+    ],
+)
+def test_played_schedules_end_with_their_first_violation(words, names, actions, monkeypatch):
+    monkeypatch.setattr(Adapter, "start", in_process.start)
+    with adapter_subject(setup_of(words), Deadline()) as subject:
+        result = subject.search(search_named("adapter", "known-runs"), frozenset(), Deadline())
+    assert [(each.names, each.actions) for each in result.findings] == [(names, actions)]

@@ -320,6 +320,11 @@ def test_a_fault_between_two_runs_is_the_adapters(
     assert reply.get("in_reply_to", request["msg_id"]) == request["msg_id"]
 
 
+def test_a_violation_in_the_initial_state_is_a_finding() -> None:
+    (finding,) = play_runs((*MISBEHAVING, "begins-with-own-log"), "mutants").findings
+    assert (finding.violation.property, finding.run.moments) == ("LogMatching", ())
+
+
 def test_a_violation_that_does_not_occur_again_is_the_adapters_fault() -> None:
     player = Player(setup(TOY).adapter, setup(TOY).space, PAPER)
     timeout = player.play([Occur(1, ElectionTimeout())]).run

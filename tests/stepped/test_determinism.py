@@ -16,7 +16,7 @@ import pytest
 from model_check.cli.main import run
 from model_check.kernel.actions import Occur
 from model_check.kernel.deadline import Deadline
-from model_check.plan.adapter import searches as adapter_searches
+from model_check.plan.adapter import results as adapter_results
 from model_check.plan.adapter.subject import adapter_subject
 from model_check.plan.costs import with_costs
 from model_check.plan.execution import Workers, run_plan
@@ -131,10 +131,10 @@ def test_a_learnt_step_that_differs_has_its_history():
 @pytest.mark.expensive
 def test_a_finding_that_the_same_search_has_confirmed_is_kept(monkeypatch):
     def once(*arguments):
-        monkeypatch.setattr(adapter_searches, "confirmed", meet_nondeterminism)
+        monkeypatch.setattr(adapter_results, "confirmed", meet_nondeterminism)
         return confirmed(*arguments)
 
-    monkeypatch.setattr(adapter_searches, "confirmed", once)
+    monkeypatch.setattr(adapter_results, "confirmed", once)
     result = checked("toy bug=forgets-vote", [THREE, THREE])
     assert (result.stopped_by, len(result.results), len(result.findings)) == (
         "nondeterminism",

@@ -7,8 +7,15 @@ from types import SimpleNamespace as Fake
 import pytest
 
 from model_check.kernel.deadline import Deadline
+from model_check.kernel.means import Means
+from model_check.raft.bounds import Bounds
+from model_check.stepped.confirming.fallbacks import with_fallbacks
 from model_check.stepped.exploring import escalation as module
+from model_check.stepped.exploring import exploration
 from model_check.stepped.exploring.escalation import escalation
+from model_check.stepped.play import campaign
+from model_check.stepped.play.selection import RunSelection
+from spec.monitor.fallbacks import FALLBACKS
 from spec.rules import RULES_BY_ID
 from tests.support.conversations import setup_of
 from tests.support.schedules import played
@@ -54,3 +61,24 @@ def test_the_search_goes_on_briefly_for_the_typical_harm(typical, chosen, passed
     search = Fake(violating_runs=lambda _: runs, unwanted=set(), end_within=limits.append)
     assert module._typical(search, {*typical}).violated == chosen
     assert (search.unwanted, limits) == ({*passed}, [module.FURTHER_STEPS] * len(passed))
+
+
+def _play(setup):
+    return campaign.run_campaign(setup, RunSelection(kinds=("random",), walks=3, workers=1))
+
+
+def _explore(setup):
+    return exploration.conform(setup, means=Means(engine="reference", workers=1))
+
+
+@pytest.mark.expensive
+@pytest.mark.parametrize(("searches", "check"), [(campaign, _play), (exploration, _explore)])
+@pytest.mark.parametrize("fallbacks", [FALLBACKS, ()], ids=["allowed", "forbidden"])
+def test_only_a_forbidden_deviation_is_escalated(searches, check, fallbacks, monkeypatch):
+    escalated = []
+    monkeypatch.setattr(searches, "escalation", lambda rule, *_: escalated.append(rule.id))
+    bounds = Bounds(max_log=0, max_election_timeouts=2, only_timeout=(1, 2))
+    setup = setup_of("core mutant=candidate-clears-its-vote", bounds, properties=("LogMatching",))
+    result = with_fallbacks(check, setup, fallbacks, lambda result: result)
+    broken = [finding.label for finding in result.findings]
+    assert broken == escalated == ([] if fallbacks else ["VOTE-ONCE"])

@@ -39,6 +39,9 @@ def view(node: int) -> dict[str, Any]:
             state["current_term"] = 10**30
         case "unknown-field":
             state["currentTerm"] = term
+        case "begins-with-own-log":
+            state["current_term"] += 1
+            state["log"] = [{"term": 1, "command": f"v{node}"}]
         case "same-fingerprint":
             fingerprint = "the same"
         case "chance":

@@ -1,10 +1,18 @@
-"""Runs a search of the plan for stalls under lasting faults behind an adapter."""
+"""Searches for stalls while a fault lasts, such as a cut link, a hung disk or a wrong clock.
+
+A *trial* is a fault scenario together with a cluster that has certain settings of the library.
+This module chooses the trials, and reports their outcome; `LastingFaultSearch` runs them.
+
+A stall is a finding if the library's features or documentation promise progress under the fault.
+Any other stall is only listed, as a limit of availability.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 from itertools import chain
 from random import Random
+from typing import TypeAlias
 
 from model_check.encoding.messages import ForeignMessage
 from model_check.findings.availability import AvailabilityLimit
@@ -12,15 +20,11 @@ from model_check.findings.lasting_fault import SURVIVES
 from model_check.findings.stall import PROGRESS
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.explore import without_garbage_collection
-from model_check.plan.adapter.results import search_finding
+from model_check.plan.adapter.results import confirmed_search_finding
 from model_check.plan.results import SearchFinding, SearchResult
 from model_check.plan.search import LastingFaultRuns
 from model_check.plan.subject import Subject
-from model_check.runs.availability.scenarios import (
-    Scenario,
-    directed_scenarios,
-    random_scenario,
-)
+from model_check.runs.availability.scenarios import Scenario, directed_scenarios, random_scenario
 from model_check.runs.availability.search import NO_START, LastingFaultSearch
 from model_check.runs.failures import MOST_WASTE, TOO_MANY
 from model_check.runs.healing.lasting.guarantees import promise_against, why_promised
@@ -31,11 +35,16 @@ from model_check.stepped.confirming.finding import Finding
 from model_check.stepped.protocol.settings import DEFAULTS, free_settings, preset_names
 from model_check.stepped.schedules.limits import limit_in
 from model_check.stepped.servers.adapter import MOST_REFUSED_SETTINGS, AdapterServers
-from model_check.stepped.servers.confirmation import confirmed
 from model_check.stepped.servers.settings import uniform_settings
 
+_Trial: TypeAlias = tuple[AdapterServers, Scenario]
+
+RANDOM = ""
+"""In place of the name of a preset: settings that are drawn at random."""
+DIRECTED_SHARE = 0.3
+"""The share of the random trials that repeat a directed scenario with other settings."""
 PROMISE_DRAWS = 16
-"""The draws of settings among which to look for those that promise progress."""
+"""The number of random settings among which to look for settings that promise progress."""
 
 
 @without_garbage_collection()
@@ -45,8 +54,8 @@ def lasting_fault_result(
     servers: AdapterServers,
     deadline: Deadline,
 ) -> SearchResult[Finding]:
-    """Return the findings and the limits of availability that ``search`` shows on ``servers``."""
-    if missing := lacking(servers):
+    """Run ``planned`` on ``servers``, and return its findings and the limits of availability."""
+    if missing := lacking(servers):  # the events and fields without which progress cannot be seen
         promise = next((name for name in servers.promises if name.startswith(SURVIVES)), None)
         reason = promise and f"{promise} cannot be judged: provide {', '.join(missing)}"
         return SearchResult(
@@ -55,17 +64,17 @@ def lasting_fault_result(
     if len(servers.initial) < 3:
         return SearchResult.skipped(planned, "no majority remains under a fault")
     search = LastingFaultSearch[ForeignMessage](deadline.check, subject.base)
-    chance = Random(planned.seed_from(subject.seed))  # noqa: S311 - no secret
+    trials = _Trials(servers, planned.seed_from(subject.seed))
     findings, limits = list[SearchFinding[Finding]](), list[AvailabilityLimit]()
 
     def finding_of(run: Run[ForeignMessage]) -> SearchFinding[Finding]:
         with deadline.finishing():
-            return search_finding(confirmed(servers.given, run))
+            return confirmed_search_finding(servers.given, run)
 
     try:
-        drawn = search.runs(_trials(servers, chance), planned.steps)
-        for run in chain(drawn, search.runs(_promised_trials(servers, chance, search))):
-            if run.stall is None:
+        within_budget = search.runs(trials.endless(), planned.steps)
+        for run in chain(within_budget, search.runs(trials.of_untested_promises(search))):
+            if run.stall is None:  # a server has failed
                 findings.append(subject.shortened_finding(run, deadline, finding_of))
             elif run.stall.is_limit:
                 repeated = finding_of(run).counterexample.run
@@ -75,7 +84,7 @@ def lasting_fault_result(
         stopped_by = TOO_MANY if servers.waste >= MOST_WASTE else None
     except KeyboardInterrupt as interrupt:
         stopped_by = deadline.interrupted(interrupt)
-    # Other searches report the settings with which a cluster never works.
+    # If only some settings keep the cluster from committing at all, other searches report them.
     undecided = "; ".join(why for why in search.undecided if why != NO_START or not search.survived)
     return SearchResult(
         search=planned,
@@ -90,54 +99,73 @@ def lasting_fault_result(
     )
 
 
-def _trials(servers: AdapterServers, chance: Random) -> Iterator[tuple[AdapterServers, Scenario]]:
-    """Yield the directed scenarios with the defaults and each preset, and then random scenarios.
+class _Trials:
+    """Chooses the trials for ``servers``. All servers of a trial get the same settings, since a
+    feature promises nothing otherwise."""
 
-    All servers of a cluster get the same settings, since a feature promises nothing otherwise.
-    """
-    free = free_settings(servers.reader.init.settings, dict(servers.given.adapter.options))
-    nodes = range(1, len(servers.initial) + 1)
-
-    def configured(scenario: Scenario, preset: str) -> Iterator[tuple[AdapterServers, Scenario]]:
-        """Yield the trial with ``preset``, or else with random settings that allow its fault."""
-        for attempt in range(MOST_REFUSED_SETTINGS):
-            settings = uniform_settings(free, chance, "" if attempt else preset)
-            other = servers.with_settings(settings) if free else servers
-            if other and not (why_impossible(other, scenario.fault) or lacking(other)):
-                yield other, scenario
-                return
-        if not why_impossible(servers, scenario.fault):
-            yield servers, scenario
-
-    presets = [DEFAULTS, *(preset_names(free) or [""])] if free else [""]
-    for scenario in directed_scenarios(nodes):
-        for preset in presets:
-            yield from configured(scenario, preset)
-    while True:
-        is_directed = free and chance.random() < 0.3
-        scenarios = (
-            [*directed_scenarios(nodes)] if is_directed else [random_scenario(nodes, chance)]
+    def __init__(self, servers: AdapterServers, seed: str) -> None:
+        self._servers, self._chance = servers, Random(seed)  # noqa: S311 - no secret
+        self._free = free_settings(
+            servers.reader.init.settings, dict(servers.given.adapter.options)
         )
-        yield from configured(chance.choice(scenarios), "")
+        """The library's settings that the user has not fixed."""
+        self._nodes = range(1, len(servers.initial) + 1)
+        self._directed = [*directed_scenarios(self._nodes)]
+        """The scenarios that aim at known weaknesses of Raft implementations."""
 
+    def endless(self) -> Iterator[_Trial]:
+        """Yield each directed scenario with the default settings and with each preset of the
+        adapter, and then random trials for ever."""
+        presets = [DEFAULTS, *(preset_names(self._free) or [RANDOM])] if self._free else [RANDOM]
+        for scenario in self._directed:
+            for preset in presets:
+                yield from self._trial(scenario, preset)
+        while True:
+            is_directed = self._free and self._chance.random() < DIRECTED_SHARE
+            choices = (
+                self._directed if is_directed else [random_scenario(self._nodes, self._chance)]
+            )
+            yield from self._trial(self._chance.choice(choices), RANDOM)
 
-def _promised_trials(
-    servers: AdapterServers, chance: Random, search: LastingFaultSearch[ForeignMessage]
-) -> Iterator[tuple[AdapterServers, Scenario]]:
-    """Yield the directed scenarios that ``search`` has not yet tried with settings that promise
-    progress, so that no promise goes untested. Tell it of those that cannot begin."""
-    if servers.waste >= MOST_WASTE:
-        return
-    free = free_settings(servers.reader.init.settings, dict(servers.given.adapter.options))
-    presets = [DEFAULTS, *preset_names(free), *[""] * PROMISE_DRAWS] if free else []
-    drawn = (servers.with_settings(uniform_settings(free, chance, preset)) for preset in presets)
-    clusters = [it for it in (*drawn, servers) if it and not lacking(it)]
-    for scenario in directed_scenarios(range(1, len(servers.initial) + 1)):
-        fault = scenario.fault
-        promising = [it for it in clusters if why_promised(it, fault)]
-        possible = [it for it in promising if not why_impossible(it, fault)]
-        yield from ((it, scenario) for it in possible if scenario not in search.promised)
-        # Features promise nothing about a fault that is impossible, such as clocks under leases.
-        owing = possible or [it for it in promising if promise_against(it, fault)]
-        if owing and scenario not in search.promised:
-            search.note_undecided(owing[0], scenario, why_impossible(owing[0], fault) or NO_START)
+    def _trial(self, scenario: Scenario, preset: str) -> list[_Trial]:
+        """Return one trial of ``scenario``, or none if no cluster can have its fault. The cluster
+        has the ``preset`` if possible, else random settings, else the user's settings."""
+        for attempt in range(MOST_REFUSED_SETTINGS):
+            settings = uniform_settings(self._free, self._chance, RANDOM if attempt else preset)
+            cluster = self._servers.with_settings(settings) if self._free else self._servers
+            if cluster and not (why_impossible(cluster, scenario.fault) or lacking(cluster)):
+                return [(cluster, scenario)]
+        return [] if why_impossible(self._servers, scenario.fault) else [(self._servers, scenario)]
+
+    def of_untested_promises(self, search: LastingFaultSearch[ForeignMessage]) -> Iterator[_Trial]:
+        """Yield trials until each directed scenario has begun on a cluster that promises progress
+        in it. If it begins on no such cluster, note it as undecided in ``search``."""
+        if self._servers.waste >= MOST_WASTE:
+            return
+        clusters = self._candidate_clusters()
+        for scenario in self._directed:
+            fault = scenario.fault
+            promising = [cluster for cluster in clusters if why_promised(cluster, fault)]
+            possible = [cluster for cluster in promising if not why_impossible(cluster, fault)]
+            # The search runs each trial before it asks for the next, and so updates `promised`.
+            yield from (
+                (cluster, scenario) for cluster in possible if scenario not in search.promised
+            )
+            # A documented promise must be tested even if the adapter cannot cause the fault. A
+            # feature promises nothing about an impossible fault, such as a wrong clock with leases.
+            owing = possible or [
+                cluster for cluster in promising if promise_against(cluster, fault)
+            ]
+            if owing and scenario not in search.promised:
+                why = why_impossible(owing[0], fault) or NO_START
+                search.note_undecided(owing[0], scenario, why)
+
+    def _candidate_clusters(self) -> list[AdapterServers]:
+        """Return clusters with the default settings, each preset, random settings, and the user's
+        settings, as far as they start and can show progress."""
+        presets = [DEFAULTS, *preset_names(self._free), *[RANDOM] * PROMISE_DRAWS]
+        clusters = [
+            self._servers.with_settings(uniform_settings(self._free, self._chance, preset))
+            for preset in (presets if self._free else ())
+        ]
+        return [each for each in (*clusters, self._servers) if each and not lacking(each)]

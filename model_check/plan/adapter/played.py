@@ -1,33 +1,24 @@
-"""Plays prepared schedules on an external Raft implementation, and collects all their violations.
-
-The schedules are the recorded runs of known bugs (``mutants``), or generated runs such as random
-walks and partitions. `PlayedSearch` puts them in the place of the random runs of a
-`ContinuingSearch`, which checks each step, continues after a violation, and keeps the simplest run
-for each violation.
-"""
+"""Plays the schedules of one search, and collects their violations."""
 
 from __future__ import annotations
 
 import time
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import suppress
-from dataclasses import replace
 
 from model_check.encoding.messages import ForeignMessage
 from model_check.kernel.deadline import Deadline
-from model_check.runs.goals import RunEnded
 from model_check.runs.guided.continuing import ContinuingSearch
 from model_check.runs.guided.large import Stratum
 from model_check.runs.run import Run
 from model_check.stepped.confirming.memoized_monitor import MemoizedMonitor
 from model_check.stepped.play.campaign import PLAYING, Campaign, CampaignProgress, campaign_of
 from model_check.stepped.play.player import Player, Script
-from model_check.stepped.play.recording import RecordingDriver
 from model_check.stepped.play.selection import RunSelection, SelectedRun, jobs
 
 
 class PlayedSearch(ContinuingSearch[ForeignMessage]):
-    """A search whose runs are those of ``selection``, which ``player`` adapts to its servers."""
+    """A `ContinuingSearch` whose runs are not random, but those of ``selection``. With
+    ``first_only``, it keeps only the first violation, and ends its run there."""
 
     monitor = MemoizedMonitor
     """The class that checks the rules. It caches verdicts, since the schedules share many steps."""
@@ -38,12 +29,11 @@ class PlayedSearch(ContinuingSearch[ForeignMessage]):
         selection: RunSelection,
         deadline: Deadline,
         before_each: Callable[[], None],
+        *,
+        first_only: bool,
     ) -> None:
         super().__init__(player.servers, str(selection.seed), before_each)
-        setup = player.setup
-        self._selection = replace(
-            selection.for_features(setup.features), voters=setup.adapter.voters
-        )
+        self._selection, self._first_only = selection.for_setup(player.setup), first_only
         self._player, self._deadline, self._progress = player, deadline, CampaignProgress()
         self._start = self._begin(player.servers)
 
@@ -66,11 +56,19 @@ class PlayedSearch(ContinuingSearch[ForeignMessage]):
     def _play(self, script: Script) -> Run[ForeignMessage]:
         """Play ``script`` from the initial state, count its coverage, and return the run."""
         started, run = time.monotonic(), self._start.resume()
-        driver = RecordingDriver(
-            run, self._before_each, self._goes_on_after, self._player.reached_by
-        )
-        with suppress(RunEnded), self._deadline.phase(PLAYING):
-            script(driver)
+        with self._deadline.phase(PLAYING):
+            driver = self._player.perform(script, run, self._before_each, self._goes_on_after)
         self._progress.add(driver.coverage)
         self._progress.seconds += time.monotonic() - started
         return run
+
+    def _offer_witness(self, run: Run[ForeignMessage], earlier: frozenset[str]) -> None:
+        if not self._has_first_witness:  # one step may violate several properties and rules
+            super()._offer_witness(run, earlier)
+
+    def _has_shown_enough(self) -> bool:
+        return self._has_first_witness or super()._has_shown_enough()
+
+    @property
+    def _has_first_witness(self) -> bool:
+        return self._first_only and bool(self.witnesses)

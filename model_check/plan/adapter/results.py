@@ -1,31 +1,24 @@
-"""Converts the results of checking an external Raft implementation to the plan's common types.
+"""Converts the results of `model_check.stepped` to the plan's types.
 
-A check is a fixed plan of searches. On an external implementation, a search gives a
-`Campaign` (a batch of replayed schedules) or a `Conformance` (an exhaustive exploration). Both
-become a `SearchResult`, and each of their findings a `SearchFinding`.
+A `Campaign` (played schedules) or a `Conformance` (an exploration) becomes a `SearchResult`, and
+each `Finding` a `SearchFinding`.
 """
 
 from __future__ import annotations
 
-from dataclasses import replace
-
+from model_check.encoding.messages import ForeignMessage
 from model_check.findings.promises import is_promise
 from model_check.findings.stall import Stall
 from model_check.plan.results import SearchFinding, SearchResult
 from model_check.plan.search import PlannedSearch, PlayedSchedules
 from model_check.raft.vacuity import NO_COMMIT
+from model_check.runs.run import Run
 from model_check.stepped.confirming.finding import Finding
 from model_check.stepped.coverage import UNCONTESTED
 from model_check.stepped.exploring.exploration import Conformance
 from model_check.stepped.play.campaign import Campaign
-
-
-def played_result(search: PlannedSearch, played: Campaign) -> SearchResult[Finding]:
-    """Return the `search_result` of a batch of runs, with its steps, coverage and known bugs
-    met."""
-    result, progress = search_result(search, played, played.stopped_by), played.progress
-    result = replace(result, size=progress.steps, reached=progress.reached, source=played)
-    return replace(result, known=frozenset(progress.known))
+from model_check.stepped.servers.confirmation import confirmed
+from model_check.stepped.setup import ForeignSetup
 
 
 def search_result(
@@ -34,8 +27,7 @@ def search_result(
     """Return the result of ``search``. If it ended by itself but has a *shortfall*, such as that no
     leader was ever elected, it has tested too little and counts as skipped."""
     unconfirmed = checked.unconfirmed
-    # The recorded runs of bugs ("mutants") with more than three servers need not commit anything on
-    # a correct implementation.
+    # The recorded runs with more than three servers need not commit on a correct implementation.
     is_recorded = isinstance(search, PlayedSchedules) and search.kinds == ("mutants",)
     needs_commit = not is_recorded or search.bounds.servers == 3
     lacking = "; ".join(
@@ -71,3 +63,10 @@ def search_finding(finding: Finding, *, is_shortened: bool = True) -> SearchFind
     if isinstance(finding.violation, Stall):
         failure = finding.violation.label
     return SearchFinding(names, len(finding.run.moments), finding, is_shortened, failure=failure)
+
+
+def confirmed_search_finding(
+    setup: ForeignSetup, run: Run[ForeignMessage]
+) -> SearchFinding[Finding]:
+    """Return the finding of ``run``, after repeating it on a new process."""
+    return search_finding(confirmed(setup, run))

@@ -1,14 +1,6 @@
-"""Runs one search of ``raft-ref conform`` on an external Raft implementation.
+"""Runs one search of any kind on an implementation behind an adapter.
 
-The implementation is driven step by step through an *adapter* process. Each search is
-of one of three kinds: it takes coverage-guided random runs (if it has ``steps``), *plays* prepared
-schedules (if it has a ``plan``), or explores all states within small bounds. Its cluster and bounds
-are first adjusted to what the adapter supports.
-
-In some random searches the adapter *simulates*: it takes many runs by itself, and the checker
-replays the unusual ones. In others, each of the ``strata`` grows one quantity, such as the log,
-very large. The subject's *base* is the build before the user's change, whose violations must not
-end a search.
+The cluster and the bounds of the search are first adjusted to what the adapter supports.
 """
 
 from __future__ import annotations
@@ -26,7 +18,8 @@ from model_check.kernel.means import Means
 from model_check.kernel.stop_reason import limit_of
 from model_check.plan.adapter.lasting import lasting_fault_result
 from model_check.plan.adapter.played import PlayedSearch
-from model_check.plan.adapter.results import played_result, search_finding, search_result
+from model_check.plan.adapter.results import confirmed_search_finding, search_finding, search_result
+from model_check.plan.adapter.setups import setup_for
 from model_check.plan.adapter.shortcuts import repeats_whole_runs, with_shortcuts
 from model_check.plan.guided import GuidedSearchRunner
 from model_check.plan.large import smaller
@@ -45,12 +38,12 @@ from model_check.plan.subject import Subject
 from model_check.raft.bounds import ASYNC_DISK, Bounds
 from model_check.runs.guided.continuing import ContinuingSearch
 from model_check.runs.guided.large import Stratum
-from model_check.runs.run import Run
 from model_check.stepped.confirming.finding import Finding
 from model_check.stepped.confirming.reader import StepReader
 from model_check.stepped.exploring.exploration import NEEDED, conform
-from model_check.stepped.play.campaign import player_for, run_campaign
+from model_check.stepped.play.campaign import player_for
 from model_check.stepped.play.selection import RunSelection
+from model_check.stepped.play.shortening import confirmed_finding
 from model_check.stepped.protocol.declarations import (
     PARTIAL_FINGERPRINTS,
     SOLE_VOTER_WAITS,
@@ -63,8 +56,7 @@ from model_check.stepped.self_test.checks import SelfTest
 from model_check.stepped.self_test.recording import RecordedStep
 from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.servers.caching import CachingServers
-from model_check.stepped.servers.confirmation import confirmed
-from model_check.stepped.setup import ForeignSetup, unjudged, with_features
+from model_check.stepped.setup import ForeignSetup, unjudged
 from model_check.stepped.simulation.search import SimulationSearch, can_simulate
 from raft_ref import ClientRequest, Leader
 from raft_ref.features import MEMBERSHIP
@@ -72,8 +64,8 @@ from raft_ref.features import MEMBERSHIP
 
 @dataclass(frozen=True)
 class AdapterSearches:
-    """Runs searches on ``subject``, the system under test. ``init`` has its adapter's declarations,
-    and ``tested`` the result of the adapter's self-test."""
+    """Runs searches on ``subject``. ``init`` has its adapter's declarations, and ``tested`` the
+    result of the adapter's self-test."""
 
     subject: Subject[Finding]
     setup: ForeignSetup
@@ -98,21 +90,15 @@ class AdapterSearches:
                 take = partial(self._take_random_runs, search, ignored, deadline, goes_on=goes_on)
                 return take(shortcuts=False) if self._is_exact(search) else with_shortcuts(take)
             case PlayedSchedules():
-                setup = self.setup_for(search.bounds, ignored)
-                return self._skipped(search, setup) or self._play(
-                    search, setup, deadline, goes_on=goes_on
+                setup = setup_for(self.setup, search.bounds, ignored)
+                play = partial(self._play, search, setup, deadline, goes_on=goes_on)
+                may_cache = search.kinds == ("mutants",) and self.tested.failure is None
+                return self._skipped(search, setup) or (
+                    with_shortcuts(play) if may_cache else play(shortcuts=False)
                 )
             case ExhaustiveSearch():
-                setup = self.setup_for(self._adapted_bounds(search), ignored)
+                setup = setup_for(self.setup, self._adapted_bounds(search), ignored)
                 return self._skipped(search, setup) or self._explore(search, setup, deadline)
-
-    def setup_for(self, bounds: Bounds, ignored: frozenset[str]) -> ForeignSetup:
-        """Return the setup of a search within ``bounds``."""
-        adapter = replace(self.setup.adapter, servers=bounds.servers, voters=bounds.voters)
-        space = replace(
-            self.setup.space, bounds=with_features(bounds, self.init.features), ignored=ignored
-        )
-        return replace(self.setup, adapter=adapter, space=space, escalates=False, confirmed_walks=2)
 
     def _skipped(self, search: PlannedSearch, setup: ForeignSetup) -> SearchResult[Finding] | None:
         """Return ``search`` as skipped if the adapter does not start the cluster of ``setup``."""
@@ -137,9 +123,8 @@ class AdapterSearches:
     def random_search(
         self, planned: RandomRuns, before_each: Callable[[], None]
     ) -> Iterator[tuple[ContinuingSearch[ForeignMessage], int, Sequence[Stratum]]]:
-        """Provide the unstarted search of a random ``search``, its number of steps, and the
-        descriptions of its large runs. With these, a benchmark can take the runs of `search`
-        without shortening findings."""
+        """Provide the unstarted search for ``planned``, with its steps and strata. With these, a
+        benchmark can take the runs of `search` without shortening findings."""
         servers, _, _ = self._servers_for(
             planned, frozenset(), shortcuts=not self._is_exact(planned)
         )
@@ -159,8 +144,9 @@ class AdapterSearches:
 
     def _sized(self, search: RandomRuns) -> RandomRuns:
         """Return ``search``, scaled down unless the adapter can widen the library's limits."""
-        is_too_large = WIDE_LIMITS not in self.init.provided
-        return smaller(search) if isinstance(search, LargeRuns) and is_too_large else search
+        if isinstance(search, LargeRuns) and WIDE_LIMITS not in self.init.provided:
+            return smaller(search)
+        return search
 
     def _servers_for(
         self, search: RandomRuns, ignored: frozenset[str], *, shortcuts: bool
@@ -169,8 +155,8 @@ class AdapterSearches:
         adapter cannot start the search's cluster, the self-test's cluster is used, and the remark
         says so."""
         voters = search.bounds.voters if self.subject.features & MEMBERSHIP else None
-        setup = self.setup_for(replace(search.bounds, voters=voters), ignored)
-        usual, remark = self.setup_for(self.setup.space.bounds, ignored), None
+        setup = setup_for(self.setup, replace(search.bounds, voters=voters), ignored)
+        usual, remark = setup_for(self.setup, self.setup.space.bounds, ignored), None
         is_wide = isinstance(search, LargeRuns) and WIDE_LIMITS in self.init.provided
         setup, usual = setup.widened(is_wide), usual.widened(is_wide)
         needs_two = (
@@ -195,10 +181,10 @@ class AdapterSearches:
         goes_on: bool,
         shortcuts: bool,
     ) -> SearchResult[Finding]:
-        """Take the guided random runs of ``search``. With ``shortcuts``, states are restored by the
+        """Take the runs of ``planned``. With ``shortcuts``, states are restored by the
         shortest known path."""
         servers, setup, remark = self._servers_for(planned, ignored, shortcuts=shortcuts)
-        finding_of = partial(_confirmed_finding, setup)
+        finding_of = partial(confirmed_search_finding, setup)
         with closing(servers):
             runs = GuidedSearchRunner(
                 self.subject, self._sized(planned), servers, finding_of, deadline, self.confirmed
@@ -229,43 +215,28 @@ class AdapterSearches:
         deadline: Deadline,
         *,
         goes_on: bool,
-    ) -> SearchResult[Finding]:
-        """Play the schedules of ``search``: up to the first violation, or all if it ``goes_on``."""
-        plan = RunSelection(
-            kinds=planned.kinds,
-            walks=planned.walks,
-            workers=1,
-            seed=planned.seed + self.subject.seed,
-        )
-        past_violations = partial(self._play_past_violations, goes_on=goes_on)
-        play = past_violations if goes_on or self.subject.base else _play_to_violation
-        search = partial(play, planned, plan, setup, deadline)
-        may_cache = plan.kinds == ("mutants",) and self.tested.failure is None
-        return with_shortcuts(search) if may_cache else search(shortcuts=False)
-
-    def _play_past_violations(
-        self,
-        planned: PlannedSearch,
-        plan: RunSelection,
-        setup: ForeignSetup,
-        deadline: Deadline,
-        *,
-        goes_on: bool,
         shortcuts: bool,
     ) -> SearchResult[Finding]:
-        """Play the schedules past old violations, and if it ``goes_on``, past new findings too.
+        """Play the schedules of ``planned``: up to the first finding, or all if it ``goes_on``.
         With ``shortcuts``, steps are cached."""
-        finding_of = partial(_confirmed_finding, setup)
+        seed = planned.seed + self.subject.seed
+        selection = RunSelection(kinds=planned.kinds, walks=planned.walks, workers=1, seed=seed)
+        finding_of = partial(confirmed_search_finding, setup)
         with closing(player_for(setup, CachingServers if shortcuts else AdapterServers)) as player:
-            # A PlayedSearch checks only steps, so it would miss a violation in the initial state.
-            if player.initial_violation:
-                return played_result(planned, run_campaign(setup, plan, deadline=deadline))
+            # The search checks only steps, so it would miss a violation in the initial state.
+            if player.initial_violation and (initial := player.take(()).finding):
+                finding = search_finding(confirmed_finding(player, initial, deadline))
+                return SearchResult(search=planned, findings=(finding,))
             runs = GuidedSearchRunner(
                 self.subject, planned, player.servers, finding_of, deadline, self.confirmed
             )
-            search = PlayedSearch(player, plan, deadline, runs.before_each)
+            first_only = not (goes_on or self.subject.base)
+            search = PlayedSearch(
+                player, selection, deadline, runs.before_each, first_only=first_only
+            )
             found = runs.result_of(search, goes_on=goes_on)
-        result = played_result(planned, search.campaign())
+        played = search.campaign()
+        result = search_result(planned, played, None)
         # Violations or an early stop explain low coverage, so the search does not count as skipped.
         if search.witnesses or found.incomplete:
             result = replace(result, incomplete=found.incomplete, is_skipped=False)
@@ -275,6 +246,9 @@ class AdapterSearches:
             deferred=found.deferred,
             known=found.known,
             has_gone_on=found.has_gone_on,
+            size=played.progress.steps,
+            reached=played.progress.reached,
+            source=played,
         )
 
     def _explore(
@@ -332,19 +306,6 @@ class AdapterSearches:
         )
 
 
-def _play_to_violation(
-    search: PlannedSearch,
-    plan: RunSelection,
-    setup: ForeignSetup,
-    deadline: Deadline,
-    *,
-    shortcuts: bool,
-) -> SearchResult[Finding]:
-    """Play the schedules up to the first violation. With ``shortcuts``, steps are cached."""
-    kind = CachingServers if shortcuts else AdapterServers
-    return played_result(search, run_campaign(setup, plan, deadline=deadline, kind=kind))
-
-
 def _describe_cut(search: ExhaustiveSearch, stopped_by: str | None) -> str | None:
     """Return a remark on the limit of ``search`` that has cut its exploration short, if one has."""
     if limit_of(stopped_by) == "states":
@@ -369,7 +330,3 @@ def _has_no_op(step: RecordedStep) -> bool:
     was_asked = any(isinstance(event, ClientRequest) for event in step.history)
     has_entry = isinstance(state.role, Leader) and state.log.last_term == state.current_term
     return has_entry and not was_asked
-
-
-def _confirmed_finding(setup: ForeignSetup, run: Run[ForeignMessage]) -> SearchFinding[Finding]:
-    return search_finding(confirmed(setup, run))

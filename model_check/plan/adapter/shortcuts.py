@@ -1,9 +1,9 @@
-"""Decides when a search on an external Raft implementation may restore states by shortcuts.
+"""Decides when a search may restore the states of an adapter's servers by shortcuts.
 
 A process cannot be put into an earlier state; it must be reset and given events again. A *shortcut*
 is the shortest known sequence of events to a state with the same fingerprint, in place of the whole
 run (`model_check.stepped.servers.shortcuts`). That is faster, but wrong if the fingerprint omits
-part of the state, and the adapter that drives the implementation then seems to fail.
+part of the state, and the adapter then seems to fail.
 """
 
 from __future__ import annotations

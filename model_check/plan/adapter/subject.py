@@ -1,12 +1,7 @@
-"""An external Raft implementation as the system under test of ``raft-ref conform``.
+"""An implementation behind an adapter as the subject of ``raft-ref conform``.
 
-The implementation is driven step by step through an *adapter* process. `foreign_searches` runs each
-search of the fixed plan. `AdapterSubject` decides which of their violations to report.
-
-Three kinds are not reported: the harmless deviations from the paper's rules that the *profile*
-allows, the known bugs in the user's *baseline*, and *old* violations, which the *base* (the build
-before the user's change) shows too. The baseline matches a violation by its *signature*: its name,
-with the conditions of its run. A *breach* is a step that breaks a rule.
+`AdapterSubject` takes the features and events to check from the adapter's self-test. It runs each
+search through `searches`, and handles the failures of the adapter itself.
 """
 
 from __future__ import annotations
@@ -14,38 +9,38 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing, contextmanager
 from dataclasses import dataclass, replace
-from functools import cached_property
+from functools import cached_property, partial
 from typing import Any, Protocol, Self, cast
 
 from model_check.encoding.messages import ForeignMessage
 from model_check.findings.crashes import failure_key
-from model_check.findings.promises import is_promise
 from model_check.findings.signature import Signature, covering
-from model_check.findings.stall import Stall
 from model_check.kernel.deadline import Deadline, OutOfTime, enforced
 from model_check.kernel.monitor import TOTALITY
 from model_check.kernel.node import ExternalFailure
-from model_check.plan.adapter.results import search_finding
+from model_check.plan.adapter.accepted import (
+    has_new_breach,
+    shortest_run_to_harm,
+    with_accepted_breaches,
+)
+from model_check.plan.adapter.results import confirmed_search_finding, search_finding
 from model_check.plan.adapter.searches import AdapterSearches
+from model_check.plan.adapter.setups import setup_like
 from model_check.plan.plan import trimmed
 from model_check.plan.results import SearchFinding, SearchResult
 from model_check.plan.search import Depth, ExhaustiveSearch, PlannedSearch
 from model_check.plan.subject import NONDETERMINISM, ObservedRun, Subject
-from model_check.raft.age import age_of
-from model_check.raft.bounds import ASYNC_DISK, Bounds
+from model_check.raft.bounds import ASYNC_DISK
 from model_check.runs.against.comparison import BaseComparison
-from model_check.runs.consequences.guides import ClusterShape, shape_of
+from model_check.runs.consequences.guides import ClusterShape
 from model_check.runs.guided.variants import VariantRun
-from model_check.runs.healing.phase import with_phase_of
 from model_check.runs.run import Run
-from model_check.runs.shorten import shortened
 from model_check.stepped.confirming.determinism import (
     NotDeterministic,
     diagnosed,
 )
 from model_check.stepped.confirming.fallbacks import first_breach, is_cleared
 from model_check.stepped.confirming.finding import Finding, first_rule_violation, monitored_steps
-from model_check.stepped.confirming.signatures import signatures_of
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.protocol.replies import InitOk
 from model_check.stepped.protocol.reuse import end_idle_processes, start_reusable
@@ -54,16 +49,14 @@ from model_check.stepped.self_test.effects import remedy_for
 from model_check.stepped.self_test.fixed_size import describe_undeclared_size, undeclared_size
 from model_check.stepped.self_test.visibility import visibility
 from model_check.stepped.servers.adapter import AdapterServers, provided_events
-from model_check.stepped.servers.against import ComparedFinding, compare_finding
-from model_check.stepped.servers.confirmation import confirmed
+from model_check.stepped.servers.against import compare_finding
 from model_check.stepped.setup import ForeignSetup
 from model_check.stepped.simulation.search import can_simulate
 from model_check.targets.target import target_of
-from raft_ref import ContactLost, NodeState
+from raft_ref import ContactLost
 from spec.milestones import RaftMilestone, reachable_milestones
 from spec.monitor.checker import RuleChecker
 from spec.monitor.profiles import REPLACING, Profile
-from spec.properties import PROPERTY_NAMES
 
 
 class KnownBugs(Protocol):
@@ -82,7 +75,7 @@ class KnownBugs(Protocol):
 
 @dataclass
 class AdapterSubject(Subject[Finding]):
-    """An external implementation as the system under test; `adapter_subject` creates it."""
+    """An implementation behind an adapter; `adapter_subject` creates it."""
 
     given: ForeignSetup
     init: InitOk
@@ -180,8 +173,8 @@ class AdapterSubject(Subject[Finding]):
             self.failure = cause  # so that it is not diagnosed again
 
     def invisible(self) -> frozenset[str]:
-        """Return the catalogued bugs that the check could miss here, including those that need a
-        field or an event that the adapter does not provide."""
+        """Return the mutants that the check could miss here, including those that need a field or
+        an event that the adapter does not provide."""
         return super().invisible().union(self._unobservable)
 
     @cached_property
@@ -348,59 +341,35 @@ class AdapterSubject(Subject[Finding]):
         return self.known_bugs is not None and self.known_bugs.includes(finding, self, deadline)
 
     def with_signatures(self, finding: SearchFinding[Finding]) -> SearchFinding[Finding]:
-        """Return ``finding`` with its signatures. The broken rule that it names as its explanation
-        becomes the first that is neither in the baseline nor old."""
-        found = finding.counterexample
-        signatures, compared = (
-            signatures_of(found, self._checker_of(found)),
-            ComparedFinding(finding.is_old, ()),
-        )
-        if self.base and not finding.is_old:
-            with self.base.deadline.finishing():
-                compared = self._compared(self.base, found, is_thorough=False)
-        accepted = tuple(
-            breach
-            for breach, signature in signatures.breaches
-            if covering(self.baseline, signature) or breach in compared.old_breaches
-        )
-        if (self.baseline or accepted) and found.breach is not None:
-            new = (breach for breach, _ in signatures.breaches if breach not in accepted)
-            finding = search_finding(
-                replace(found, breach=next(new, None)), is_shortened=finding.is_shortened
-            )
-        return replace(
-            finding, signatures=signatures, is_old=compared.is_old, accepted_breaches=accepted
-        )
+        """Return ``finding`` with its signatures, and with what is accepted of it."""
+        return with_accepted_breaches(finding, self.setup, self._checker_of(finding.counterexample))
 
     def is_shown_by(
         self, other: BaseComparison, finding: SearchFinding[Finding], *, with_breaches: bool = False
     ) -> bool:
         """Whether an ``other`` build shows ``finding``, in its run or a variation of it;
         ``with_breaches``, also every breach on the way."""
-        is_old, old_breaches = self._compared(other, finding.counterexample, is_thorough=True)
-        lacks_one = len(old_breaches) < len(finding.signatures.breaches)
-        return is_old and not (with_breaches and lacks_one)
-
-    def _compared(
-        self, base: BaseComparison, found: Finding, *, is_thorough: bool
-    ) -> ComparedFinding:
-        setup = replace(self._setup_like(shape_of(found.run.initial), found.run.initial), base=base)
-        return compare_finding(setup, found, self._checker_of(found), is_thorough=is_thorough)
+        found = finding.counterexample
+        setup = replace(setup_like(self.setup, found.run.initial), base=other)
+        is_old, old_breaches = compare_finding(
+            setup, found, self._checker_of(found), is_thorough=True
+        )
+        lacks_breach = len(old_breaches) < len(finding.signatures.breaches)
+        return is_old and not (with_breaches and lacks_breach)
 
     def finding_of(
         self, variant: VariantRun, known: Sequence[Signature], deadline: Deadline
     ) -> SearchFinding[Finding] | None:
         """Replay, shorten and confirm ``variant``, another run to a reported violation. Return its
         finding, or None if it does not recur, is ``known``, or is an allowed deviation."""
-        setup = self._setup_like(shape_of(variant.initial), variant.initial)
+        setup = setup_like(self.setup, variant.initial)
         setup = replace(setup, baseline=(*self.baseline, *known))
         try:
             with closing(AdapterServers(setup)) as servers:
                 if (run := variant.taken_on(servers)) is None:
                     return None
-                finding = self.shortened_finding(
-                    run, deadline, lambda shortest: search_finding(confirmed(setup, shortest))
-                )
+                confirmed = partial(confirmed_search_finding, setup)
+                finding = self.shortened_finding(run, deadline, confirmed)
             finding = self.with_signatures(finding)
         except AdapterFailed as failed:
             self.failure = self.failure or failed
@@ -417,7 +386,7 @@ class AdapterSubject(Subject[Finding]):
         if self.fixed_servers not in (None, shape.servers):
             return None
         try:
-            return AdapterServers(self._setup_like(shape, counterexample.run.initial))
+            return AdapterServers(setup_like(self.setup, counterexample.run.initial, shape))
         except AdapterFailed:
             if shape.servers == len(counterexample.run.initial):
                 raise
@@ -425,60 +394,26 @@ class AdapterSubject(Subject[Finding]):
 
     def confirmed(self, run: Run[ForeignMessage]) -> SearchFinding[Finding]:
         """Return the finding of ``run``, after repeating it on a new process."""
-        initial = run.servers.initial
-        return search_finding(confirmed(self._setup_like(shape_of(initial), initial), run))
+        return confirmed_search_finding(setup_like(self.setup, run.servers.initial), run)
 
     def is_accepted_harm(self, finding: SearchFinding[Finding], deadline: Deadline) -> bool:
-        """Whether a part of the run of ``finding`` does the same harm without its new breaches of
-        rules, and is old or in the baseline.
-
-        Ordinary shortening rejects old and known runs, so it keeps a breach that only makes the run
-        look new. Here the run is shortened again without the base and the baseline.
-        """
-        if deadline.ended or not ((self.base or self.baseline) and _has_new_breach(finding)):
+        """Whether a part of the run of ``finding`` does the same harm without its new breaches, and
+        is accepted."""
+        if deadline.ended or not ((self.base or self.baseline) and has_new_breach(finding)):
             return False
-        found, name = finding.counterexample, finding.names[0]
-        if found.is_broken_rule or is_promise(name):
+        if (shortest := shortest_run_to_harm(finding, self.setup, deadline)) is None:
             return False
-        initial = found.run.initial
-        stall = found.violation if isinstance(found.violation, Stall) else None
-        actions: list[Any] = [moment.action for moment in found.run.moments]
-        setup = replace(self._setup_like(shape_of(initial), initial), baseline=(), base=None)
-        with deadline.finishing():
-            servers = AdapterServers(setup)
-        with closing(servers):
-            with deadline.finishing():
-                run = Run.of(servers, actions[: stall.begins if stall else None], name)
-                run = with_phase_of(stall, run)
-            if run.violated != name:
-                return False
-            shortest = shortened(run, deadline)
         with deadline.finishing():
             part = self.confirmed(shortest)
         part = self.with_signatures(part)
-        return self.accepts(part) and not _has_new_breach(part)
-
-    def _setup_like(self, shape: ClusterShape, like: Sequence[NodeState]) -> ForeignSetup:
-        """Return a setup with the initial term, index and settings of the states ``like``.
-
-        It checks all properties, even client redirection, for which the searches check only a rule.
-        """
-        voters = shape.voters if shape.voters < shape.servers else None
-        setup = self.searches.setup_for(Bounds(servers=shape.servers, voters=voters), frozenset())
-        setup = setup.configured_like(like).aged(age_of(like))
-        return replace(setup, space=replace(setup.space, properties=PROPERTY_NAMES))
-
-
-def _has_new_breach(finding: SearchFinding[Finding]) -> bool:
-    """Whether the run of ``finding`` has a breach that is neither in the baseline nor old."""
-    return len(finding.accepted_breaches) < len(finding.signatures.breaches)
+        return self.accepts(part) and not has_new_breach(part)
 
 
 @contextmanager
 def adapter_subject(
     setup: ForeignSetup, deadline: Deadline, seed: int = 0
 ) -> Iterator[AdapterSubject]:
-    """Self-test the adapter of ``setup``, and give its implementation as a system under test.
+    """Self-test the adapter of ``setup``, and give its implementation as a subject.
 
     Raises:
         AdapterFailed: if not even runs can be played on it.

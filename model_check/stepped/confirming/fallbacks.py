@@ -7,6 +7,7 @@ finding if the finding's run is legal with it. See `spec.monitor.fallbacks`.
 from __future__ import annotations
 
 from collections.abc import Callable
+from copy import copy
 from dataclasses import replace
 from functools import partial
 from typing import TypeVar
@@ -54,6 +55,15 @@ def clear(
             return
 
 
+def needs_escalation(finding: Finding, setup: ForeignSetup, hidden: frozenset[str]) -> bool:
+    """Whether to search for the harm of the rule that ``finding`` breaks. That search is wasted if
+    a fallback is about to allow the run."""
+    if setup.fallbacks is None or not setup.escalates:
+        return setup.escalates
+    clear(trial := copy(setup.fallbacks), finding, setup, hidden)
+    return trial.profile == setup.profile
+
+
 def with_fallbacks(
     judge: Callable[[ForeignSetup], R],
     setup: ForeignSetup,
@@ -62,7 +72,8 @@ def with_fallbacks(
 ) -> R:
     """Run the check ``judge``, and repeat it as long as a further fallback clears one of its
     findings. ``judged`` extracts the findings from its result."""
-    choice, result = FallbackChoice(setup.profile, fallbacks), judge(setup)
+    choice = FallbackChoice(setup.profile, fallbacks)
+    result = judge(setup := replace(setup, fallbacks=choice))
     while setup.space.rules:
         last = judged(result)
         for each in filter(None, (*last.findings, last.unconfirmed)):

@@ -22,6 +22,7 @@ from model_check.stepped.confirming.determinism import (
     as_nondeterminism,
 )
 from model_check.stepped.confirming.failures import failure_label
+from model_check.stepped.confirming.fallbacks import needs_escalation
 from model_check.stepped.confirming.finding import Finding, first_rule_violation, verdict_on
 from model_check.stepped.confirming.promises import PromiseKept, promise_finding
 from model_check.stepped.confirming.result import ForeignResult
@@ -280,7 +281,11 @@ class _ConformanceCheck:
         self._confirm()
         for each in self._witnesses:
             rule = each.potential_violation.rule
-            if each.run and (harm := escalation(rule, each.run, self._setup, deadline)):
+            if (
+                each.run
+                and needs_escalation(self._finding(each.run), self._setup, self._table.hidden)
+                and (harm := escalation(rule, each.run, self._setup, deadline))
+            ):
                 self._runs.append(harm.run)
 
     def _find_failure(self, kind: str) -> None:

@@ -22,6 +22,7 @@ from model_check.stepped.confirming.determinism import (
     NotRepeated,
     as_nondeterminism,
 )
+from model_check.stepped.confirming.fallbacks import needs_escalation
 from model_check.stepped.confirming.finding import Finding, verdict_on
 from model_check.stepped.confirming.reader import StepReader
 from model_check.stepped.confirming.result import ForeignResult
@@ -122,12 +123,11 @@ def run_campaign(
     selection: RunSelection,
     on_progress: Callable[[CampaignProgress], None] = lambda _: None,
     deadline: Deadline | None = None,
-    kind: type[AdapterServers] = AdapterServers,
 ) -> Campaign:
     """Play the runs of ``selection`` up to the first violation, and confirm that on a new process.
 
     When the deadline passes, or on an interrupt, the campaign ends with what was done by then. A
-    finding may then have actions that it does not need. ``kind`` is as in `player_for`.
+    finding may then have actions that it does not need.
 
     Raises:
         AdapterFailed: if the adapter is at fault.
@@ -136,10 +136,10 @@ def run_campaign(
     progress = CampaignProgress()
     violating: Finding | None = None
     with deadline.phase("starting the adapter"):
-        first = player_for(setup, kind)
+        first = player_for(setup)
     with closing(first) as player:
         setup = setup.declaring(player.reader.init.features)
-        selection = replace(selection.for_features(setup.features), voters=setup.adapter.voters)
+        selection = selection.for_setup(setup)
         try:
             for done in _in_order(setup, selection, player, deadline):
                 progress.runs[done.kind] += done.runs
@@ -307,7 +307,8 @@ def _findings(
     finding: Finding | None = None
     try:
         finding = confirmed_finding(player, violating, deadline)
-        if finding.violation.property not in RULES_BY_ID or not setup.escalates:
+        is_rule = finding.violation.property in RULES_BY_ID
+        if not (is_rule and needs_escalation(finding, setup, player.reader.hidden)):
             return (finding,), None
         harm = escalation(RULES_BY_ID[finding.label], finding.run, setup, deadline)
         return ((finding,) if harm is None else (harm, finding)), None

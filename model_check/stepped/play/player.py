@@ -112,7 +112,7 @@ class Player:
         self.reader = self._servers.reader
         self.setup = setup.declaring(self.reader.init.features)
         milestones = self._servers.checks.milestones
-        self.reached_by = lru_cache(MOST_STEPS)(partial(_reached_by, milestones))
+        self._reached_by = lru_cache(MOST_STEPS)(partial(_reached_by, milestones))
         """The milestones of a step. Played runs repeat most of their steps."""
         self.initial_violation = self._rechecked(()).run.violation
 
@@ -137,6 +137,20 @@ class Player:
         self.close()
         confirm(self.setup.adapter, self.reader, run, before_each)
 
+    def perform(
+        self,
+        script: Script,
+        run: Run[ForeignMessage],
+        before_each: Callable[[], None],
+        goes_on: Callable[[Run[ForeignMessage]], bool],
+    ) -> RecordingDriver:
+        """Let ``script`` take moves on ``run``, and return their record. At each violation,
+        ``goes_on`` says whether the run continues."""
+        driver = RecordingDriver(run, before_each, goes_on, self._reached_by)
+        with suppress(RunEnded):
+            script(driver)
+        return driver
+
     def drive(
         self,
         script: Script,
@@ -158,9 +172,7 @@ class Player:
             violated.append(run.violated)
             return passes_rules and run.violated in RULES_BY_ID
 
-        driver = RecordingDriver(run, before_each, goes_on, self.reached_by)
-        with suppress(RunEnded):
-            script(driver)
+        driver = self.perform(script, run, before_each, goes_on)
         coverage, moments = driver.coverage, tuple(driver.moments)
         coverage.known |= run.checker.known.seen
         if not violated:

@@ -32,6 +32,9 @@ def confirmed_finding(player: Player, found: Finding, deadline: Deadline | None 
         OutOfTime: if there is no time to confirm it.
     """
     deadline = deadline or Deadline()
+    if not found.run.moments:  # the initial state violates a property, which no step can show
+        player.confirm(found.run)
+        return found
     began = deadline.left
     name = found.label if is_promise(found.label) else found.violation.property
     with deadline.finishing(REPLAY_GRACE):

@@ -1,0 +1,79 @@
+"""Decides which parts of a finding are accepted: in the baseline, or shown by the base too."""
+
+from __future__ import annotations
+
+from contextlib import closing
+from dataclasses import replace
+from typing import Any
+
+from model_check.findings.promises import is_promise
+from model_check.findings.signature import covering
+from model_check.findings.stall import Stall
+from model_check.kernel.deadline import Deadline
+from model_check.plan.adapter.results import search_finding
+from model_check.plan.adapter.setups import setup_like
+from model_check.plan.results import SearchFinding
+from model_check.runs.healing.phase import with_phase_of
+from model_check.runs.run import Run
+from model_check.runs.shorten import shortened
+from model_check.stepped.confirming.finding import Finding
+from model_check.stepped.confirming.signatures import signatures_of
+from model_check.stepped.servers.adapter import AdapterServers
+from model_check.stepped.servers.against import ComparedFinding, compare_finding
+from model_check.stepped.setup import ForeignSetup
+from spec.monitor.checker import RuleChecker
+
+
+def with_accepted_breaches(
+    finding: SearchFinding[Finding], setup: ForeignSetup, checker: RuleChecker
+) -> SearchFinding[Finding]:
+    """Return ``finding`` with its signatures, and with what the baseline and the base of ``setup``
+    accept of it. The rule that explains it becomes the first broken rule that is not accepted."""
+    found = finding.counterexample
+    signatures, compared = signatures_of(found, checker), ComparedFinding(finding.is_old, ())
+    if setup.base and not finding.is_old:
+        with setup.base.deadline.finishing():
+            like_run = setup_like(setup, found.run.initial)
+            compared = compare_finding(like_run, found, checker, is_thorough=False)
+    accepted = tuple(
+        breach
+        for breach, signature in signatures.breaches
+        if covering(setup.baseline, signature) or breach in compared.old_breaches
+    )
+    if (setup.baseline or accepted) and found.breach is not None:
+        new = (breach for breach, _ in signatures.breaches if breach not in accepted)
+        finding = search_finding(
+            replace(found, breach=next(new, None)), is_shortened=finding.is_shortened
+        )
+    return replace(
+        finding, signatures=signatures, is_old=compared.is_old, accepted_breaches=accepted
+    )
+
+
+def has_new_breach(finding: SearchFinding[Finding]) -> bool:
+    """Return whether the run of ``finding`` has a breach that is not accepted."""
+    return len(finding.accepted_breaches) < len(finding.signatures.breaches)
+
+
+def shortest_run_to_harm(
+    finding: SearchFinding[Finding], setup: ForeignSetup, deadline: Deadline
+) -> Run[Any] | None:
+    """Return the run of ``finding``, shortened without regard to the base and the baseline. Return
+    None if it only breaks a rule or a promise, or does not recur.
+
+    Ordinary shortening rejects accepted runs, so it keeps a breach that only makes a run look new.
+    """
+    found, name = finding.counterexample, finding.names[0]
+    if found.is_broken_rule or is_promise(name):
+        return None
+    stall = found.violation if isinstance(found.violation, Stall) else None
+    actions: list[Any] = [moment.action for moment in found.run.moments]
+    with deadline.finishing():
+        servers = AdapterServers(
+            replace(setup_like(setup, found.run.initial), baseline=(), base=None)
+        )
+    with closing(servers):
+        with deadline.finishing():
+            run = Run.of(servers, actions[: stall.begins if stall else None], name)
+            run = with_phase_of(stall, run)
+        return shortened(run, deadline) if run.violated == name else None

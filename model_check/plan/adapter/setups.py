@@ -1,0 +1,37 @@
+"""Derives the setup of a search, or of a replay, from the setup that the user has given."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+from model_check.raft.age import age_of
+from model_check.raft.bounds import Bounds
+from model_check.runs.consequences.guides import ClusterShape, shape_of
+from model_check.stepped.setup import ForeignSetup, with_features
+from raft_ref import NodeState
+from spec.properties import PROPERTY_NAMES
+
+
+def setup_for(
+    given: ForeignSetup, bounds: Bounds, ignored: frozenset[str] = frozenset()
+) -> ForeignSetup:
+    """Return the setup of a search within ``bounds``."""
+    adapter = replace(given.adapter, servers=bounds.servers, voters=bounds.voters)
+    space = replace(given.space, bounds=with_features(bounds, given.features), ignored=ignored)
+    return replace(given, adapter=adapter, space=space, escalates=False, confirmed_walks=2)
+
+
+def setup_like(
+    given: ForeignSetup, initial: Sequence[NodeState], shape: ClusterShape | None = None
+) -> ForeignSetup:
+    """Return a setup with the term, index and settings of the ``initial`` states of a run, and
+    with their servers unless a ``shape`` is given.
+
+    It checks all properties, even client redirection, for which the searches check only a rule.
+    """
+    shape = shape or shape_of(initial)
+    voters = shape.voters if shape.voters < shape.servers else None
+    setup = setup_for(given, Bounds(servers=shape.servers, voters=voters))
+    setup = setup.configured_like(initial).aged(age_of(initial))
+    return replace(setup, space=replace(setup.space, properties=PROPERTY_NAMES))
