@@ -28,7 +28,7 @@ from model_check.cli.verbose import is_verbose
 from model_check.findings.cost import FailOn
 from model_check.kernel.means import Means
 from model_check.plan.checking import PlanProgress, PlanSettings
-from model_check.plan.detection import KNOWN_BUGS, MatrixCell
+from model_check.plan.detection import HARMFUL_MUTANTS, MatrixCell
 from model_check.plan.features import ALL_FEATURES
 from model_check.plan.measure import CellKey, measure_cell, measure_matrix
 from model_check.plan.plan import plan_of
@@ -158,7 +158,7 @@ _kind_option = click.option(
     "--depth", type=click.Choice(DEPTHS), default="deep", help="List the searches of this depth."
 )
 def searches_command(*, kind: SubjectKind, depth: Depth) -> int:
-    """List the searches of the plan, with their bounds and the known bugs found up to each."""
+    """List the searches of the plan, with their bounds and the mutants found up to each."""
     show_table(searches_table(kind, depth))
     return 0
 
@@ -168,7 +168,7 @@ def searches_command(*, kind: SubjectKind, depth: Depth) -> int:
 @pass_options(Spreading)
 @click.argument("path", metavar="FILE", type=click.Path(dir_okay=False, path_type=Path))
 def detection_command(spreading: Spreading, /, *, kind: SubjectKind, path: Path) -> int:
-    """Measure which search of the standard depth is the first to find each known bug.
+    """Measure which search of the standard depth is the first to find each harmful mutant.
 
     FILE gets a line for each search and mutant that was tried. Lines that it already has are not
     measured again. The plans use the files in model_check/plan/.
@@ -205,11 +205,11 @@ def detection_command(spreading: Spreading, /, *, kind: SubjectKind, path: Path)
         return cell
 
     cells = list(
-        measure_matrix(plan_of(kind, "standard", ALL_FEATURES), KNOWN_BUGS, measure, prefetch)
+        measure_matrix(plan_of(kind, "standard", ALL_FEATURES), HARMFUL_MUTANTS, measure, prefetch)
     )
     path.write_bytes(msgspec.json.Encoder().encode_lines(cells))
     found = {cell.mutant for cell in cells if cell.found_by}
-    click.echo(f"the searches find {len(found)} of the {len(KNOWN_BUGS)} known bugs")
+    click.echo(f"the searches find {len(found)} of the {len(HARMFUL_MUTANTS)} harmful mutants")
     return 0
 
 

@@ -1,22 +1,34 @@
-"""The default check of ``raft-ref check`` and ``raft-ref conform``: a fixed plan of many searches.
+"""The default check of ``raft-ref check`` and ``raft-ref conform``: a fixed list of many searches.
 
-No single search finds most bugs.
-The system under test is the *subject* (`subject`): a Python step function (`core`), or an external
-implementation that is driven through an adapter (`foreign`, `foreign_searches`).
+The modules of this package use these terms:
 
-- The plan. `searches` defines a search, and `plan` selects and orders the searches. `runs` and
-  `large` list the searches that take random or scripted runs; `explorations`, `membership` and
-  `features` list small exhaustive searches.
-- Running it. `execution` spreads the searches over workers, and `guided` runs one random search.
-  `results` has what a search returns, and `garbage` frees memory between searches.
-- The `verdict` is positive only if the whole plan was done, and every feature that the subject
-  declares had an effect. Running out of time can only make it inconclusive.
-- Findings. `grouping` sorts them by presumed bug, and `costs` looks for the worst consequence of
-  each bug (`searches`). `variants` adds further bugs that break the same rule, and `baseline` turns
-  findings into entries for the user's list of known bugs. `tasks` gives such work to workers.
-- The strength of a pass. `detection` says how many known bugs the completed searches would have
-  found, as measured on mutants of the reference Raft (`measure`).
-- Output: JSON (`report`), terminal text (`text`) or JUnit XML (`junit`).
+- The *plan* is that list. No single *search* finds most bugs, so there are several kinds: played
+  schedules, random runs, and exhaustive *explorations* of small clusters.
+- The *subject* is the Raft under test. It is a *core*, which is a pure Python step function, or an
+  implementation that is driven step by step through an *adapter* process. Some adapters can also
+  *simulate*: they take random runs by themselves, and the checker replays the unusual runs.
+- A *finding* is a violation with a shortened and confirmed run. Its *label* is the name of the
+  violated rule or property, or the kind of a crash. A *breach* is a step that breaks a rule.
+- The *profile* is the set of harmless *deviations* from the paper's rules that are allowed now. A
+  *fallback* is a deviation that is added when a run first shows it, which *clears* the finding.
+- A finding is *accepted*, and not reported, if the user's *baseline* lists its *signature* (its
+  name with the conditions of its run), or if it is *old*: the *base*, which is the build before the
+  user's change, shows it too.
+- A *mutant* is the reference Raft with one function replaced; the *catalogue* lists the shipped
+  mutants. A *known bug* is an entry in a library's ``known.toml``.
+
+The modules, in the order of a check, which `checking` runs:
+
+1. The plan. `search` has a type for each kind of search, and `plan` selects and orders them. `runs`
+   and `large` list the single runs; `explorations`, `membership` and `features` the explorations.
+2. Running it. `execution` spreads the searches over workers. Each goes to the `subject`: a `core`,
+   or an implementation behind an `adapter`. `guided` turns a search's runs into `results`.
+3. Findings. `grouping` sorts them by presumed bug, and `costs` looks for the worst consequence of
+   each bug. `variants` and `worse` look for further bugs. `tasks` and `speculation` give such work
+   to workers. `baseline` turns findings into baseline entries, and `known` recognizes known bugs.
+4. The `verdict` is positive only if the whole plan was done, and every feature that the subject
+   declares had an effect. `detection` says how many mutants the same searches would have found.
+5. Output: `report` (JSON), `text`, `notes`, `junit` and `plan_table`. No other module imports them.
 
 To add a search, put it into `explorations` or `runs`, and into `plan`. ``raft-ref mutants
 detection`` measures it; for a changed search, first delete its lines in the ``.ndjson`` files here.

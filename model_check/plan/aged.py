@@ -1,10 +1,10 @@
-"""A search for integer overflows: it follows the runs of known bugs at very high terms and indexes.
+"""A search for integer overflows: it follows the mutants' runs at very high terms and indexes.
 
-A term or index that wraps or saturates makes a comparison fail, much like the bugs in the catalogue
-of mutants. Random runs seldom meet a boundary and a rare order of events at once. So this search
-starts an *old* cluster, for example at term and index 2**32 - 2, and follows the recorded run of
-each catalogued bug as a `Guide`: a list of steps that is adapted to the servers under test. The
-boundary is then crossed in the middle of the run.
+A term or index that wraps or saturates makes a comparison fail, much like the bugs of the mutants.
+Random runs seldom meet a boundary and a rare order of events at once. So this search starts an
+*old* cluster, for example at term and index 2**32 - 2, and follows the recorded run of each mutant
+as a `Guide`: a list of steps that is adapted to the servers under test. The boundary is then
+crossed in the middle of the run.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from itertools import product
 from model_check.plan.features import ALL_FEATURES, features_in
 from model_check.raft.age import ClusterAge
 from model_check.raft.bounds import Bounds
-from model_check.raft.mutants.catalogue import MUTANTS, known_bugs
+from model_check.raft.mutants.catalogue import MUTANTS, harmful_mutants
 from model_check.raft.runs.stored import recorded_runs
 from model_check.runs.ages import without_snapshot
 from model_check.runs.consequences.guides import Guide, GuideFollower, guide_for, shape_of
@@ -48,7 +48,9 @@ class OldClusterSearch(ContinuingSearch[MessageT]):
     ) -> None:
         super().__init__(servers, seed, before_each)
         runs, shape = recorded_runs(), shape_of(servers.initial)
-        bounds = {runs[bug]: MUTANTS[bug].bounds for bug in known_bugs(features) if bug in runs}
+        bounds = {
+            runs[bug]: MUTANTS[bug].bounds for bug in harmful_mutants(features) if bug in runs
+        }
         guides = ((guide_for(run), run_bounds) for run, run_bounds in bounds.items())
         self._guides = [(guide, run_bounds) for guide, run_bounds in guides if guide.shape == shape]
 

@@ -1,9 +1,8 @@
 """Lets parallel searches tell each other which violations they are about to report.
 
-The searches of a check have a fixed order, but run on several workers and mostly meet the same
-bugs. Only the finding of the earliest search is reported, and shortening its run may cost as much
-as the search. So a search *claims* the label (the name) of each violation by creating an empty
-file, and later searches skip that violation.
+The searches have a fixed order, but run on several workers and mostly meet the same bugs. Only the
+finding of the earliest search is reported, and shortening its run may cost as much as the search.
+So a search *claims* each label by creating an empty file, and later searches skip that label.
 """
 
 from __future__ import annotations

@@ -1,12 +1,4 @@
-"""Runs the searches of ``raft-ref check`` on a *core*: Raft as a pure Python step function.
-
-The core is the reference, a *mutant* (the reference with a function replaced, from the catalogue of
-bugs or by the user), or the user's own. `CoreSubject` makes it the system under test of the fixed
-plan of searches. Each search takes coverage-guided random runs (if it has ``steps``) or
-explores all states within small bounds. A violation that it finds is a `SearchFinding`.
-
-A *profile* lists the harmless deviations from the paper's rules that are allowed. A *fallback* is
-such a deviation that is allowed automatically once a run shows it.
+"""A core as the subject of ``raft-ref check``: the reference, a mutant, or the user's own core.
 
 The optional Raft features, such as snapshots, are chosen in three stages. The *intended* features
 are those that the user declares or the mutant needs. `_features_to_check` adds the others that the

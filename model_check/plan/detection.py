@@ -1,13 +1,11 @@
-"""Says how much a passed check means: which known bugs the same searches would have found.
+"""Says how much a passed check means: which mutants the same searches would have found.
 
-The known bugs are mutants of the reference Raft. ``raft-ref mutants detection`` runs each search of
-the fixed plan on them, and stores the results in the ``.ndjson`` files beside this
-module. `detection` looks up the searches that a check has completed. Some searches let an external
-implementation's adapter take random runs by itself. The reference cannot do that, so those searches
-count for no bug.
+``raft-ref mutants detection`` runs the searches on the harmful mutants (`measure`), and stores this
+*detection matrix* in the ``.ndjson`` files beside this module. The reference cannot simulate, so
+simulations count for no mutant.
 
-A *situation* is a class of steps, such as "a leader gets a vote request of a later term". A bug
-that shows only in a situation which the system under test never reached does not count as found.
+A *situation* is a class of steps, such as "a leader gets a vote request of a later term". A mutant
+that shows only in a situation which the subject never reached does not count as found.
 """
 
 from __future__ import annotations
@@ -24,11 +22,11 @@ import msgspec
 from model_check.plan.features import ALL_FEATURES
 from model_check.plan.search import SubjectKind
 from model_check.raft.mutants import MUTANTS
-from model_check.raft.mutants.catalogue import known_bugs
+from model_check.raft.mutants.catalogue import harmful_mutants
 from model_check.raft.situations import Situation
 from spec.rules import RULES_BY_ID
 
-KNOWN_BUGS = known_bugs(ALL_FEATURES)
+HARMFUL_MUTANTS = harmful_mutants(ALL_FEATURES)
 
 
 class MatrixCell(msgspec.Struct, frozen=True, omit_defaults=True):
@@ -36,7 +34,7 @@ class MatrixCell(msgspec.Struct, frozen=True, omit_defaults=True):
 
     search: str = msgspec.field(name="rung")
     mutant: str | None
-    """The id of the bug; None for the unchanged reference, which is run to measure the time."""
+    """The id of the mutant; None for the unchanged reference, which is run to measure the time."""
     found_by: tuple[str, ...]
     """The violated property, the broken rule, or both; empty if nothing was found."""
     actions: int
@@ -57,15 +55,15 @@ def matrix(kind: SubjectKind) -> tuple[MatrixCell, ...]:
 
 @dataclass(frozen=True)
 class Detection:
-    """The known bugs that a run like this finds, by their ids in ``raft-ref mutants list``."""
+    """The mutants that a run like this finds, by their ids in ``raft-ref mutants list``."""
 
     found: tuple[str, ...]
     missed: tuple[str, ...]
     """The bugs that such a run is not known to find."""
 
     def __str__(self) -> str:
-        known = len(self.found) + len(self.missed)
-        found = f"of the {known} known bugs, a run like this finds {len(self.found)}"
+        total = len(self.found) + len(self.missed)
+        found = f"of the {total} harmful mutants, a run like this finds {len(self.found)}"
         if len(self.missed) <= 3:
             return found + (f"; not {', '.join(self.missed)}" if self.missed else "")
         groups = Counter(map(_topic_of_bug, self.missed)).most_common()
@@ -74,7 +72,7 @@ class Detection:
 
 @cache
 def bug_situations(bug: str) -> frozenset[Situation]:
-    """The situations in which a known bug was seen to show."""
+    """The situations in which a mutant was seen to show."""
     cells = (cell for kind in get_args(SubjectKind) for cell in matrix(kind))
     return frozenset(cell.situation for cell in cells if cell.mutant == bug and cell.situation)
 
@@ -90,11 +88,11 @@ def detection(
     features: frozenset[str] = frozenset(),
     situations: Collection[Situation] | None = None,
 ) -> Detection:
-    """Return the known bugs that the completed ``searches`` find, and the bugs that they miss.
+    """Return the mutants that the completed ``searches`` find, and those that they miss.
 
     ``searches`` maps each name to the properties and rules that the search could not check. The
-    ``invisible`` bugs count as missed, and bugs that need other ``features`` are left out. If the
-    ``situations`` that were reached are given, a bug must show in one of them.
+    ``invisible`` mutants count as missed, and those that need other ``features`` are left out. If
+    the ``situations`` that were reached are given, a mutant must show in one of them.
     """
     found = {
         cell.mutant
@@ -108,7 +106,7 @@ def detection(
             by_event[situation[:4]].append(situation)
         found = {
             bug
-            for bug in found.intersection(known_bugs(features))
+            for bug in found.intersection(harmful_mutants(features))
             if any(
                 reached.includes(needed)
                 for needed in bug_situations(bug)
@@ -116,6 +114,6 @@ def detection(
             )
         }
     return Detection(
-        found=tuple(bug for bug in known_bugs(features) if bug in found),
-        missed=tuple(bug for bug in known_bugs(features) if bug not in found),
+        found=tuple(bug for bug in harmful_mutants(features) if bug in found),
+        missed=tuple(bug for bug in harmful_mutants(features) if bug not in found),
     )

@@ -1,10 +1,9 @@
-"""Runs the fixed plan of searches on a system under test, in this process or on workers.
+"""Runs the searches of the plan, in this process or on workers.
 
-The system under test is the *subject*, and a violation that a search finds
-is a *finding*. Results are taken in the order of the plan, whichever worker finishes first. So the
-verdict depends neither on the number of workers nor on their speed.
+Results are taken in the order of the plan, whichever worker finishes first. So the verdict depends
+neither on the number of workers nor on their speed.
 
-The larger exhaustive searches need a compiled engine, which is built while the first searches run.
+The larger explorations need a compiled engine, which is built while the first searches run.
 """
 
 from __future__ import annotations
@@ -47,8 +46,7 @@ POLL = 0.2
 SEARCHES_AFTER_HARMLESS = 3
 """With ``stop_at_first``, the number of random searches to complete, counted from a finding that
 risks no data. A worse bug may first show in such a harmless way. A single search is enough if it
-*simulates* three or more servers: the adapter of an external implementation then takes many random
-runs by itself."""
+simulates three or more servers."""
 CONSEQUENCE_SHARE = 0.3
 """The last share of the time budget, which is reserved for finding the consequences of findings if
 the remaining searches would not fit."""
@@ -93,9 +91,8 @@ def run_plan(
             while len(so_far.results) < len(searches):
                 profile, result = subject.profile, queue.next_result(_labels_found(so_far))
                 if not subject.profile.extends(profile) and not so_far.search_findings:
-                    # This search has added a deviation from the rules to the allowed set, the
-                    # profile. Earlier searches have not checked its side conditions, so they run
-                    # again.
+                    # This search has added a deviation to the profile. Earlier searches have not
+                    # checked its side conditions, so they run again.
                     others = [search for search in searches if search != result.search]
                     so_far = replace(so_far, planned=(result.search, *others), results=())
                     queue.begin(others)

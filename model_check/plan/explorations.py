@@ -88,14 +88,10 @@ EXPLORATIONS = (
         _within(servers=5, max_term=2, max_log=0, heartbeats=False, only_timeout=(1,)),
     ),
     ExhaustiveSearch(
-        "two-terms",
-        "anything in two terms with one entry",
-        _within(max_term=2, restarts=True),
+        "two-terms", "anything in two terms with one entry", _within(max_term=2, restarts=True)
     ),
     ExhaustiveSearch(
-        "two-entries",
-        "anything in two terms with two entries",
-        _within(max_term=2, max_log=2),
+        "two-entries", "anything in two terms with two entries", _within(max_term=2, max_log=2)
     ),
     ExhaustiveSearch(
         "four-terms",
@@ -232,9 +228,7 @@ OF_THE_CORE = (
         ),
     ),
     ExhaustiveSearch(
-        "batches",
-        "several entries in one message",
-        Bounds(servers=2, max_log=2, max_entries=2),
+        "batches", "several entries in one message", Bounds(servers=2, max_log=2, max_entries=2)
     ),
     ExhaustiveSearch(
         "extensions",

@@ -1,12 +1,7 @@
-"""Runs one coverage-guided random search, and turns its violations into reportable findings.
+"""Takes the random or played runs of one search, and turns their violations into findings.
 
-The search is part of the fixed plan that checks a system under test, the *subject*. For each
-*label* (the name of a violation), the search keeps its simplest run as the *witness*. Each witness
-is then shortened, and confirmed by an independent replay, which gives a `SearchFinding`.
-
-Some violations are not reported. A harmless *deviation* from the paper's rules becomes allowed when
-a run first shows it (`Subject.takes_fallback`). The user's *baseline* lists accepted bugs. A
-violation is *old* if the *base*, the build before the user's change, shows it too.
+For each label, the search keeps its simplest run as the *witness*. Each witness is then shortened,
+and confirmed by an independent replay, which gives a `SearchFinding`.
 """
 
 from __future__ import annotations
@@ -40,7 +35,7 @@ that, it waits for the end of the search, since a simpler witness may turn up.""
 
 
 class GuidedSearchRunner(Generic[CounterexampleT, MessageT]):
-    """The guided runs of ``search`` on ``servers``. ``confirmed`` repeats a run with a violation by
+    """Takes the runs of ``search`` on ``servers``. ``confirmed`` repeats a run with a violation by
     independent means. Each finding is also put into ``kept`` by its label, where it outlasts an
     exception."""
 

@@ -1,5 +1,4 @@
-"""The table of the searches that look for bugs at size limits, such as a batch of over 1,024
-entries.
+"""The table of the searches for bugs at size limits, such as a batch of over 1,024 entries.
 
 Each search has a cluster and a list of strata. A `Stratum` is a load, a size and a budget of steps:
 ``(loads.ENTRIES, 2_100, 5_900)`` appends 2,100 entries and then makes the servers use them, in
@@ -117,8 +116,8 @@ SMALLER_SIZE, FEWER_STEPS = 270, 1_200
 
 
 def smaller(search: LargeRuns) -> LargeRuns:
-    """Return ``search`` with capped sizes and steps, for an external implementation whose adapter
-    cannot raise the limits on batches and windows to thousands of entries."""
+    """Return ``search`` with capped sizes and steps, for an adapter that cannot raise the limits on
+    batches and windows to thousands of entries."""
     strata = (
         stratum._replace(
             size=min(stratum.size, SMALLER_SIZE), steps=min(stratum.steps, FEWER_STEPS)
@@ -129,7 +128,7 @@ def smaller(search: LargeRuns) -> LargeRuns:
 
 
 def _for_adapters(strata: Sequence[Stratum]) -> list[Stratum]:
-    """Return ``strata`` adjusted to an external implementation.
+    """Return ``strata`` adjusted to an implementation behind an adapter.
 
     Its features cannot be turned off, so strata that turn off all features are dropped. It needs
     more steps for each exchange, so small strata get more; the large strata have steps to spare.
@@ -146,7 +145,7 @@ def _for_adapters(strata: Sequence[Stratum]) -> list[Stratum]:
 
 
 def large(kind: SubjectKind) -> Iterator[LargeRuns]:
-    """Yield the searches of all depths, for a Python core or for an external implementation."""
+    """Yield the searches of all depths, for a core or for an adapter."""
     batches = ((depth, *batch) for depth, listed in _BATCHES.items() for batch in listed)
     for number, (depth, bounds, listed) in enumerate(batches, start=1):
         strata = listed if kind == "core" or depth == "quick" else _for_adapters(listed)

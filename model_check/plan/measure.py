@@ -1,10 +1,8 @@
-"""Measures which search of the fixed plan is the first to find each known bug, and how long it
-takes.
+"""Measures which search of the plan is the first to find each harmful mutant, and in what time.
 
-The known bugs are mutants of the reference Raft. A *cell* is the result
-of one search on one mutant. ``raft-ref mutants detection`` stores the cells. Later checks use them
-to say how many known bugs they would have found, and to estimate their remaining time. The cells
-hold times, so a measurement on Ray needs machines of one kind.
+A *cell* of the detection matrix is the result of one search on one mutant. The cells of the
+unchanged core give the times from which checks estimate their remaining time. So a measurement on
+Ray needs machines of one kind.
 """
 
 from __future__ import annotations
@@ -45,7 +43,7 @@ CellKey: TypeAlias = tuple[PlannedSearch, str | None]
 MeasureCell: TypeAlias = Callable[[PlannedSearch, str | None], MatrixCell]
 
 SECONDS_PER_CELL = 120.0
-"""Seconds after which a search is taken not to find a bug."""
+"""Seconds after which a search is taken not to find a mutant."""
 
 
 def measure_cell(kind: SubjectKind, search: PlannedSearch, mutant: str | None) -> MatrixCell:
@@ -95,7 +93,7 @@ def _processor_time() -> float:
 def _subject(
     kind: SubjectKind, search: PlannedSearch, mutant: str | None
 ) -> Iterator[Subject[Any]]:
-    """Give the mutant as a system under test: called directly, or behind the adapter protocol."""
+    """Give the mutant as a subject: called directly, or behind the adapter protocol."""
     if kind == "core":
         yield CoreSubject(mutant=mutant)
         return

@@ -98,7 +98,7 @@ _FOR_ADAPTERS = _with_depths(
 
 
 _MOST_STATES: Mapping[Depth, int] = {"standard": 5_000, "deep": 200_000}
-"""The limit on the states of one exhaustive search behind an adapter. An external implementation
+"""The limit on the states of one exhaustive search behind an adapter. The implementation
 may have far more states than the core, even infinitely many."""
 _MOST_ADAPTER_STEPS = 1_000_000
 """The limit on the adapter's steps in one exhaustive search of ``deep``. States do not measure the

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from rich.table import Table
 
-from model_check.plan.detection import KNOWN_BUGS, detection
+from model_check.plan.detection import HARMFUL_MUTANTS, detection
 from model_check.plan.features import ALL_FEATURES
 from model_check.plan.plan import plan_of
 from model_check.plan.search import (
@@ -17,10 +17,7 @@ from model_check.plan.search import (
     SimulatedRuns,
     SubjectKind,
 )
-from model_check.present.text.summary import (
-    count,
-    describe_bounds,
-)
+from model_check.present.text.summary import count, describe_bounds
 from model_check.raft.check import Setup
 
 
@@ -28,7 +25,7 @@ def searches_table(kind: SubjectKind, depth: Depth) -> Table:
     """Return the table of ``raft-ref check rungs``: each search with its bounds, and the number of
     mutants that the plan has found by the end of that search. For adapters, it merges the plans
     with and without simulations."""
-    table = Table("search", "from depth", "looks for", "within", f"of {len(KNOWN_BUGS)} bugs")
+    table = Table("search", "from depth", "looks for", "within", f"of {len(HARMFUL_MUTANTS)} bugs")
     # The searches up to the current row, each with its omitted checks: none, in this table.
     so_far: dict[str, tuple[str, ...]] = {}
     usual = plan_of(kind, depth, ALL_FEATURES)

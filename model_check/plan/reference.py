@@ -1,8 +1,7 @@
 """Finds gaps in the coverage of a check, by comparing it with a short search on the reference Raft.
 
-Coverage is counted in *situations*: classes of steps, such as "a leader gets a vote request of a
-later term". If the reference reaches a situation easily, and the system under test (the *subject*)
-never did, the report lists that situation as untested.
+If the reference easily reaches a situation (a class of steps) that the subject never did, the
+report lists that situation as untested.
 """
 
 from __future__ import annotations
@@ -42,8 +41,7 @@ def missed_situations(
         ignored=frozenset(RULES_BY_ID),
         network=subject.network,
     )
-    # An external implementation is compared with runs that have all its features. For a Python step
-    # function, each run draws some of them.
+    # An adapter cannot turn its features off. For a core, each run draws some of them.
     required = subject.features if subject.kind == "adapter" else frozenset()
     servers = CoreServers(setup, Swarm(features=subject.features, required=required))
     search = GuidedSearch(servers, str(subject.seed), deadline.check)

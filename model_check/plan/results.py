@@ -1,9 +1,4 @@
-"""The result of one search of a check's fixed plan, and the findings in it.
-
-The *subject* is the system under test; see `model_check.plan.subject`. A violation does not count
-if it is in the *baseline*, the user's list of known bugs, or if the *base*, the build before a
-change, shows it too. Its *signature* is its name with the conditions of its run.
-"""
+"""The result of one search, and the findings in it."""
 
 from __future__ import annotations
 

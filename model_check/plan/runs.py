@@ -38,15 +38,11 @@ PLAYS = (
         walks=100,
     ),
     PlayedSchedules(
-        "known-runs",
-        "the bugs of the catalogue",
-        Bounds(),
-        kinds=("mutants",),
-        depth="quick",
+        "known-runs", "the bugs of the catalogue", Bounds(), kinds=("mutants",), depth="quick"
     ),
     PlayedSchedules(
         "known-runs-of-five",
-        "known bugs that need five servers",
+        "catalogued bugs that need five servers",
         Bounds(servers=5),
         kinds=("mutants",),
         depth="quick",
@@ -58,13 +54,7 @@ PLAYS = (
         kinds=("mutants",),
         depth="quick",
     ),
-    PlayedSchedules(
-        "walks",
-        "rare orders of events",
-        Bounds(),
-        kinds=("random",),
-        walks=100,
-    ),
+    PlayedSchedules("walks", "rare orders of events", Bounds(), kinds=("random",), walks=100),
     PlayedSchedules(
         "more-walks",
         "anything in many random runs",
@@ -86,9 +76,9 @@ PLAYS = (
         for number in range(2, 11)
     ),
 )
-"""The searches that play recorded or generated schedules on an external implementation. The kind
-``mutants`` is the catalogue's runs, and ``cover`` takes each local step of the reference. The bug
-of 2015 is that of the dissertation's single-server membership changes."""
+"""The searches that play schedules on an adapter. The kind ``mutants`` is the mutants' recorded
+runs, and ``cover`` takes each local step of the reference. The bug of 2015 is that of the
+dissertation's single-server membership changes."""
 
 AGED = tuple(
     OldClusterRuns(
@@ -119,11 +109,7 @@ _LASTING: Sequence[tuple[str, Depth, int, int]] = (
 )
 LASTING = tuple(
     LastingFaultRuns(
-        name,
-        "stalls while a fault lasts",
-        Bounds(servers=servers),
-        steps=steps,
-        depth=depth,
+        name, "stalls while a fault lasts", Bounds(servers=servers), steps=steps, depth=depth
     )
     for name, depth, servers, steps in _LASTING
 )
@@ -145,8 +131,8 @@ _STEPS: Mapping[SubjectKind, Mapping[Depth, int]] = {
     "core": {"quick": 10_000, "standard": 8_000, "deep": 40_000},
     "adapter": {"quick": 10_000, "standard": 15_000, "deep": 40_000},
 }
-"""The steps of one random search. At ``standard``, a Python core gets fewer than an external
-implementation, since its plan spends more time on exhaustive searches."""
+"""The steps of one random search. At ``standard``, a core gets fewer than an adapter, since its
+plan spends more time on explorations."""
 
 
 def guided(kind: SubjectKind) -> Iterator[GuidedRuns]:

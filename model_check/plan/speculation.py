@@ -1,5 +1,4 @@
-"""Describes the searches for the consequences of bugs, and runs later searches early on idle
-workers.
+"""Describes the searches for the consequences of bugs, and runs them early on idle workers.
 
 After a check has found broken rules, one search for each bug tries to turn them into a violated
 safety property. The main process runs these searches in order, since a finding changes the later
@@ -30,8 +29,8 @@ from model_check.runs.servers import Servers
 
 @dataclass(frozen=True)
 class ConsequenceSearchKey(Generic[CounterexampleT]):
-    """All parameters of a `ConsequenceSearch`. Equal parameters give the same runs on one system
-    under test (the *subject*), so they are the key of a worker's result."""
+    """All parameters of a `ConsequenceSearch`. Equal parameters give the same runs on one subject,
+    so they are the key of a worker's result."""
 
     bug_rules: frozenset[str]
     """The rules that the bug breaks."""
@@ -48,7 +47,7 @@ class ConsequenceSearchKey(Generic[CounterexampleT]):
     """The signatures of other bugs, at which a run ends."""
     steps: int
     withheld: frozenset[str]
-    """The catalogued bugs whose recorded runs must not guide the search."""
+    """The mutants whose recorded runs must not guide the search."""
     guides: tuple[Guide, ...]
     """The runs of the bug's findings, which the search follows first."""
     shape: ClusterShape

@@ -1,16 +1,8 @@
-"""The interface between the fixed plan of searches and the system under test, the *subject*.
+"""The interface between the plan and its subject.
 
-`Subject.complete` runs a search and returns a `SearchResult`, with
-a `SearchFinding` for each violation. Subclasses supply the search itself, for Raft as a Python step
-function (a *core*) or for an external implementation. This module repeats searches so that one
-finding hides no other, and filters out three kinds of findings:
-
-- Harmless deviations from the paper's rules. The *profile* is the set of deviations that are
-  allowed now. The *fallbacks* are deviations that are added to it automatically when a run shows
-  them, which *clears* the finding.
-- Known bugs, which the user lists in a *baseline*. They are matched by *signature*: the name of the
-  violation, with the conditions of its run.
-- *Old* violations, which the *base*, the build before the user's change, shows too.
+`Subject.complete` runs a search, and returns a `SearchResult`. Subclasses supply the search itself.
+This module repeats a search so that one finding hides no other, adds the fallbacks that the
+findings need, and drops the accepted findings.
 """
 
 from __future__ import annotations
@@ -66,7 +58,7 @@ class ObservedRun(NamedTuple):
 
 
 class Subject(ABC, Generic[CounterexampleT]):
-    """A system under test. Workers get copies of it, which `learn_from` merges back."""
+    """The Raft under test. Workers get copies of it, which `learn_from` merges back."""
 
     kind: SubjectKind
     profile: Profile = PAPER
@@ -210,7 +202,7 @@ class Subject(ABC, Generic[CounterexampleT]):
         return iter(())
 
     def invisible(self) -> frozenset[str]:
-        """Return the catalogued bugs that the searches could miss in this subject, since its
+        """Return the mutants that the searches could miss in this subject, since its
         profile weakens the rule by which they are found."""
         weakened = self.profile.weakened
         return frozenset(bug.id for bug in MUTANTS.values() if bug.breaks in weakened)
@@ -259,7 +251,7 @@ class Subject(ABC, Generic[CounterexampleT]):
             return replace(confirmed(shortest), is_shortened=is_minimal)
 
     def is_known(self, finding: SearchFinding[CounterexampleT], deadline: Deadline) -> bool:
-        """Whether ``finding`` is a documented bug, and this check gives such bugs less time."""
+        """Whether ``finding`` is a known bug, and this check gives such bugs less time."""
         return False
 
     def is_accepted_harm(self, finding: SearchFinding[CounterexampleT], deadline: Deadline) -> bool:

@@ -1,4 +1,4 @@
-"""Runs independent tasks on the system under test (the *subject*), in parallel where possible.
+"""Runs independent tasks on the subject, in parallel where possible.
 
 A worker runs its task on a copy of the subject. The result counts only if the copy has learnt
 nothing that would affect other tasks, such as a newly allowed deviation from the rules. Otherwise

@@ -45,12 +45,7 @@ from model_check.present.text.answer import Caveat, ShortAnswer
 from model_check.present.text.check_answer import with_core_causes
 from model_check.present.text.departures import describe_departures
 from model_check.present.text.notes import note_rows
-from model_check.present.text.summary import (
-    NETWORK_FAULTS,
-    as_rows,
-    count,
-    describe_violation,
-)
+from model_check.present.text.summary import NETWORK_FAULTS, as_rows, count, describe_violation
 from model_check.present.text.verdict_text import (
     CHECK_ADAPTER,
     VerdictText,

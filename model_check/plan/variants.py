@@ -1,13 +1,11 @@
 """Looks for further bugs behind a rule that a check has already found broken.
 
-The searches of the fixed plan report each rule once, but two bugs may break the same
-rule. So random searches also keep *variants*: runs that break it under other conditions. A
-*signature* is the rule together with such conditions.
+The searches report each rule once, but two bugs may break the same rule. So random searches also
+keep *variants*: runs that break it under other conditions.
 
 A finding *covers* a variant that has the same rule and at least the same conditions. For example,
-if the reported run needs a restart and a variant has none, the finding does not
-cover the variant. The system under test (the *subject*) then replays and shortens the variant,
-and it becomes a finding with its own *cause*, or presumed bug.
+if the reported run needs a restart and a variant has none, the finding does not cover the variant.
+The variant is then replayed and shortened, and becomes a finding with its own presumed bug.
 """
 
 from __future__ import annotations
@@ -34,7 +32,7 @@ from model_check.runs.guided.variants import VariantRun
 MOST_CAUSES = 3
 """The maximum number of variants of one clause of a rule that are shortened for a report."""
 MOST_ENTRIES = 8
-"""The maximum number of variants of one rule that are shortened for a list of known bugs."""
+"""The maximum number of variants of one rule that are shortened for a baseline."""
 
 
 _PlacedVariants: TypeAlias = list[tuple[int, VariantRun]]
@@ -50,7 +48,7 @@ def with_further_causes(
     Each clause of a rule is examined apart from the others, so ``workers`` only make it faster.
     """
     subject = result.subject
-    if subject.kind != "adapter":  # only findings in an external implementation have signatures
+    if subject.kind != "adapter":  # the findings of a core have no signatures
         return result
     reported = _causes_in(result.search_findings)
     by_clause: dict[tuple[str, str], _PlacedVariants] = {}
@@ -103,8 +101,8 @@ def _causes_in(findings: Iterable[SearchFinding[CounterexampleT]]) -> list[Signa
 def other_variants(
     result: PlanResult[CounterexampleT], deadline: Deadline
 ) -> Iterator[SearchFinding[CounterexampleT]]:
-    """Yield a finding for each variant that no reported finding or earlier variant covers. A list
-    of known bugs needs them, or the next check would report these variants as new."""
+    """Yield a finding for each variant that no reported finding or earlier variant covers. A
+    baseline needs them, or the next check would report these variants as new."""
     known = [
         signature.at_any_step
         for found in result.findings
@@ -124,7 +122,7 @@ def other_variants(
 def _cause_of(signature: Signature) -> Signature:
     """Return the signature of the variants that a finding makes redundant. It keeps only the
     conditions that tell bugs apart, and the ``key``, which names the broken clause of the rule.
-    Another clause is never redundant: a known bug would hide a new bug there."""
+    Another clause is never redundant: an accepted finding would hide a new bug there."""
     cause = signature.of_cause
     return replace(cause, key=cause.key or signature.key)
 

@@ -31,13 +31,7 @@ from model_check.kernel.stop_reason import limit_of
 from model_check.plan.detection import Detection, detection
 from model_check.plan.plan import estimated_seconds
 from model_check.plan.results import CounterexampleT, SearchFinding, SearchResult
-from model_check.plan.search import (
-    DEPTHS,
-    Depth,
-    PlannedSearch,
-    RandomRuns,
-    SimulatedRuns,
-)
+from model_check.plan.search import DEPTHS, Depth, PlannedSearch, RandomRuns, SimulatedRuns
 from model_check.plan.subject import Subject
 from model_check.raft.bounds import ASYNC_DISK
 from model_check.raft.situations import Situation

@@ -1,4 +1,4 @@
-"""Interrupts an endless loop in a user's Raft step function (a *core*), and says where the loop is.
+"""Interrupts an endless loop in a user's core, and says where the loop is.
 
 Such a step would take all time and all memory. A timer samples the call stack, so that steps need
 no timing of their own. If the same call is on the stack in two samples that are `STEP_SECONDS`

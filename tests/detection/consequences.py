@@ -23,7 +23,7 @@ from model_check.findings.cost import DATA_DAMAGE, SAFETY_VIOLATIONS
 from model_check.kernel.deadline import Deadline
 from model_check.plan.adapter.subject import adapter_subject
 from model_check.plan.costs import with_costs
-from model_check.plan.detection import KNOWN_BUGS
+from model_check.plan.detection import HARMFUL_MUTANTS
 from model_check.plan.execution import run_plan
 from model_check.plan.plan import plan_of
 from model_check.plan.search import (
@@ -147,7 +147,7 @@ def table(lines: Iterable[ConsequenceLine]) -> Iterator[tuple[object, ...]]:
 def main(path: Path) -> None:
     """Add a line to FILE for each bug that it lacks, and print the table."""
     known = {each.bug for each in read(path)} if path.exists() else set()
-    for bug in (each for each in KNOWN_BUGS if each not in known):
+    for bug in (each for each in HARMFUL_MUTANTS if each not in known):
         line = msgspec.json.encode(measured(bug))
         click.echo(line, err=True)
         with path.open("ab") as file:

@@ -24,7 +24,7 @@ from model_check.kernel.deadline import Deadline, OutOfTime
 from model_check.plan import costs
 from model_check.plan.core import CoreSubject
 from model_check.plan.costs import with_costs
-from model_check.plan.detection import KNOWN_BUGS
+from model_check.plan.detection import HARMFUL_MUTANTS
 from model_check.plan.execution import Workers, run_plan
 from model_check.plan.results import SearchFinding, SearchResult
 from model_check.plan.search import DEPTHS, GuidedRuns
@@ -426,5 +426,5 @@ def test_nine_of_ten_known_bugs_are_recorded_with_their_consequence():
     """``.ci/slow plan`` measures a sample of the record again."""
     lines = consequences.read()
     shown = [each for each in lines if consequences.is_shown(each.bug, each.violated)]
-    assert {each.bug for each in lines} <= {*KNOWN_BUGS}
-    assert len(shown) >= 0.9 * len(KNOWN_BUGS)
+    assert {each.bug for each in lines} <= {*HARMFUL_MUTANTS}
+    assert len(shown) >= 0.9 * len(HARMFUL_MUTANTS)

@@ -25,7 +25,7 @@ from model_check.raft.check import Setup
 from model_check.raft.cover import cover
 from model_check.raft.monitored import core_steps
 from model_check.raft.mutants import MUTANTS
-from model_check.raft.mutants.catalogue import known_bugs
+from model_check.raft.mutants.catalogue import harmful_mutants
 from model_check.raft.runs.stored import recorded_runs
 from model_check.raft.setup import NetworkName
 from model_check.raft.system import RaftAction, RaftNode
@@ -54,7 +54,9 @@ TOY = (sys.executable, str(TESTS / "peers/toy/adapter.py"))
 REFERENCE = (sys.executable, str(TESTS / "peers/reference/adapter.py"))
 MISBEHAVING = (sys.executable, str(SUPPORT / "misbehaving.py"))
 
-RUNS = sum(MUTANTS[name].bounds.servers == 3 for name in recorded_runs().keys() & known_bugs(()))
+RUNS = sum(
+    MUTANTS[name].bounds.servers == 3 for name in recorded_runs().keys() & harmful_mutants(())
+)
 """The number of runs of mutants that have three servers."""
 
 

@@ -21,12 +21,12 @@ from model_check.kernel.counterexample import replay
 from model_check.kernel.explore import Beam, Budget
 from model_check.raft.check import Means, Setup, explore_system
 from model_check.raft.mutants import MUTANTS
-from model_check.raft.mutants.catalogue import known_bugs
+from model_check.raft.mutants.catalogue import harmful_mutants
 from model_check.raft.runs.stored import kept_actions
 from model_check.raft.scripts import scripted
 from model_check.raft.system import AnyDiskAction
 
-BASIC_BUGS = known_bugs(())
+BASIC_BUGS = harmful_mutants(())
 SHORT_SEARCH = Budget(max_states=200_000), Means(workers=1, symmetry=False, beam=Beam(width=300))
 
 

@@ -3,8 +3,8 @@
 A *trial* is a fault scenario together with a cluster that has certain settings of the library.
 This module chooses the trials, and reports their outcome; `LastingFaultSearch` runs them.
 
-A stall is a finding if the library's features or documentation promise progress under the fault.
-Any other stall is only listed, as a limit of availability.
+A stall is a finding if progress is owed under the fault, as when the library's features or its
+documentation promise it, or the base makes progress. Any other stall is a limit of availability.
 """
 
 from __future__ import annotations

@@ -35,10 +35,7 @@ from model_check.runs.against.comparison import BaseComparison
 from model_check.runs.consequences.guides import ClusterShape
 from model_check.runs.guided.variants import VariantRun
 from model_check.runs.run import Run
-from model_check.stepped.confirming.determinism import (
-    NotDeterministic,
-    diagnosed,
-)
+from model_check.stepped.confirming.determinism import NotDeterministic, diagnosed
 from model_check.stepped.confirming.fallbacks import first_breach, is_cleared
 from model_check.stepped.confirming.finding import Finding, first_rule_violation, monitored_steps
 from model_check.stepped.protocol.process import AdapterFailed

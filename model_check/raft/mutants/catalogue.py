@@ -87,8 +87,8 @@ ALL_MUTANTS: Mapping[str, Mutant] = MappingProxyType(
 """Those, and the mutants of features that serve only liveness."""
 
 
-def known_bugs(features: Iterable[str]) -> tuple[str, ...]:
-    """The ids of the bugs that a Raft with these features can have."""
+def harmful_mutants(features: Iterable[str]) -> tuple[str, ...]:
+    """The ids of the mutants with a bug that a Raft with these features can have."""
     on = frozenset(features)
     bugs = (each for each in MUTANTS.values() if each.kind == "bug")
     return tuple(each.id for each in bugs if each.bounds.needed_features <= on)

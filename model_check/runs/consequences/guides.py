@@ -23,7 +23,7 @@ from model_check.kernel.actions import Deliver, Lose, Occur
 from model_check.kernel.contracts import attempt
 from model_check.kernel.counterexample import Moment, Replay
 from model_check.raft.monitored import core_steps
-from model_check.raft.mutants.catalogue import MUTANTS, known_bugs
+from model_check.raft.mutants.catalogue import MUTANTS, harmful_mutants
 from model_check.raft.mutants.node import MutantNode
 from model_check.raft.runs.replays import run_of_mutant
 from model_check.raft.runs.stored import recorded_runs
@@ -175,7 +175,7 @@ def known_guides(
     # membership change that its leader lacks. The runs for MEMBERS-OWN-TERM have such a change.
     if "COMMIT-QUORUM" in rules:
         rules = {*rules, "MEMBERS-OWN-TERM"}
-    bugs = (MUTANTS[name] for name in known_bugs(features) if name not in withheld)
+    bugs = (MUTANTS[name] for name in harmful_mutants(features) if name not in withheld)
     return [_known_guide(bug.id) for bug in bugs if bug.breaks in rules]
 
 

@@ -17,7 +17,7 @@ from model_check.kernel.counterexample import replay
 from model_check.raft.check import RaftReplay, Setup
 from model_check.raft.monitored import core_steps
 from model_check.raft.mutants import MUTANTS
-from model_check.raft.mutants.catalogue import known_bugs
+from model_check.raft.mutants.catalogue import harmful_mutants
 from model_check.raft.runs.stored import recorded_runs
 from model_check.stepped.message_rules import core_kinds, kinds_read_by
 from model_check.stepped.protocol.declarations import (
@@ -50,7 +50,7 @@ class Visibility:
 def visibility(provided: Collection[str], features: Collection[str] = ()) -> Visibility:
     """The visibility through an adapter that provides these fields and events, of the bugs that a
     Raft with these features can have."""
-    bugs = known_bugs(features)
+    bugs = harmful_mutants(features)
     lacking = BASIC_NAMES.union(get_args(OptionalName)).difference(provided)
     return Visibility(
         known=len(bugs),
@@ -66,7 +66,7 @@ def visibility_after(tested: SelfTest) -> Visibility | None:
         return None
     declared = visibility(tested.init.provided, tested.init.features)
     sent, costs, invisible = core_kinds(tested.kinds), {**declared.costs}, []
-    for bug in known_bugs(tested.init.features):
+    for bug in harmful_mutants(tested.init.features):
         lacks = [f"the message {kind}" for kind in _unsent_kinds(bug, sent)]
         if tested.lacks_five and MUTANTS[bug].bounds.servers > tested.adapter.servers:
             lacks.append("a larger cluster")

@@ -1,9 +1,9 @@
 """Caches each server's steps by its event history, to save calls to the implementation under test.
 
-The implementation runs behind an *adapter*, a separate process. The stored runs of known bugs begin
-alike, and each is played in several ways, so most steps repeat. The cache key is the whole sequence
-of events at a server: unlike a fingerprint of its state, that omits nothing. But the servers must
-be deterministic and share no state, which the adapter's self-test checks.
+The recorded runs of the mutants begin alike, and each is played in several ways, so most steps
+repeat. The cache key is the whole sequence of events at a server: unlike a fingerprint of its
+state, that omits nothing. But the servers must be deterministic and share no state, which the
+adapter's self-test checks.
 """
 
 from __future__ import annotations

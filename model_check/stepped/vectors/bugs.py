@@ -10,7 +10,7 @@ from model_check.kernel.interning import Memo
 from model_check.raft.bounds import Bounds
 from model_check.raft.cover import CoreStep
 from model_check.raft.mutants import MUTANTS, Mutant
-from model_check.raft.mutants.catalogue import known_bugs
+from model_check.raft.mutants.catalogue import harmful_mutants
 from model_check.raft.mutants.node import MutantNode
 from model_check.raft.system import RaftNode, RaftOutcome
 from model_check.stepped.vectors.taken_steps import TakenStep
@@ -31,7 +31,7 @@ def bugs_within(bounds: Bounds) -> dict[str, Mutant]:
 
     Membership changes on append and on apply are two protocols, each with its own mutants.
     """
-    bugs = (BUGS[name] for name in known_bugs(bounds.features) if name in BUGS)
+    bugs = (BUGS[name] for name in harmful_mutants(bounds.features) if name in BUGS)
     return {
         each.id: each
         for each in bugs

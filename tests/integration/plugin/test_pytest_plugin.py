@@ -14,14 +14,16 @@ import pytest
 
 from model_check.cli.main import run
 from model_check.raft.mutants import MUTANTS
-from model_check.raft.mutants.catalogue import known_bugs
+from model_check.raft.mutants.catalogue import harmful_mutants
 from model_check.raft.runs.stored import recorded_runs
 from tests.plan.test_baseline import KNOWN
 from tests.support.paths import SUPPORT, TESTS
 
 TOY = f"{sys.executable} {TESTS / 'peers/toy/adapter.py'}"
 
-RUNS = sum(MUTANTS[name].bounds.servers == 3 for name in recorded_runs().keys() & known_bugs(()))
+RUNS = sum(
+    MUTANTS[name].bounds.servers == 3 for name in recorded_runs().keys() & harmful_mutants(())
+)
 """The number of runs of mutants that have three servers."""
 
 

@@ -9,7 +9,7 @@ import pytest
 from model_check.cli.main import run
 from model_check.kernel.deadline import Deadline
 from model_check.plan.costs import with_costs
-from model_check.plan.detection import KNOWN_BUGS
+from model_check.plan.detection import HARMFUL_MUTANTS
 from model_check.stepped.protocol.core import COMMAND
 from tests.detection.consequences import is_shown, measured, read
 from tests.plan.test_costs import first_finding
@@ -18,7 +18,7 @@ from tests.plan.test_surveys import assert_apart, causes_of, guided, with_bugs
 OF_NOTE = ["vote-requested-before-own-is-durable", "change-before-own-term-commit"]
 
 
-@pytest.mark.parametrize("bug", KNOWN_BUGS[::6])
+@pytest.mark.parametrize("bug", HARMFUL_MUTANTS[::6])
 def test_a_sample_has_its_recorded_consequence(bug):
     recorded = {each.bug: is_shown(each.bug, each.violated) for each in read()}
     assert is_shown(bug, measured(bug).violated) == recorded.get(bug, True)

@@ -13,7 +13,7 @@ import pytest
 from model_check.cli.main import run
 from model_check.kernel.deadline import Deadline
 from model_check.plan.core import CoreSubject
-from model_check.plan.detection import KNOWN_BUGS, matrix
+from model_check.plan.detection import HARMFUL_MUTANTS, matrix
 from model_check.plan.execution import run_plan
 from model_check.plan.features import ALL_FEATURES
 from model_check.plan.measure import is_worth_trying, measure_cell, measure_matrix
@@ -67,7 +67,7 @@ def test_every_search_and_bug_is_measured(kind: SubjectKind) -> None:
     """After adding one, run raft-ref mutants detection on the stored file."""
     stored = {(each.search, each.mutant): each for each in matrix(kind)}
     searches = plan_of(kind, "standard", ALL_FEATURES)
-    again = measure_matrix(searches, KNOWN_BUGS, lambda search, bug: stored[search.name, bug])
+    again = measure_matrix(searches, HARMFUL_MUTANTS, lambda search, bug: stored[search.name, bug])
     assert tuple(again) == matrix(kind)
     assert not any(each.found_by for each in matrix(kind) if each.mutant is None)
 

@@ -107,7 +107,7 @@ def test_a_signal_ends_a_cluster_that_is_still_starting(name: str) -> None:
 def test_the_detection_matrix_is_the_same(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     bugs = ("vote-forgets-voted-for", "quorum-of-three", "vote-not-persisted")
     searches = [each for each in SEARCHES["core"] if each.name == "votes"]
-    monkeypatch.setattr("model_check.cli.plan.KNOWN_BUGS", bugs)
+    monkeypatch.setattr("model_check.cli.plan.HARMFUL_MUTANTS", bugs)
     monkeypatch.setattr("model_check.cli.plan.plan_of", lambda *_: searches)
 
     def matrix(engine: str) -> list[object]:
