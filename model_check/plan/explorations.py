@@ -12,7 +12,6 @@ from dataclasses import replace
 from functools import partial
 
 from model_check.plan.features import ALL_FEATURES, bounds_for, features_in, pairs
-from model_check.plan.membership import SEARCHES
 from model_check.plan.search import ExhaustiveSearch
 from model_check.raft.bounds import Bounds, following
 
@@ -207,12 +206,6 @@ OF_FEATURES = (
     ),
 )
 """The searches that need snapshots, reads or leadership transfer."""
-
-
-OF_MEMBERSHIP = tuple(
-    ExhaustiveSearch(name, looks_for, bounds) for name, (looks_for, bounds) in SEARCHES.items()
-)
-"""The searches with membership changes."""
 
 
 OF_THE_CORE = (

@@ -11,7 +11,8 @@ from __future__ import annotations
 from dataclasses import replace
 from functools import partial
 
-from model_check.raft.bounds import Bounds, following
+from model_check.plan.search import ExhaustiveSearch
+from model_check.raft.bounds import following
 
 _single = partial(following, membership="single", configurations=("1+2", "1"))
 """Bounds with single-server changes, which take effect when they are appended."""
@@ -24,16 +25,19 @@ _TWO_CHANGES = "timeout 1, change 1, change 1, timeout 2"
 _SNAPSHOT = "timeout 1, change 1, compact 1, heartbeat 1, timeout 3"
 _JOINT_SNAPSHOT = _joint(_SNAPSHOT, snapshots=True, configurations=("1",))
 
-SEARCHES: dict[str, tuple[str, Bounds]] = {
-    "changes": (
+OF_MEMBERSHIP = (
+    ExhaustiveSearch(
+        "changes",
         "changes that are too large, or overlap",
         _single("timeout 1, request 1, change 1, change 1, restart 2, timeout 2"),
     ),
-    "early-changes": (
+    ExhaustiveSearch(
+        "early-changes",
         "a change by a new leader",
         _single("timeout 1, request 1, timeout 2, changes", servers=2, max_log=2),
     ),
-    "learners": (
+    ExhaustiveSearch(
+        "learners",
         "learners that count, or are promoted too soon",
         _single(
             "timeout 1, request 1, change 1, change 1, timeout 2",
@@ -41,7 +45,8 @@ SEARCHES: dict[str, tuple[str, Bounds]] = {
             configurations=("1+2", "1+2+3"),
         ),
     ),
-    "lost-changes": (
+    ExhaustiveSearch(
+        "lost-changes",
         "a configuration that is truncated",
         _single(
             "timeout 1, request 1, change 1, timeout 2, request 2",
@@ -49,7 +54,8 @@ SEARCHES: dict[str, tuple[str, Bounds]] = {
             configurations=("1+3",),
         ),
     ),
-    "joint": (
+    ExhaustiveSearch(
+        "joint",
         "one half of a joint configuration taken for both",
         _joint(
             "timeout 1, timeout 2, change 1, change 1",
@@ -58,22 +64,26 @@ SEARCHES: dict[str, tuple[str, Bounds]] = {
             configurations=("2",),
         ),
     ),
-    "joint-elections": (
+    ExhaustiveSearch(
+        "joint-elections",
         "an election in a joint configuration",
         _joint("timeout 1, change 1, timeout 2", learners=True, configurations=("1",)),
     ),
-    "auto-leave": (
+    ExhaustiveSearch(
+        "auto-leave",
         "a joint configuration that is left too soon",
         _joint("timeout 1, change 1, timeout 2", servers=2, auto_leave=True),
     ),
-    "on-apply": (
+    ExhaustiveSearch(
+        "on-apply",
         "members that lag behind the log",
         _on_apply(
             "timeout 1, change 1, change 1, restart 2, restart 1, timeout 2",
             configurations=("1+2", "2"),
         ),
     ),
-    "on-apply-leaders": (
+    ExhaustiveSearch(
+        "on-apply-leaders",
         "a change that a new leader inherits",
         _on_apply(
             "timeout 1, change 1, heartbeat 1, timeout 2, change 2",
@@ -81,17 +91,20 @@ SEARCHES: dict[str, tuple[str, Bounds]] = {
             configurations=("1+2", "2"),
         ),
     ),
-    "on-apply-joint": (
+    ExhaustiveSearch(
+        "on-apply-joint",
         "a joint configuration that is not applied",
         _joint(_TWO_CHANGES, servers=2, effective="apply"),
     ),
-    "on-apply-transfer": (
+    ExhaustiveSearch(
+        "on-apply-transfer",
         "a transfer to a server that has not applied a change",
         _on_apply(
             "timeout 1, change 1", servers=2, max_term=2, configurations=("2",), transfer=True
         ),
     ),
-    "changes-snapshots": (
+    ExhaustiveSearch(
+        "changes-snapshots",
         "the members of a snapshot",
         _single(
             "timeout 1, request 1, change 1, compact 1, heartbeat 1, timeout 3",
@@ -100,8 +113,9 @@ SEARCHES: dict[str, tuple[str, Bounds]] = {
             snapshots=True,
         ),
     ),
-    "joint-snapshots": ("a joint configuration in a snapshot", _JOINT_SNAPSHOT),
-    "on-apply-snapshots": (
+    ExhaustiveSearch("joint-snapshots", "a joint configuration in a snapshot", _JOINT_SNAPSHOT),
+    ExhaustiveSearch(
+        "on-apply-snapshots",
         "the members of a snapshot, on apply",
         _on_apply(
             "timeout 1, change 1, change 1, compact 1, heartbeat 1, timeout 3",
@@ -109,11 +123,13 @@ SEARCHES: dict[str, tuple[str, Bounds]] = {
             snapshots=True,
         ),
     ),
-    "on-apply-joint-snapshots": (
+    ExhaustiveSearch(
+        "on-apply-joint-snapshots",
         "a joint configuration in a snapshot, on apply",
         replace(_JOINT_SNAPSHOT, effective="apply"),
     ),
-    "changes-leases": (
+    ExhaustiveSearch(
+        "changes-leases",
         "a lease that outlasts its voters",
         _single(
             "timeout 1, request 1, change 1, change 1, reads",
@@ -122,5 +138,4 @@ SEARCHES: dict[str, tuple[str, Bounds]] = {
             reads="lease",
         ),
     ),
-}
-"""By the name of the search: the bugs that it looks for, and its bounds."""
+)

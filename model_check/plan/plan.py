@@ -18,14 +18,9 @@ from math import ceil
 from typing import TypeGuard
 
 from model_check.plan.detection import matrix
-from model_check.plan.explorations import (
-    EXPLORATIONS,
-    OF_FEATURES,
-    OF_MEMBERSHIP,
-    OF_THE_CORE,
-    covering,
-)
+from model_check.plan.explorations import EXPLORATIONS, OF_FEATURES, OF_THE_CORE, covering
 from model_check.plan.large import large
+from model_check.plan.membership import OF_MEMBERSHIP
 from model_check.plan.runs import (
     AGED,
     LASTING,
