@@ -2,16 +2,14 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass
 
-from model_check.cli.options.building import build_session
 from model_check.cli.options.groups import option_field
 from model_check.cli.options.project import project_use
 from model_check.cli.options.usage import given, refuse
-from model_check.stepped.protocol.cluster import Adapter
-from model_check.targets.base import BuiltBase
 from model_check.targets.errors import UnknownBase
-from model_check.targets.target import Target
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -25,18 +23,16 @@ class AgainstOptions:
         "or directory, and fail only for what that base does not do.",
     )
 
-    def built(self, target: Target, settings: Adapter) -> BuiltBase | None:
-        """Return the base of ``target``, if one is given. Adapters are tried with ``settings``.
-
-        Raises:
-            TargetError: if it cannot be found or built.
-        """
+    @contextmanager
+    def chosen(self) -> Iterator[str | None]:
+        """Yield the name of the base, if there is one. If the check then cannot find a base that
+        the project file has named, the error names that file."""
         use = project_use()
-        if self.against is None or (not self.against and use.has_base):
-            return None
-        refuse(given("update_baseline"), "would miss the old findings: leave out --against")
+        is_none = self.against is None or (not self.against and use.has_base)
+        if not is_none:
+            refuse(given("update_baseline"), "would miss the old findings: leave out --against")
         try:
-            return target.base(self.against, settings, build_session())
+            yield None if is_none else self.against
         except UnknownBase as error:
             place = f"{use.file}: " if "against" in use.defaults else ""
             raise UnknownBase(f"{place}{error}") from None

@@ -308,8 +308,8 @@ def _check_by_plan(options: CheckOptions, setup: Setup) -> int:
         )
     require_writable(options.plan.junit_path)
     deadline = deadline_of(options.budget.max_seconds)
-    settings = options.plan.settings(options.means, options.profile)
-    result = check_by_plan(subject, settings, deadline, plan_progress())
+    settings = options.plan.settings(options.means)
+    result = check_by_plan(subject, settings, deadline, plan_progress(), limit=options.profile)
     options.plan.write_junit(as_junit(result, describe_core_finding))
     if write_json(core_plan_report(result), options.json_path):
         answer = partial(answer_of_core_plan, result, core_name(setup.core, setup.mutant))

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from contextlib import ExitStack
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 
 import click
@@ -12,8 +12,6 @@ from model_check.cli.against import AgainstOptions
 from model_check.cli.command import LongCommand
 from model_check.cli.conform_play import PlayOptions, play_runs
 from model_check.cli.coverage import require_coverage
-from model_check.cli.known_bugs import bugs_to_pass_over, with_names
-from model_check.cli.locations import located
 from model_check.cli.options.budget import (
     deadline_of,
 )
@@ -24,7 +22,8 @@ from model_check.cli.options.groups import (
     pass_options,
 )
 from model_check.cli.options.project import chosen, project_use
-from model_check.cli.output import live_status, require_writable
+from model_check.cli.options.settings import completed_setup
+from model_check.cli.output import require_writable
 from model_check.cli.plan import (
     PLAN_OPTIONS,
     PlanOptions,
@@ -32,20 +31,11 @@ from model_check.cli.plan import (
 )
 from model_check.cli.progress import ShownProgress
 from model_check.cli.verbose import verbose_option
-from model_check.conform.baseline import GivenBaseline
-from model_check.conform.outcome import BaselineUse, BaseResult, ReachedCode
+from model_check.conform.check import check
+from model_check.conform.options import CheckOptions
 from model_check.conform.output.junit import junit_of
-from model_check.conform.stepped import SteppedOutcome, outcome_of_failure, outcome_of_plan
-from model_check.findings.signature import Baseline
-from model_check.plan.adapter.subject import AdapterSubject, adapter_subject
-from model_check.plan.baseline import entries_of_plan
-from model_check.plan.checking import check_by_plan
 from model_check.plan.junit import error_as_junit
-from model_check.plan.verdict import PlanResult
-from model_check.stepped.confirming.finding import Finding
-from model_check.stepped.protocol.process import AdapterFailed
-from model_check.stepped.setup import ForeignSetup
-from model_check.targets.measuring import ChangeRecorder, CoverageRecorder
+from model_check.targets.target import Target
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -90,7 +80,7 @@ def conform_command(options: _ConformOptions, /) -> int:
 
         return conform_threads(target, options, options.plan)
     if _chooses_plan(options):
-        return _check_by_plan(options)
+        return _conform(target, options)
     for ignored in chosen("against", "fail_on"):
         click.echo(f"warning: {ignored} does not apply to a single search", err=True)
     return play_runs(options)
@@ -108,89 +98,38 @@ def _chooses_plan(options: _ConformOptions) -> bool:
     return uses_plan(of_play, [*PLAN_OPTIONS, "coverage_path", "against"])
 
 
-def _check_by_plan(options: _ConformOptions) -> int:
-    """Run the fixed plan, write its answer and files, and return the exit code."""
-    outcome = _checked(options)
-    if options.plan.junit_path is not None:  # its detection power takes a second
-        options.plan.write_junit(junit_of(outcome))
+def _conform(target: Target, options: _ConformOptions) -> int:
+    """Check ``target``, write all outputs, and return the exit code."""
+    plan = options.plan
+    with options.base.chosen() as against:
+        how = _check_options(target, options, against)
+        options.prepare_outputs()
+        require_writable(plan.junit_path)
+        try:
+            outcome = check(target, how, build_session(), ShownProgress())
+        except KeyboardInterrupt:  # also at the deadline
+            stopped = "inconclusive: stopped while the adapter was being tested"
+            plan.write_junit(error_as_junit(stopped))
+            raise
+    if plan.junit_path is not None:  # its detection power takes a second
+        plan.write_junit(junit_of(outcome))
     return options.write(outcome)
 
 
-def _checked(options: _ConformOptions) -> SteppedOutcome:
-    target, session = options.adapter.target, build_session()
+def _check_options(target: Target, options: _ConformOptions, against: str | None) -> CheckOptions:
+    """Return the options that the check itself needs, and refuse those that cannot work."""
     baseline = options.given_baseline(options.plan.junit_path, options.coverage_path)
-    settings = options.adapter.unbuilt(options.bounds.servers)
-    require_coverage(path := options.coverage_path, target)
-    base = options.base.built(target, settings)
-    setup, write_junit = options.prepared_setup(), options.plan.write_junit
-    require_writable(options.plan.junit_path)
-    try:
-        # The adapter is started for this, and may fail.
-        coverage = CoverageRecorder(target, settings, path, session) if path else None
-        changes = None
-        if base:
-            setup = base.compared_in(setup, session)
-            changes = ChangeRecorder(
-                target,
-                settings,
-                base,
-                coverage,
-                session,
-                is_remote=options.play.engine == "ray",
-                stops_at_first=options.plan.stop_at_first,
-            )
-        adapter = replace(setup.adapter, command=(changes or coverage or setup.adapter).command)
-        result, subject = _searched(options, replace(setup, adapter=adapter), baseline)
-    except KeyboardInterrupt:  # also at the deadline
-        write_junit(error_as_junit("inconclusive: stopped while the adapter was being tested"))
-        raise
-    except AdapterFailed as failed:
-        return outcome_of_failure(setup, failed)
-    subject.given = replace(subject.given, adapter=setup.adapter)
-    is_complete = not result.unfinished_searches
-    outcome = replace(
-        outcome_of_plan(result, subject),
-        against=BaseResult(base.name, result.old) if base else None,
-        baseline=BaselineUse.of(
-            baseline.entries, subject.baseline, result.known, is_complete=is_complete
-        ),
+    require_coverage(options.coverage_path, target)
+    options.adapter.require_given()
+    return CheckOptions(
+        settings=options.adapter.unbuilt(options.bounds.servers),
+        keeps_servers=bool(chosen("servers")),
+        space=completed_setup(options.space, options.bounds),
+        profile=options.profile,
+        plan=options.plan.settings(options.play),
+        seed=options.play.seed,
+        baseline=baseline,
+        against=against,
+        coverage_path=options.coverage_path,
+        deadline=partial(deadline_of, options.max_seconds),
     )
-    if outcome.verdict == "adapter-failed":
-        return outcome
-    reached = ReachedCode.of(coverage, changes, fails=outcome.status == "failed")
-    left = deadline_of(options.max_seconds).left if options.max_seconds else None
-    outcome = replace(outcome, reached_code=reached)
-    return located(outcome, ShownProgress(), base, seconds_left=left)
-
-
-def _searched(
-    options: _ConformOptions, setup: ForeignSetup, baseline: GivenBaseline
-) -> tuple[PlanResult[Finding], AdapterSubject]:
-    # A stored run has its own cluster and settings, and more conditions than a baseline should.
-    is_plain = not (chosen("servers") or setup.adapter.options or baseline.path)
-    setup, observer = replace(setup, baseline=baseline.entries), ShownProgress()
-    known_bugs = bugs_to_pass_over(setup, options.plan, uses_stored_runs=is_plain)
-    deadline, plan = deadline_of(options.max_seconds), options.play
-
-    def check(entries: Baseline) -> tuple[PlanResult[Finding], AdapterSubject]:
-        with ExitStack() as stack:
-            with live_status("testing the adapter"):
-                given = replace(setup, baseline=entries)
-                subject = stack.enter_context(adapter_subject(given, deadline, plan.seed))
-            if chosen("servers"):
-                subject.fixed_servers = setup.adapter.servers
-            else:
-                subject.refuse_undeclared_size()
-            subject.known_bugs = known_bugs
-            settings = options.plan.settings(plan, options.limit)
-            result = check_by_plan(subject, settings, deadline, observer.searching())
-        return result, subject
-
-    result, subject = baseline.checked(
-        check,
-        lambda done: entries_of_plan(done[0], deadline),
-        deadline,
-        observer.say,
-        most_updates=8,
-    )
-    return with_names(result, subject, deadline), subject

@@ -68,10 +68,14 @@ class CounterexampleOptions(JudgeOptions):
         help="Also print counterexamples, and any other failure, as GitHub annotations.",
     )
 
-    def prepared_setup(self) -> ForeignSetup:
-        """The setup to check. It first checks that the results can be written."""
+    def prepare_outputs(self) -> None:
+        """Check before the work that its results can be written."""
         self.sinks.require_usable()
         prepare_saving(self.schedule_path)
+
+    def prepared_setup(self) -> ForeignSetup:
+        """Return the setup to check, after `prepare_outputs`."""
+        self.prepare_outputs()
         return self.setup_within(self.bounds)
 
     def write(self, outcome: SteppedOutcome) -> int:

@@ -19,7 +19,6 @@ from model_check.cli.baseline import BaselineOptions
 from model_check.cli.changed_lines import change_notes
 from model_check.cli.coverage import require_coverage
 from model_check.cli.exit_codes import exit_code
-from model_check.cli.known_bugs import BugNames
 from model_check.cli.options.adapter import AdapterOptions
 from model_check.cli.options.budget import deadline_of
 from model_check.cli.options.building import build_session
@@ -28,6 +27,7 @@ from model_check.cli.options.usage import given, refuse
 from model_check.cli.output import live_status, require_writable, usable, write_json
 from model_check.cli.plan import PlanOptions
 from model_check.cli.sinks import Sinks
+from model_check.conform.known_bugs import BugNames
 from model_check.findings.base import kind_of
 from model_check.findings.baseline_file import NewEntry
 from model_check.findings.known import unknown_first
@@ -119,7 +119,8 @@ def conform_threads(target: Target, options: _Options, plan_options: PlanOptions
     if keep is not None:
         with usable(Path(keep)):
             Path(keep).mkdir(parents=True, exist_ok=True)
-    base = options.base.built(target, settings)
+    with options.base.chosen() as against:
+        base = None if against is None else target.base(against, settings, session)
     harness = target.command(session)
     changes = ChangeRecorder(target, settings, base, coverage, session) if base else None
     recorder = changes or coverage

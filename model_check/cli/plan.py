@@ -43,7 +43,6 @@ from model_check.plan.text import (
 from model_check.plan.verdict import PlanResult
 from model_check.present.text.tables import show_table
 from model_check.stepped.play.selection import RunSelection
-from spec.monitor.profiles import Profile
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -77,14 +76,12 @@ class PlanOptions:
         help="Write the result of the plan to this file as JUnit XML.",
     )
 
-    def settings(self, where: Means | RunSelection, limit: Profile | None) -> PlanSettings:
-        """Return the settings of the plan. ``where`` has the engine and the workers, and ``limit``
-        decides which deviations the check may allow by itself."""
+    def settings(self, where: Means | RunSelection) -> PlanSettings:
+        """Return the settings of the plan. ``where`` has the engine and the workers."""
         return PlanSettings(
             depth=self.depth,
             stop_at_first=self.stop_at_first,
             fail_on=self.fail_on,
-            limit=limit,
             workers=where.workers if chosen("workers") else None,  # not the default of a --mutant
             uses_ray=where.engine == "ray",
             address=where.address,

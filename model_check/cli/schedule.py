@@ -12,7 +12,7 @@ import click
 from model_check.cli.baseline import BaselineOptions
 from model_check.cli.command import LongCommand
 from model_check.cli.conform_shared import JudgeOptions
-from model_check.cli.locations import located
+from model_check.cli.options.building import build_session
 from model_check.cli.options.groups import (
     pass_options,
 )
@@ -21,6 +21,7 @@ from model_check.cli.options.usage import given, refuse
 from model_check.cli.output import readable
 from model_check.cli.progress import ShownProgress
 from model_check.cli.verbose import is_verbose, verbose_option
+from model_check.conform.locations import located
 from model_check.conform.replay import replay, saved_label, scheduled_setup, with_simplest_settings
 from model_check.encoding.decoding import AdapterProtocolError
 from model_check.findings.signature import Baseline
@@ -136,7 +137,7 @@ def _play(
     if saved_label(schedule) == "ClientRedirection" and not given("properties"):
         setup = replace(setup, space=replace(setup.space, properties=PROPERTY_NAMES))
     outcome = replay(setup, schedule, baseline=baseline, limit=judged.limit)
-    outcome = located(replace(outcome, bugs_of_schedule=bugs), ShownProgress())
+    outcome = located(replace(outcome, bugs_of_schedule=bugs), build_session(), ShownProgress())
     # Only the short answer names simpler settings, and the search for them takes seconds.
     return judged.sinks.write(outcome if is_verbose() else with_simplest_settings(outcome))
 

@@ -730,6 +730,8 @@ MOVED: dict[str, Homes] = {
     "model_check.oracle.play.plan": (
         "model_check.stepped.play.selection: * Plan=RunSelection PlannedRun=SelectedRun"
     ),
+    "model_check.cli.known_bugs": "model_check.conform.known_bugs",
+    "model_check.cli.locations": "model_check.conform.locations",
     "model_check.present.text.annotations": "model_check.conform.output.annotations",
     "model_check.present.text.conform_answer": "model_check.conform.output.answer",
     "model_check.cli.probes": "model_check.cli.options.building",

@@ -12,8 +12,6 @@ from model_check.findings.cause import Cause, FindingT
 from model_check.findings.location import CauseLocation
 from model_check.findings.signature import Baseline
 from model_check.targets.coverage.meter import CodeCoverage
-from model_check.targets.measuring import ChangeRecorder, CoverageRecorder
-from raft_ref.files.text import listed
 
 CheckVerdict: TypeAlias = Literal[
     "conforms",
@@ -71,26 +69,12 @@ class ReachedCode:
     """The parts of the target's source that the runs have reached, as far as that was measured."""
 
     coverage: CodeCoverage | None = None
-    remarks: Sequence[str] = ()
-    """The limits of `coverage`, such as that it counts the adapter's own files."""
+    adapter_files: Sequence[str] = ()
+    """The adapter's own files, if `coverage` counts them because no Raft was found elsewhere."""
     unreached_lines: Sequence[tuple[str, int]] = ()
     """The lines that differ from the base and that no run has reached, each with its file."""
     obstacle: str = ""
     """The reason why those lines are unknown."""
-
-    @classmethod
-    def of(
-        cls, coverage: CoverageRecorder | None, changes: ChangeRecorder | None, *, fails: bool
-    ) -> ReachedCode:
-        """End the measurements of a check that ``fails`` or not, and write its coverage file."""
-        lines, obstacle = changes.unreached(fails=fails) if changes else ([], "")
-        if coverage is None:
-            return cls(unreached_lines=lines, obstacle=obstacle)
-        files, reason = coverage.meter.counted_adapter(), "no Raft was found outside the adapter"
-        remarks = [f"the coverage includes {listed(files, 3)}: {reason}"] if files else []
-        return cls(
-            coverage=coverage.write(), remarks=remarks, unreached_lines=lines, obstacle=obstacle
-        )
 
 
 @dataclass(frozen=True, kw_only=True)

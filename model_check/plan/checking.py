@@ -38,8 +38,6 @@ class PlanSettings:
     depth: Depth = "standard"
     stop_at_first: bool = False
     fail_on: FailOn = "any"
-    limit: Profile | None = None
-    """The profile that decides which deviations the check may allow by itself."""
     workers: int | None = None
     """The number of workers; by default, one for each processor."""
     uses_ray: bool = False
@@ -66,10 +64,12 @@ def check_by_plan(
     settings: PlanSettings,
     deadline: Deadline,
     progress: AbstractContextManager[PlanProgress],
+    *,
+    limit: Profile | None,
 ) -> PlanResult[CounterexampleT]:
     """Return the result of the plan with its causes. ``progress`` is entered once the workers have
-    started."""
-    subject.fallbacks, stop_at_first = fallbacks_for(settings.limit), settings.stop_at_first
+    started. ``limit`` decides which deviations the check may allow by itself."""
+    subject.fallbacks, stop_at_first = fallbacks_for(limit), settings.stop_at_first
     searches = subject.plan(settings.depth)
     with ExitStack() as stack:
         stack.callback(gc.set_threshold, *gc.get_threshold())

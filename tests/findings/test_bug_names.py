@@ -5,7 +5,7 @@ from types import SimpleNamespace as Fake
 
 import pytest
 
-from model_check.cli import known_bugs
+from model_check.conform import known_bugs
 from model_check.findings.cause import Cause
 from model_check.findings.cost import Cost
 from model_check.findings.signature import RunSignatures
@@ -14,6 +14,7 @@ from model_check.plan.results import SearchFinding
 from model_check.plan.verdict import PlanResult
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.targets.errors import TargetError
+from model_check.targets.session import BuildSession
 from spec.monitor.run import RuleViolation
 from tests.findings.test_known_bugs import CRASH, KNOWN, OTHER, bug_of
 from tests.support.targets import library_target
@@ -52,7 +53,8 @@ class Release(Fake):
 
 @pytest.fixture
 def checked(monkeypatch):
-    checked = Checked(bug=bug_of("old"), deadline=Deadline())
+    checked = Checked(bug=bug_of("old"), deadline=Deadline(), said=[])
+    checked.session = BuildSession(checked.said.append)
     checked.bug.versions, checked.bug.corrupts_state = ("1", "2"), True
     monkeypatch.setattr(known_bugs, "target_of", checked.target)
     monkeypatch.setattr("model_check.targets.target.known_bugs_of", lambda _: [checked.bug])
@@ -76,7 +78,7 @@ def cause_of(signature=KNOWN, *violated, **cost):
 
 def named(checked, *causes):
     result = PlanResult(subject=checked, planned=(), causes=causes)
-    return known_bugs.with_names(result, checked, checked.deadline).causes
+    return known_bugs.with_names(result, checked, checked.session, checked.deadline).causes
 
 
 def names(checked, *causes):
@@ -99,10 +101,10 @@ def names(checked, *causes):
         ({"shown_by": AdapterFailed("no answer")}, LIKE, LIKE, True),
     ],
 )
-def test_a_release_with_the_bug_must_show_the_cause(checked, capsys, case, own, inferred, warns):
+def test_a_release_with_the_bug_must_show_the_cause(checked, case, own, inferred, warns):
     vars(checked).update(case)
     assert names(checked, cause_of()) + names(checked, cause_of(CRASH)) == [own, inferred]
-    assert ("cannot confirm" in capsys.readouterr().err) == warns
+    assert ("cannot confirm" in "".join(checked.said)) == warns
 
 
 def test_the_release_must_show_every_finding(checked):
@@ -164,7 +166,7 @@ def test_a_cause_that_fails_the_check_comes_before_an_unknown_one(checked):
 def test_only_a_plain_quick_check_passes_over_known_bugs(checked, case, release):
     plain = {"version": "1", "depth": "quick", "fail_on": "any", "stop_at_first": False}
     vars(checked).update(plain | case)
-    known = known_bugs.bugs_to_pass_over(checked, checked, uses_stored_runs=True)
+    known = known_bugs.bugs_to_pass_over(checked, checked, checked.session, uses_stored_runs=True)
     assert (known and known.release) == release
 
 

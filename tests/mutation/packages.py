@@ -18,7 +18,7 @@ _ACCEPTING = (
     *("targets/base.py", "targets/loaders/library_base.py"),
     *("targets/known_bugs.py", "plan/baseline.py"),
     *("recorded/threaded/against.py", "recorded/threaded/causes.py"),
-    *("cli/against.py", "cli/baseline.py", "cli/known_bugs.py"),
+    *("cli/against.py", "cli/baseline.py", "conform/baseline.py", "conform/known_bugs.py"),
     *("compat/files/baselines.py", "compat/files/harness_keys.py"),
 )
 """The code that decides whether a finding is known, and so may turn a failure into a pass."""
@@ -78,6 +78,8 @@ OWNERS: dict[str, str | None] = {
     "model_check/plan": "plan",
     **{f"model_check/plan/{name}.py": None for name in _PLAN_RESULTS},
     "model_check/cli/exit_codes.py": "plan",
+    "model_check/conform/outcome.py": "plan",
+    "model_check/conform/stepped.py": "plan",
 }
 """A file belongs to the package of the longest of these paths that contains it."""
 

@@ -13,8 +13,8 @@ from pathlib import Path
 
 import pytest
 
-from model_check.cli.known_bugs import _one_for_each_bug
 from model_check.cli.main import run
+from model_check.conform.known_bugs import _one_for_each_bug
 from model_check.findings.cause import Cause
 from model_check.findings.cost import CONSEQUENCES, DATA_DAMAGE, Cost
 from model_check.findings.known import KnownMatch

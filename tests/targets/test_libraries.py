@@ -216,7 +216,7 @@ def test_a_seed_keeps_the_plan(compiled, capsys, monkeypatch):
     def stop(_setup, _deadline, seed):
         raise SystemExit(seed)
 
-    monkeypatch.setattr("model_check.cli.conform.adapter_subject", stop)
+    monkeypatch.setattr("model_check.conform.check.adapter_subject", stop)
     with pytest.raises(SystemExit, match="7"):
         run(["conform", "--library", "toy", "--seed", "7"])
 

@@ -11,7 +11,8 @@ from pathlib import Path
 import click
 import pytest
 
-from model_check.cli import locations, schedule
+from model_check.cli import schedule
+from model_check.conform import locations
 from tests.support import projects
 from tests.support.partial_plans import use_only
 from tests.support.planted import compared_report, line_of, plant, replayed_report

@@ -94,6 +94,15 @@ class AdapterOptions(LibraryOptions):
             project_file=project_use().file,
         )
 
+    def require_given(self) -> None:
+        """Raise a usage error unless an adapter is given, and this system can run adapters."""
+        if not (self.has_adapter or project_use().starts_adapter):
+            raise click.UsageError(
+                "Missing argument '-- COMMAND...', or --library NAME, or a "
+                f'{PROJECT_FILE} with adapter = "COMMAND" under [conform]'
+            )
+        require("adapters")  # before workers are started
+
     def with_servers(self, servers: int) -> Adapter:
         """The adapter, with this many servers. It is built if need be.
 
@@ -101,10 +110,5 @@ class AdapterOptions(LibraryOptions):
             click.UsageError: if none is given.
             TargetError: if it cannot be built.
         """
-        if not (self.has_adapter or project_use().starts_adapter):
-            raise click.UsageError(
-                "Missing argument '-- COMMAND...', or --library NAME, or a "
-                f'{PROJECT_FILE} with adapter = "COMMAND" under [conform]'
-            )
-        require("adapters")  # before workers are started
+        self.require_given()
         return self.target.adapter(self.unbuilt(servers), build_session())

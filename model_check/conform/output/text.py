@@ -38,6 +38,7 @@ from model_check.stepped.confirming.result import ReplayResult
 from model_check.stepped.exploring.exploration import Conformance
 from model_check.stepped.play.campaign import Campaign
 from model_check.stepped.schedules.interpreter import PlayedSchedule
+from raft_ref.files.text import listed
 
 
 def text_of(outcome: SteppedOutcome) -> VerdictText:
@@ -118,7 +119,9 @@ def notes_on_reached_code(outcome: CheckOutcome[Any]) -> Iterator[Note]:
         yield unreached_note(reached.unreached_lines)
     if reached.obstacle:
         yield unmeasured_note(reached.obstacle)
-    yield from map(Note, reached.remarks)
+    if reached.adapter_files:
+        files = listed(reached.adapter_files, 3)
+        yield Note(f"the coverage includes {files}: no Raft was found outside the adapter")
 
 
 def notes_on_locating(outcome: CheckOutcome[Any]) -> Iterator[Note]:

@@ -7,8 +7,7 @@ import re
 import pytest
 
 from model_check.cli import schedule
-from model_check.cli.locations import located
-from model_check.cli.options.building import build_session
+from model_check.conform.locations import located
 from model_check.conform.output.annotations import annotations_of
 from model_check.conform.output.text import text_of
 from model_check.stepped.protocol.cluster import Adapter
@@ -48,10 +47,10 @@ def test_a_missing_line_is_annotated_in_the_checkout(tmp_path, monkeypatch):
     (tmp_path / ".git").mkdir()
     (path := tmp_path / "run.txt").write_text("servers 3\ntimeout 1\nsettle\n")
 
-    def compared(outcome, observer):
+    def compared(outcome, session, observer):
         target = library_target("etcd-raft", source)
-        base = target.base(target.tested_versions[0], outcome.setup.adapter, build_session())
-        outcome = located(outcome, observer, base)
+        base = target.base(target.tested_versions[0], outcome.setup.adapter, session)
+        outcome = located(outcome, session, observer, base)
         print(*annotations_of(outcome, text_of(outcome), {}), sep="\n")
         return outcome
 

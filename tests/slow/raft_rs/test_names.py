@@ -5,8 +5,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from model_check.cli import known_bugs
 from model_check.cli.schedule import read_schedule
+from model_check.conform import known_bugs
 from model_check.findings.cause import Cause
 from model_check.findings.cost import Cost
 from model_check.findings.harm import lesser_harm
@@ -16,6 +16,7 @@ from model_check.plan.verdict import PlanResult
 from model_check.stepped.confirming.finding import monitored_steps
 from model_check.stepped.confirming.signatures import signatures_of
 from model_check.stepped.schedules.interpreter import play_schedule
+from model_check.targets.session import BuildSession
 from spec.properties import PROPERTY_NAMES
 from spec.rules import RULES_BY_ID
 from tests.support.libraries import LIBRARIES, played_on
@@ -42,7 +43,7 @@ def names_of(schedule, *, is_shortened=True, has_full_harm=False):
     result = PlanResult(
         subject=subject, planned=[], results=(), causes=(Cause(findings=(finding,), cost=cost),)
     )
-    (cause,) = known_bugs.with_names(result, subject, Deadline()).causes
+    (cause,) = known_bugs.with_names(result, subject, BuildSession(), Deadline()).causes
     return [match.name for match in cause.known]
 
 

@@ -1,8 +1,5 @@
 """Gives the causes that a check has found in a target the names of its known bugs.
 
-A *cause* is a group of findings with one presumed bug. A finding's *signature* is its violation
-with the conditions of its run, such as a restart.
-
 A new bug can have the violations and conditions of a known one. So in a checkout, or in a release
 that was not tested, a name is *confirmed* only if a release that has the bug shows the finding.
 A project's releases are Git revisions.
@@ -20,8 +17,6 @@ from dataclasses import replace
 from functools import partial
 from typing import TypeAlias
 
-from model_check.cli.options.building import build_session
-from model_check.cli.plan import PlanOptions
 from model_check.findings.base import kind_of
 from model_check.findings.cause import Cause, numbered
 from model_check.findings.cost import CASCADING_VIOLATIONS, DATA_DAMAGE, Cost
@@ -31,6 +26,7 @@ from model_check.findings.settings import SettingValue
 from model_check.findings.signature import Signature
 from model_check.kernel.deadline import Deadline
 from model_check.plan.adapter.subject import AdapterSubject
+from model_check.plan.checking import PlanSettings
 from model_check.plan.costs import CUT_SHORT
 from model_check.plan.known import BugsOfRelease, signatures_to_explain
 from model_check.plan.results import SearchFinding
@@ -138,14 +134,14 @@ class BugNames:
 
 
 def bugs_to_pass_over(
-    setup: ForeignSetup, options: PlanOptions, *, uses_stored_runs: bool
+    setup: ForeignSetup, plan: PlanSettings, session: BuildSession, *, uses_stored_runs: bool
 ) -> BugsOfRelease | None:
     """Return the known bugs on which a quick check spends less time; None if the exit code depends
     on their consequences. For a checkout, this builds the newest tested release."""
-    if setup.base or (options.depth, options.fail_on) != ("quick", "any"):
+    if setup.base or (plan.depth, plan.fail_on) != ("quick", "any"):
         return None
-    target, session, release = target_of(setup.adapter), build_session(), tuple[str, ...]()
-    may_need_no_release = options.stop_at_first or bool(setup.baseline)
+    target, release = target_of(setup.adapter), tuple[str, ...]()
+    may_need_no_release = plan.stop_at_first or bool(setup.baseline)
     if (may_need_no_release and not target.is_tested) or not (found := target.reference_release()):
         return None
     version, bugs = found
@@ -162,15 +158,16 @@ def bugs_to_pass_over(
 
 
 def with_names(
-    result: PlanResult[Finding], subject: AdapterSubject, deadline: Deadline
+    result: PlanResult[Finding], subject: AdapterSubject, session: BuildSession, deadline: Deadline
 ) -> PlanResult[Finding]:
-    """Return ``result`` with the known causes named, and numbered after the unknown ones."""
+    """Return ``result`` with the known causes named, and numbered after the unknown ones. With a
+    base, no cause is named: those that resemble its bugs come last instead."""
     if subject.base is not None:
         return replace(result, causes=numbered(_with_old_kinds_last(result, subject.base)))
     adapter = subject.setup.adapter
     if (target := target_of(adapter)).known_bugs_file is None:
         return result
-    names = BugNames(target, adapter, build_session(), deadline)
+    names = BugNames(target, adapter, session, deadline)
     named = map(partial(_named, names, subject, deadline), result.causes)
     return replace(result, causes=numbered(sorted(_one_for_each_bug(named), key=_place_in_report)))
 

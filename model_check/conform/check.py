@@ -1,0 +1,116 @@
+"""`check`: all that ``raft-ref conform`` does between its options and its outputs."""
+
+from __future__ import annotations
+
+from contextlib import ExitStack
+from dataclasses import replace
+
+from model_check.conform.known_bugs import bugs_to_pass_over, with_names
+from model_check.conform.locations import located
+from model_check.conform.measurement import Measurement
+from model_check.conform.observer import CheckObserver
+from model_check.conform.options import CheckOptions
+from model_check.conform.outcome import BaselineUse, BaseResult
+from model_check.conform.stepped import PlanRun, SteppedOutcome, outcome_of_failure, outcome_of_plan
+from model_check.findings.signature import Baseline
+from model_check.plan.adapter.subject import adapter_subject
+from model_check.plan.baseline import entries_of_plan
+from model_check.plan.checking import check_by_plan
+from model_check.stepped.protocol.process import AdapterFailed
+from model_check.stepped.setup import ForeignSetup
+from model_check.targets.base import BuiltBase
+from model_check.targets.session import BuildSession
+from model_check.targets.target import Target, target_of
+
+MOST_UPDATES = 8
+"""The maximum number of times that the plan is repeated after additions to the baseline."""
+
+
+def check(
+    target: Target, options: CheckOptions, session: BuildSession, observer: CheckObserver
+) -> SteppedOutcome:
+    """Build ``target``, search it for violations, and return the verdict with its causes. The
+    builds last as long as ``session``.
+
+    A fault of the adapter is an outcome, too. So is an interrupt or the end of the budget, once
+    the searches have begun.
+
+    Raises:
+        TargetError: if the target or its base cannot be built or measured.
+        KeyboardInterrupt: if the check is stopped before its first search.
+    """
+    against = options.against
+    base = None if against is None else target.base(against, options.settings, session)
+    return _check_stepped(target, base, options, session, observer)
+
+
+def _check_stepped(
+    target: Target,
+    base: BuiltBase | None,
+    options: CheckOptions,
+    session: BuildSession,
+    observer: CheckObserver,
+) -> SteppedOutcome:
+    adapter = target.adapter(options.settings, session)
+    setup = ForeignSetup(
+        adapter=adapter,
+        space=options.space,
+        profile=options.profile or target.first_profile(adapter.options),
+        baseline=options.baseline.entries,
+    )
+    try:
+        measurement = Measurement(target, options, base, session)
+        setup = base.compared_in(setup, session) if base else setup
+        measured = replace(setup, adapter=replace(adapter, command=measurement.command))
+        result, subject = _run_plan(measured, options, session, observer)
+    except AdapterFailed as failed:
+        return outcome_of_failure(setup, failed)
+    # Reports and replays name the user's command, and locating must not add to the coverage.
+    subject.given = replace(subject.given, adapter=adapter)
+    is_complete = not result.unfinished_searches
+    outcome = replace(
+        outcome_of_plan(result, subject),
+        against=BaseResult(base.name, result.old) if base else None,
+        baseline=BaselineUse.of(
+            options.baseline.entries, subject.baseline, result.known, is_complete=is_complete
+        ),
+    )
+    if outcome.verdict == "adapter-failed":
+        return outcome
+    outcome = replace(outcome, reached_code=measurement.finish(fails=outcome.status == "failed"))
+    return located(outcome, session, observer, base, seconds_left=options.deadline().left)
+
+
+def _run_plan(
+    setup: ForeignSetup, options: CheckOptions, session: BuildSession, observer: CheckObserver
+) -> PlanRun:
+    """Test the adapter, run the plan, and name the causes."""
+    # A stored run has its own cluster and settings, and more conditions than a baseline should.
+    is_plain = not (options.keeps_servers or setup.adapter.options or options.baseline.path)
+    known_bugs = bugs_to_pass_over(setup, options.plan, session, uses_stored_runs=is_plain)
+    limit = options.profile or target_of(setup.adapter).limiting_profile
+    deadline = options.deadline()
+
+    def run_with(baseline: Baseline) -> PlanRun:
+        with ExitStack() as stack:
+            with observer.status("testing the adapter"):
+                given = replace(setup, baseline=baseline)
+                subject = stack.enter_context(adapter_subject(given, deadline, options.seed))
+            if options.keeps_servers:
+                subject.fixed_servers = setup.adapter.servers
+            else:
+                subject.refuse_undeclared_size()
+            subject.known_bugs = known_bugs
+            result = check_by_plan(
+                subject, options.plan, deadline, observer.searching(), limit=limit
+            )
+        return PlanRun(result, subject)
+
+    result, subject = options.baseline.checked(
+        run_with,
+        lambda run: entries_of_plan(run.result, deadline),
+        deadline,
+        observer.say,
+        most_updates=MOST_UPDATES,
+    )
+    return PlanRun(with_names(result, subject, session, deadline), subject)

@@ -1,0 +1,41 @@
+"""The options of a check, apart from those that only choose its outputs."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from model_check.conform.baseline import GivenBaseline
+from model_check.kernel.deadline import Deadline
+from model_check.plan.checking import PlanSettings
+from model_check.raft.bounds import Bounds
+from model_check.raft.check import Setup
+from model_check.stepped.protocol.cluster import Adapter
+from model_check.stepped.protocol.process import STEP_TIMEOUT
+from spec.monitor.profiles import Profile
+
+
+@dataclass(frozen=True, kw_only=True)
+class CheckOptions:
+    """How to check a target."""
+
+    settings: Adapter = field(
+        default_factory=lambda: Adapter(command=(), servers=3, step_timeout=STEP_TIMEOUT)
+    )
+    """The servers, the options and the timeout of the adapter. The target has the command."""
+    keeps_servers: bool = False
+    """Whether every search must have that number of servers."""
+    space: Setup = field(default_factory=lambda: Setup(bounds=Bounds(), rules=True))
+    """The network, and the properties and rules to check."""
+    profile: Profile | None = None
+    """The allowed deviations; by default, those of the target."""
+    plan: PlanSettings = field(default_factory=PlanSettings)
+    seed: int = 0
+    baseline: GivenBaseline = field(default_factory=GivenBaseline)
+    against: str | None = None
+    """The revision, release or directory of the base, whose violations do not fail the check."""
+    coverage_path: Path | None = None
+    """The file for the lines that the runs reach."""
+    deadline: Callable[[], Deadline] = Deadline
+    """Returns the deadline of the check. It is called after builds, whose time may not count."""
