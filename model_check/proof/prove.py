@@ -1,4 +1,4 @@
-"""Asking solvers to prove obligations: each is `proved` or `unknown`."""
+"""Asks solvers to prove the obligations of `spec.proof`. Each ends as `proved` or `unknown`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Clusters that are old when a run begins."""
+"""The age of a cluster: the high term and log index at which a run may begin, to find overflows."""
 
 from __future__ import annotations
 

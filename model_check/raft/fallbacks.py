@@ -1,4 +1,4 @@
-"""Checking a core with the fallbacks that it needs (`spec.monitor.fallbacks`)."""
+"""Repeats a check of a core with each built-in deviation that explains its finding."""
 
 from __future__ import annotations
 

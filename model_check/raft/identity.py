@@ -1,4 +1,5 @@
-"""The code that a check explores, so that a checkpoint can name what has changed since."""
+"""Identifies the code that a check explores, so that a checkpoint can say what has changed
+since."""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""An interpreted call beside the real one. No proof depends on this module."""
+"""Compares the interpreter's result for a call with Python's own, to test the interpreter.
+
+No proof depends on this module.
+"""
 
 from __future__ import annotations
 
@@ -36,7 +39,7 @@ class InterpretedCall:
 
     inputs: tuple[SymValue, ...]
     lengths: Sequence[Sym]
-    """The lengths of the tuples among the inputs that are in no other."""
+    """The lengths of the outermost tuples among the inputs."""
     ids: Sequence[Sym]
     """The inputs that name a server."""
     machine: SymbolicMachine
@@ -46,7 +49,7 @@ class InterpretedCall:
     returns: Sym = TRUE
 
     def agrees(self, arguments: Sequence[object]) -> bool:
-        """Whether the interpreter's result for some arguments is that of Python."""
+        """Whether the interpreter's result for these ``arguments`` equals Python's result."""
         valuation = valuation_of(self.inputs, arguments)
         return bool(valuation.value(self.returns)) and (
             ConcreteValues(valuation).of(self.result) == self.real(*arguments)
@@ -54,7 +57,8 @@ class InterpretedCall:
 
 
 def valuation_of(inputs: Sequence[SymValue], arguments: Sequence[object]) -> Valuation:
-    """The unknowns of some inputs as they are in concrete arguments. Anything else is 0."""
+    """Return the value of each unknown of ``inputs`` in concrete ``arguments``; other unknowns are
+    0."""
     tables: dict[SymFunction, dict[tuple[int, ...], int]] = defaultdict(dict)
     servers = set()
 
@@ -74,8 +78,8 @@ def valuation_of(inputs: Sequence[SymValue], arguments: Sequence[object]) -> Val
 
 
 def _assign(value: SymValue, thing: Any, put: _Put, *keys: int) -> None:
-    """Call ``put`` with each unknown in an arbitrary value, its arguments, and what it is in the
-    concrete value ``thing``."""
+    """Call ``put`` for each unknown in ``value``, with the unknown's arguments and its value in the
+    concrete ``thing``."""
     match value:
         case Sym(op="apply") | SymText(Sym(op="apply")):
             put(value if isinstance(value, Sym) else value.number, keys, thing)

@@ -1,4 +1,7 @@
-"""The proof of one case: it is interpreted, its goals are asked, and an open one is refuted."""
+"""Proves one case of the core's step, or else searches for a run that refutes it.
+
+The case is interpreted, and solvers are asked for its goals. A goal that is not proved is *open*.
+"""
 
 from __future__ import annotations
 
@@ -29,7 +32,7 @@ from model_check.proof.interpreter.terms import ZERO
 from model_check.proof.solvers import SolverName, missing
 
 MOST_REFUTATIONS = 6
-"""The goals of one case for which a run is looked for."""
+"""The maximum number of open goals of one case for which a refuting run is searched."""
 FEW_RUNS = 24
 _COSTLY = frozenset({"pipelining", "max_size_per_append", *FURTHER_READS})
 
@@ -52,7 +55,7 @@ class CaseResult:
     name: str
     goals: int = 0
     asked: int = 0
-    """The goals that do not hold as they are written."""
+    """The number of goals that are not trivially true, and so need a solver."""
     queries: int = 0
     seconds: float = 0.0
     open_goals: tuple[OpenGoal, ...] = ()
@@ -60,7 +63,7 @@ class CaseResult:
     functions: frozenset[str] = frozenset()
     """The functions that were interpreted."""
     is_with_changes: bool = False
-    """Whether a proof for fixed members does without this case."""
+    """Whether the case is needed only if the members can change."""
 
 
 class Figure2Case(NamedTuple):
@@ -128,8 +131,8 @@ def _is_large(case: ProofCase) -> bool:
 def _settled_sooner(
     subject: ProofSubject, case: ProofCase, goal: OpenGoal
 ) -> tuple[list[OpenGoal], RuleBreach | None] | None:
-    """The search for a model of a large case takes minutes. Most bugs show within seconds, in a few
-    random runs or without the costly features."""
+    """Try cheap refutations first, since the search for a model of a large case takes minutes. Most
+    bugs show within seconds, in a few random runs or without the costly features."""
     runs = FEW_RUNS if _is_large(case) else 0
     if breach := breach_in_cluster(
         subject, case.features, is_asynchronous=False, on_apply=case.is_on_apply, runs=runs

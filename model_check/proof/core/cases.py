@@ -1,4 +1,7 @@
-"""The interpretation of one case: `raft_ref.step` on any configuration, state and event."""
+"""Runs `raft_ref.step` symbolically for one *case*: a role and a kind of event.
+
+The configuration, the rest of the state, and the event's fields are arbitrary.
+"""
 
 from __future__ import annotations
 
@@ -59,9 +62,9 @@ class InterpretedCase:
     before: ServerView
     event: SymObject
     is_input: Sym
-    """Whether the unknowns describe a configuration, a state and an event at all."""
+    """Whether the unknowns describe a valid configuration, state and event."""
     lengths: tuple[Sym, ...]
-    """Those of the tuples among the inputs."""
+    """The lengths of the tuples among the inputs."""
     ids: tuple[Sym, ...]
     """The inputs that name a server."""
     machine: SymbolicMachine
@@ -73,22 +76,22 @@ class InterpretedCase:
     after: ServerView
     outputs: SymSequence
     promises: Mapping[str, Sym]
-    """By name: what a stage or the head must do besides, so that they make a whole step."""
+    """The further conditions, by name, under which the head and the stages make a whole step."""
     earlier: SymValue = None
     """The state before the whole step, if this is a stage that is given it."""
     start: ServerView | None = None
-    """The same for any stage, and for the head."""
+    """The state before the whole step, for the head and for every stage."""
     first_event: SymValue = None
     """The event of the whole step, if this is a stage that is given it."""
 
     @property
     def message(self) -> SymObject | None:
-        """The message that is received, if one is."""
+        """The message that the step receives, if any."""
         message = self.event.fields.get("message")
         return message if isinstance(message, SymObject) else None
 
     def valuation(self, config: Config, state: NodeState, event: Event) -> Valuation:
-        """The unknowns as they are in one concrete step, which has begun in ``state``."""
+        """Return the values of the unknowns in a concrete step from ``state``."""
         return valuation_of((*self.inputs, self.earlier), (config, state, event, state))
 
     @property
@@ -108,10 +111,10 @@ class AnyConfig(NamedTuple):
 
     view: ConfigView
     is_accepted: Sym
-    """Whether its constructor accepts it."""
+    """Whether the constructor of `Config` accepts the configuration."""
     refusals: list[Mishap]
-    """The constructs outside the subset in that constructor. One might change a field after it was
-    checked, so there is no proof unless none is reached."""
+    """The unsupported Python constructs in that constructor. Such a construct might change a field
+    after it was checked, so the proof must show that none is reached."""
 
 
 def any_config(arbitrary: ArbitraryValues, **given: SymValue) -> AnyConfig:

@@ -1,6 +1,6 @@
-"""The meaning of the further symbols of `spec.proof.extended` in a step with membership changes.
+"""Translates the symbols of `spec.proof.extended` for a step with membership changes.
 
-The disk is synchronous there: `disks` reduces an asynchronous one to that.
+The disk is synchronous in such a step; `disks` reduces an asynchronous disk to that case.
 """
 
 from __future__ import annotations

@@ -1,5 +1,7 @@
-"""The configurations in a log, and their quorums (§6). As in `views`, the core's own methods are
-not used."""
+"""Formulas for the configurations in a symbolic log, and for their quorums (§6).
+
+They do not call the core's own methods, since those are being proved.
+"""
 
 from __future__ import annotations
 
@@ -39,13 +41,13 @@ NOBODY = set_of(lambda _: FALSE)
 
 
 def all_voting(config: ConfigView) -> SymObject:
-    """The members while a log names none."""
+    """The members of a log that names no configuration: all servers vote."""
     voters = part(config.value, "servers")
     return SymObject(Members, {"voters": voters, "outgoing": NOBODY, "learners": NOBODY})
 
 
 def named_or(named: SymValue, otherwise: SymValue) -> SymValue:
-    """Some members, or else ``otherwise`` where they are None."""
+    """The members ``named``, or ``otherwise`` where ``named`` is None."""
     for when, each in options_of(named):
         otherwise = otherwise if each is None else merge(when, each, otherwise)
     return otherwise
@@ -57,7 +59,7 @@ def is_configuration(entry: SymValue) -> Sym:
 
 
 def is_joint(named: SymValue) -> Sym:
-    """Whether some members have outgoing voters."""
+    """Whether the members ``named`` have outgoing voters."""
     outgoing = members(named, "outgoing")
     return exists(outgoing.key, outgoing.member)
 
@@ -113,8 +115,7 @@ def members_in_force(config: ConfigView, server: ServerView) -> SymValue:
 
 
 def is_quorum(voters: SymValue, holds: Callable[[Sym], Sym]) -> Sym:
-    """Whether ``holds`` for more than half of the voters, and of the outgoing ones if there are
-    any."""
+    """Whether ``holds`` for a majority of the voters, and of any outgoing voters."""
     server = variable(SERVERS)
     new, old = (members(voters, name).has(server) for name in ("voters", "outgoing"))
     of_new, of_old = (
@@ -139,7 +140,7 @@ def have_same_voters(config: ConfigView, one: ServerView, other: ServerView) -> 
 
 
 def are_servers(config: ConfigView, named: SymValue) -> Sym:
-    """Whether some members, unless they are None, are all among the servers."""
+    """Whether the members ``named`` are None, or all among the servers."""
 
     def is_known(each: SymValue, server: Sym) -> Sym:
         is_member = disjunction(members(each, name).has(server) for name in GROUPS)

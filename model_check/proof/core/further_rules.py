@@ -1,4 +1,4 @@
-"""The rules of safety that the proof of the rules does not need, and so has no formulas for."""
+"""Proof goals for the safety rules that `spec.proof` does not need, and so has no formulas for."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ from raft_ref.types import Follower, Leader
 
 
 def has_well_formed_hint(output: SymObject) -> Sym:
-    """The part of MESSAGE-WELL-FORMED that its guard leaves out, since no formula knows hints."""
+    """The part of MESSAGE-WELL-FORMED on conflict hints, which the rule's guard leaves out."""
     reply = output.fields.get("message")
     if not isinstance(reply, SymObject) or reply.kind is not AppendEntriesReply:
         return TRUE
@@ -43,9 +43,8 @@ def has_well_formed_hint(output: SymObject) -> Sym:
 
 
 def applies_in_order(step: InterpretedCase) -> Sym:
-    """The outputs take the state machine from ``last_applied`` before the step to that after it,
-    entry by entry, or by the log's snapshot. A read is answered only from what is applied by then.
-    """
+    """Whether the outputs advance the state machine from the old to the new ``last_applied``, entry
+    by entry or by the log's snapshot, and answer a read only from what is applied by then."""
     before, after = step.before, step.after
     starts_anew = term_of(step.event.kind is events.Restart) & (
         step.config.on_apply | ~after.applied.equals(before.applied)
@@ -92,8 +91,8 @@ def _applied(output: SymObject, last: Sym, after: ServerView) -> tuple[Sym, Sym]
 
 
 def redirects_to_leader(step: InterpretedCase) -> Sym:
-    """A follower keeps the leader that it knows, or learns one from a request of its term. A client
-    is sent to no other server, unless that is a leader naming itself."""
+    """Whether a follower keeps its known leader, or learns a leader from a request of its term; and
+    whether clients are redirected only to that leader, or by a leader to itself."""
     message, before, after = step.message, step.before, step.after
 
     def is_known(named: SymValue) -> Sym:

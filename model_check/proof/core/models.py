@@ -1,7 +1,8 @@
-"""From a formula on a case to concrete inputs.
+"""Asks a solver for concrete inputs of a step that satisfy a formula, such as a goal's negation.
 
-A model is only a candidate, since the solver knows only some laws. So whoever uses the inputs runs
-the real step on them.
+The solver knows only some laws of the collections, so its model is only a candidate. Callers
+confirm it by running the real step. A *wish* is a condition that the inputs should meet if they
+can.
 """
 
 from __future__ import annotations
@@ -35,7 +36,7 @@ from model_check.proof.solvers import Attempt, SolverSession
 from raft_ref import Config, Event, NodeState
 
 KNOWN_POSITIONS = 3
-"""The solver knows of this many elements at the start of each tuple, so shorter ones are exact."""
+"""The number of leading elements of each tuple that the solver knows. Shorter tuples are exact."""
 LONGEST_TEXT = 100_000
 _ATTEMPT = Attempt(seed=0, milliseconds=10_000)
 _VALUE = re.compile(r"(\(- \d+\)|\d+|true|false)\)\)\s*(?=\(\(|$)")
@@ -50,7 +51,7 @@ class StepInputs(NamedTuple):
 
 
 def universe_of(size: int) -> list[Sym]:
-    """Unknown ids for this many servers."""
+    """Return ``size`` unknowns, each the id of a server."""
     return [SymFunction(f"server {number}")() for number in range(size)]
 
 
@@ -60,7 +61,7 @@ class ModelSearch:
     def __init__(
         self, step: InterpretedCase, formula: Sym, universe: Sequence[Sym], watched: Iterable[Sym]
     ) -> None:
-        """All formulas that are later wished for or asked about must be ``watched``."""
+        """``watched`` must include every formula that is later used as a wish, or asked about."""
         self._step, self._universe = step, universe
         self._unknowns = [*_unknowns(step.inputs, universe)]
         ascend = (one < other for one, other in pairwise(universe))
@@ -96,8 +97,8 @@ class ModelSearch:
         self._writer.assert_all([~formula])
 
     def solve(self, needed: Sequence[Sym], wishes: Iterable[Sym]) -> bool:
-        """Whether a model is found with all that is ``needed``. Of ``wishes`` that contradict each
-        other, the last is given up."""
+        """Return whether a model satisfies all that is ``needed``, and as many ``wishes`` as it
+        can. If wishes contradict each other, the last of them is given up."""
         must = [self._flag(each) for each in needed]
         kept = [each for each in dict.fromkeys(map(self._flag, wishes)) if each not in must]
         while True:

@@ -1,4 +1,4 @@
-"""The subject of a proof as the servers of a `model_check.runs.run.Run`."""
+"""Lets `model_check.runs` take random runs of the code under proof, to refute an open goal."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ _EVENTS = frozenset[type](each.type for each in EVENT_KINDS.values())
 class _StateWithHistory(ReportedState):
     history: MonitoredServerRun = field(compare=False)
     successors: dict[ServerEvent, _StateWithHistory] = field(default_factory=dict, compare=False)
-    """Steps are traced, and so slow. Shortening repeats most of them."""
+    """A cache of steps, which are traced and so slow. Shortening repeats most of them."""
 
     @classmethod
     def of(cls, history: MonitoredServerRun) -> _StateWithHistory:
@@ -44,8 +44,8 @@ class _StateWithHistory(ReportedState):
 
 
 class MonitoredServers(CoreServers):
-    """Servers that each have a monitor of their own. A breach counts as a failure of the server,
-    so their run need check ``only`` `TOTALITY`."""
+    """Servers that each have their own monitor. A broken rule counts as a failure of the server, so
+    a run of these servers needs to check only `TOTALITY`."""
 
     def __init__(self, servers: Sequence[MonitoredServerRun]) -> None:
         super().__init__(Setup(bounds=Bounds(servers=len(servers))), Swarm(features=frozenset()))

@@ -1,4 +1,4 @@
-"""The cases whose paths are listed, each with the real code that it is about."""
+"""Chooses the cases whose paths ``raft-ref prove paths`` lists, and the real code of each case."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ class PathQuestion(NamedTuple):
     case: ProofCase | SideCase
     cover: PathCover = "paths"
     feature: str | None = None
-    """A feature that is on. The others of the case are on or off."""
+    """A feature that must be on. The case's other features may be on or off."""
 
     @property
     def part(self) -> PathPart:

@@ -1,4 +1,4 @@
-"""The proof of the core, carried out: its cases, their order, and the verdict."""
+"""Proves all cases of the core in order, and decides the verdict of ``raft-ref prove core``."""
 
 from __future__ import annotations
 
@@ -66,11 +66,11 @@ class CoreProof:
     received: tuple[ObligationResult, ...] = ()
     """The results for `received`, `clients`, `leases` and `on_apply` in `spec.proof`."""
     obstacle: str | None = None
-    """Why the cases do not suffice for a proof, if they do not."""
+    """The reason why the cases do not suffice for a proof; None if they do."""
     seconds: float = 0.0
     is_asynchronous: bool = False
     stopped_by: str | None = None
-    """The deadline or interrupt that is the `obstacle`, if one is."""
+    """The deadline or interrupt, if that is the `obstacle`."""
     """Whether it includes `disks`."""
     random_breach: RuleBreach | None = None
     """A breach from `random_runs` or `backlogs`."""
@@ -82,7 +82,7 @@ class CoreProof:
 
     @property
     def clusters(self) -> list[ProvedCluster]:
-        """The kinds of clusters of which it speaks."""
+        """The kinds of clusters that the proof covers."""
         return [
             each
             for each in (*BASIC_CLUSTERS, *EXTENDED_CLUSTERS)
@@ -222,7 +222,8 @@ class _ProofRun:
             self._begin()
 
     def _settle(self, *, only_if_mutated: bool) -> bool:
-        """Returns whether no goal is open. One that is ends the proof with its group."""
+        """Settle the cases, and return whether no goal is open. An open goal ends the proof after
+        its group."""
         proof, rest = self.proof, [each for each in self._groups if each not in self.results]
         run = partial(prove_case, subject=proof.subject, solvers=proof.solvers, seed=self._seed)
         run = partial(run, only_if_mutated=only_if_mutated, contracts=tuple(self._contracts))

@@ -1,4 +1,4 @@
-"""Asking a solver whether goals hold."""
+"""Asks a solver whether the goals of a case hold, in batches and with growing effort."""
 
 from __future__ import annotations
 
@@ -37,12 +37,12 @@ class Effort(NamedTuple):
 FIRST_EFFORT = Effort(0, 20_000)
 FURTHER_EFFORTS = (Effort(1, 20_000), Effort(2, 10_000))
 WITHOUT_LAWS = 100
-"""The milliseconds for a query in which binders are mere constants."""
+"""The milliseconds for a query that treats each binder as a mere constant, without its laws."""
 FEW_FACTS = 120
 """With no more facts than these, more instances cost less than a search for a counterexample."""
 LARGEST_BATCH = 3
-"""Goals are asked together as long as they have no more binders than this, which are not in their
-assumptions. Each binder brings instances of all laws."""
+"""The maximum number of binders in goals that are asked together, not counting their assumptions.
+Each binder brings instances of all laws."""
 
 
 class GoalQueries:
@@ -51,14 +51,14 @@ class GoalQueries:
     def __init__(
         self, solver: SolverName, seed: int, pivot: Sym, *, persists: bool = False
     ) -> None:
-        """If it ``persists``, it gives each single goal more instances before it calls it open."""
+        """With ``persists``, a single goal gets more instances before it is called open."""
         self.solver, self._seed, self._pivot, self._persists = solver, seed, pivot, persists
         self._unsettled: dict[CoreGoal, Sym] = {}
         self._flags: dict[Sym, str] = {}
         self.count = 0
 
     def hold(self, goals: list[CoreGoal], effort: Effort = FIRST_EFFORT) -> bool:
-        """Whether the solver proves some goals that have the same assumptions."""
+        """Whether the solver proves these ``goals``, which have the same assumptions."""
         assumed, claim = goals[0].assumed, conjunction(map(self._rest_of, goals))
         parts = _batches((each, assumed, each) for each in conjuncts(claim))
         retries = effort is FIRST_EFFORT and len(goals) == 1
@@ -107,7 +107,7 @@ class GoalQueries:
         return (each for each in batches if not self.hold(each))
 
     def open_goals(self, batches: Iterable[list[CoreGoal]]) -> Iterator[CoreGoal]:
-        """The goals of such groups that are not proved alone, either."""
+        """The goals of these ``batches`` that are not proved when asked alone, either."""
         return (it for each in batches for it in each if len(each) == 1 or not self.hold([it]))
 
 
@@ -123,8 +123,9 @@ def _binders(formula: Sym) -> frozenset[Sym]:
 
 
 def _relevant(assumed: Sym, claim: Sym) -> Sym:
-    """The assumptions that a proof probably needs: those about the collections and the evidence
-    of the claim. One about all pairs has many instances, and mostly serves only such a claim."""
+    """The assumptions that a proof probably needs: those about the claim's collections and
+    evidence. An assumption about all pairs has many instances, and mostly serves only a claim about
+    pairs."""
     named = _collections(claim)
 
     def is_relevant(fact: Sym) -> bool:
@@ -153,7 +154,7 @@ def _is_about_pairs(formula: Sym) -> bool:
 
 
 def _batches(items: Iterable[tuple[_T, Sym, Sym]]) -> list[list[_T]]:
-    """Groups of some items, each of which is given with its assumptions and its claim."""
+    """Group ``items`` into batches. Each item comes with its assumptions and its claim."""
     batches: list[tuple[Sym, set[Sym], list[_T]]] = []
     for item, assumed, claim in items:
         own = set(_binders(claim) - _binders(assumed))

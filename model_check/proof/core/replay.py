@@ -45,14 +45,14 @@ from spec.rule_forms import Mismatch
 from spec.rules import ALL_RULES
 
 MOST_LINES = 3_000_000
-"""A step that runs more lines than these is given up."""
+"""The maximum number of source lines that one step may run before it is given up."""
 RunDisk: TypeAlias = Literal["sync", "async"]
 _R = TypeVar("_R")
 _FOR_LIVENESS = frozenset(each.id for each in ALL_RULES if each.serves_liveness)
 
 
 class StepGivenUp(Exception):
-    """A step does not end, or its result is nothing that the monitor can read."""
+    """A step does not end, or returns a result that the monitor cannot read."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,7 +66,7 @@ class RuleBreach:
     result: Transition | None
     """The result of the last step; None if it raises."""
     rule: str | None
-    """Or the property `ClientAnswers`; None for an exception."""
+    """The id of the broken rule, or the property `ClientAnswers`; None for an exception."""
     diagnosis: str
     lines: tuple[SourceLine, ...]
     """The lines that the last step runs, each once, in order."""
@@ -94,11 +94,11 @@ class MonitoredServerRun:
     """The state on a synchronous disk: the server's own, unless a mutant writes it late."""
     events: tuple[ServerEvent, ...] = ()
     left: tuple[Message, ...] = ()
-    """The messages that have left it on the last event."""
+    """The messages that have left the server on the last event."""
     addressed: frozenset[tuple[NodeId, Term]] = frozenset()
-    """The destination and the term of each message that has ever left it."""
+    """The destination and the term of each message that has ever left the server."""
     breach: RuleBreach | None = None
-    """Once there is one, the run takes no more events."""
+    """The breach of a rule, after which the run takes no more events."""
 
     @classmethod
     def start(
@@ -120,7 +120,7 @@ class MonitoredServerRun:
 
     @property
     def state(self) -> NodeState:
-        """Its state."""
+        """The server's state."""
         return self.monitor.state
 
     def after(self, event: ServerEvent) -> MonitoredServerRun:

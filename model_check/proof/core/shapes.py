@@ -1,4 +1,5 @@
-"""Arbitrary values of the core's types, and the check that a result is such a value again."""
+"""Creates arbitrary symbolic values of the core's types, and checks that results have these
+types."""
 
 from __future__ import annotations
 
@@ -52,7 +53,7 @@ class ArbitraryValues:
     def __init__(self, features: frozenset[str]) -> None:
         self.features = features
         self.lengths: list[Sym] = []
-        """The lengths of the tuples that are in no other, which a caller must assume to be >= 0."""
+        """The lengths of the outermost tuples, which a caller must assume to be >= 0."""
         self.ids: list[Sym] = []
         """The unknowns that name a server."""
 
@@ -118,15 +119,16 @@ def _unknown(name: str, is_bool: bool, *keys: Sym) -> Sym:
 
 
 class TypeCheck:
-    """Checks that a value is one of those that `ArbitraryValues` stands for."""
+    """Checks that a symbolic value is among the values that `ArbitraryValues` can stand for."""
 
     def __init__(self, features: frozenset[str], *, aligns: bool = False) -> None:
-        """If it ``aligns``, it also checks that each entry is at the index at which the inputs have
-        it. That spares solvers much arithmetic later, but correct code need not be so."""
+        """With ``aligns``, also check that each entry keeps the index that it has in the inputs.
+        That spares solvers much arithmetic later, but correct code need not do so."""
         self._features, self._aligns = features, aligns
 
     def of(self, value: SymValue, shape: Shape) -> tuple[Sym, SymValue]:
-        """Whether a value has a shape; and a value of that shape, which is the same if it does."""
+        """Return whether ``value`` has ``shape``, and a value of that shape that equals it if
+        so."""
         fitting = []
         for when, each in options_of(value):
             if (found := self._option(each, shape)) is not None:

@@ -1,4 +1,4 @@
-"""The cases of the proof that are no steps: the initial state, the contracts, and the disk."""
+"""The cases of the proof that are not steps: the initial state, the contracts, and the disk."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ INITIAL_CASE = "the initial state"
 
 
 class SideCase(NamedTuple):
-    """Some goals, which another process can make."""
+    """A named group of goals, with a function by which a worker process can build them."""
 
     name: str
     goals: Callable[[ProofSubject, frozenset[str]], SideGoals]
@@ -53,8 +53,8 @@ def _initial_goals(_: ProofSubject, features: frozenset[str]) -> SideGoals:
 
 
 def _constructor_goals(features: frozenset[str]) -> Iterator[CoreGoal]:
-    """A driver makes events and configurations, which no step does. A constructor within the subset
-    stores its arguments or raises."""
+    """The goals for the constructors of events and configurations, which only a driver calls. A
+    constructor within the supported subset stores its arguments or raises."""
     for kind in declared_classes():
         arbitrary, machine = ArbitraryValues(features), new_machine(expected=(Exception,))
         shape = schema.shape_of(kind)
@@ -77,7 +77,7 @@ def disk_cases(features: frozenset[str]) -> Iterator[SideCase]:
 
 
 def crash_cases(features: frozenset[str]) -> Iterator[SideCase]:
-    """A driver has only the persistent state to restart with, whichever disk it has."""
+    """The cases which show that a restart needs only the persistent state, with either disk."""
     return _of_each_membership(SideCase("a crash", disks.restart_goals, features))
 
 

@@ -1,4 +1,4 @@
-"""The code that is proved: the exported core, a mutant of it, or a user's function instead."""
+"""Names and loads the code under proof: the core, a mutant of it, or a user's step function."""
 
 from __future__ import annotations
 
@@ -25,14 +25,15 @@ _OF_CHANGES = {it.__name__ for it in (membership, reconfiguration)}
 
 @dataclass(frozen=True, slots=True)
 class ProofSubject:
-    """By the names that ``--mutant`` and ``--core`` take, so that another process can load it."""
+    """The code under proof, named as for ``--mutant`` and ``--core``, so that a worker can load
+    it."""
 
     mutant: str | None = None
     core: str | None = None
 
     @property
     def title(self) -> str:
-        """Its name in a verdict."""
+        """The subject's name in a verdict."""
         name = self.core or "raft_ref.step"
         return name if self.mutant is None else f"{name} with {self.mutant}"
 
@@ -114,7 +115,7 @@ FIGURE_2 = ProofSubject(core="raft_ref.figure_2:step")
 
 @cache
 def _mutant(name: str) -> Mutant:
-    """A user's function comes in a wrapper that records its calls, which is no part of it."""
+    """Load a mutant, without the wrapper that records the calls of a user's function."""
     mutant = mutant_named(name)
     if name in ALL_MUTANTS:
         return mutant

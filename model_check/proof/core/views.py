@@ -1,5 +1,7 @@
-"""The parts of a well-typed state or message. The core's own methods are what is proved, so none
-of them is used here."""
+"""Reads the fields of symbolic states and messages, for the formulas of the proof.
+
+The core's own methods are being proved, so none of them is called here.
+"""
 
 from __future__ import annotations
 
@@ -135,7 +137,7 @@ class ConfigView:
 
     @cached_property
     def id(self) -> Sym:
-        """The server's own."""
+        """The server's own id."""
         return term(self.value, "id")
 
     @cached_property
@@ -150,7 +152,7 @@ class ConfigView:
 
     @property
     def may_change(self) -> bool:
-        """Whether the case has a feature with which they can."""
+        """Whether the case has a feature with which the members can change."""
         return self.changes is not FALSE
 
     def is_server(self, server: Sym) -> Sym:

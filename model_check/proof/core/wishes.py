@@ -1,5 +1,8 @@
-"""The inputs that are preferred, of all that satisfy a formula: those that a cluster can have, and
-that are easy to read. No proof depends on this module."""
+"""Conditions that make a solver's counterexample realistic and easy to read.
+
+A *wish* is a condition that the solver satisfies if it can, such as that a real cluster can reach
+the state. No proof depends on this module.
+"""
 
 from __future__ import annotations
 
@@ -41,8 +44,10 @@ LONGEST_LOG = 100_000
 
 
 def is_plausible(step: InterpretedCase) -> Sym:
-    """Whether the message is one that servers which obey the rules may send to this one. The proof
-    needs none of this, but a server is not accused by a message that it cannot get."""
+    """Whether servers that obey the rules may send the step's message to this server.
+
+    The proof does not assume this, but a counterexample must not need an impossible message.
+    """
     message, before = step.message, step.before
     if message is None:
         return TRUE

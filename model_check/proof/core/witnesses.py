@@ -1,4 +1,8 @@
-"""Small inputs of a case that satisfy given formulas. Unlike those of `models`, they are exact."""
+"""Finds small concrete inputs of a case that satisfy given formulas, for test vectors.
+
+Unlike the candidates of `models`, these inputs are sure to satisfy the formulas. A *flag* is a
+solver's name for a formula, and a *wish* is a flag that should hold if it can.
+"""
 
 from __future__ import annotations
 
@@ -22,7 +26,8 @@ from model_check.proof.solvers import Attempt, SolverSession
 
 SERVERS_OF_A_WITNESS = range(1, 5)
 ELEMENTS_OF_A_WITNESS = 3
-"""The most in all its tuples together: its log, the entries of its message, and waiting reads."""
+"""The maximum number of elements in a witness: its log, its message's entries, and waiting
+reads."""
 _VALUE = re.compile(r"(\(- \d+\)|\d+|true|false)\)(?=\n|\)$)")
 
 
@@ -66,7 +71,7 @@ class WitnessSearch:
             self._writer.name(each)
 
     def flag(self, formula: Sym) -> str:
-        """A name for a formula on the inputs. All that `truths` is asked for need one first."""
+        """Return a flag for a formula on the inputs. `truths` accepts only such flags."""
         return self._flag(self._unrolling.of(formula))
 
     def _flag(self, unrolled: Sym) -> str:
@@ -95,8 +100,8 @@ class WitnessSearch:
         return [self._flag(conjunction(it <= most for it in own)) for own, most in bounds]
 
     def solve(self, needed: Sequence[str], wishes: Iterable[str] = ()) -> bool:
-        """Whether there are inputs with all flags that are ``needed``. Of ``wishes`` that
-        contradict each other, the last is given up.
+        """Return whether some inputs satisfy all ``needed`` flags, and as many ``wishes`` as they
+        can. If wishes contradict each other, the last of them is given up.
 
         Raises:
             WitnessSearchGivenUp: see there.
@@ -162,7 +167,7 @@ class WitnessSearch:
 
 
 def opposite(flag: str) -> str:
-    """The flag that holds if this one does not."""
+    """The negation of ``flag``."""
     return flag.removeprefix("(not ").removesuffix(")") if flag[0] == "(" else f"(not {flag})"
 
 

@@ -1,5 +1,7 @@
-"""Controls for what real implementations do around their core: they commit and apply on threads of
-their own, and shut down once they are removed."""
+"""Harmless mutants that do what real implementations do around their core.
+
+They commit and apply on threads of their own, and shut down once they are removed.
+"""
 
 from __future__ import annotations
 

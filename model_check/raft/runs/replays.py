@@ -1,4 +1,4 @@
-"""The stored runs of mutants, taken again."""
+"""Replays the stored runs that expose the mutants."""
 
 from __future__ import annotations
 
