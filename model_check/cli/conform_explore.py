@@ -8,22 +8,11 @@ from pathlib import Path
 import click
 
 from model_check.cli.command import LongCommand
-from model_check.cli.conform_shared import (
-    CounterexampleOptions,
-)
-from model_check.cli.options.budget import (
-    BudgetOptions,
-)
-from model_check.cli.options.groups import (
-    group_field,
-    option_field,
-    pass_options,
-)
+from model_check.cli.conform_shared import CounterexampleOptions
+from model_check.cli.options.budget import BudgetOptions
+from model_check.cli.options.groups import group_field, option_field, pass_options
 from model_check.cli.options.search import BeamOptions, completed_means
-from model_check.cli.options.settings import (
-    require_explorable,
-    settings_field,
-)
+from model_check.cli.options.settings import require_explorable, settings_field
 from model_check.cli.progress import ShownProgress
 from model_check.cli.verbose import verbose_option
 from model_check.conform.single_search import explore

@@ -9,22 +9,10 @@ import click
 
 from model_check.cli.baseline import BaselineOptions
 from model_check.cli.command import LongCommand
-from model_check.cli.conform_shared import (
-    CounterexampleOptions,
-)
-from model_check.cli.options.budget import (
-    deadline_of,
-    max_seconds_option,
-)
-from model_check.cli.options.groups import (
-    group_field,
-    option_field,
-    parameter_field,
-    pass_options,
-)
-from model_check.cli.options.settings import (
-    settings_field,
-)
+from model_check.cli.conform_shared import CounterexampleOptions
+from model_check.cli.options.budget import deadline_of, max_seconds_option
+from model_check.cli.options.groups import group_field, option_field, parameter_field, pass_options
+from model_check.cli.options.settings import settings_field
 from model_check.cli.progress import ShownProgress
 from model_check.cli.verbose import verbose_option
 from model_check.conform.baseline import GivenBaseline

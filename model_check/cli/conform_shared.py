@@ -5,17 +5,9 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from model_check.cli.options.adapter import AdapterOptions
-from model_check.cli.options.groups import (
-    group_field,
-    option_field,
-    parameter_field,
-)
+from model_check.cli.options.groups import group_field, option_field, parameter_field
 from model_check.cli.options.profile import PAPER_OR_HARMLESS, profile_option
-from model_check.cli.options.settings import (
-    NETWORK,
-    completed_setup,
-    settings_field,
-)
+from model_check.cli.options.settings import NETWORK, completed_setup, settings_field
 from model_check.cli.saving import prepare_saving
 from model_check.cli.sinks import Sinks
 from model_check.conform.stepped import SteppedOutcome

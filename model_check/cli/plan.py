@@ -15,11 +15,7 @@ import click
 import msgspec
 
 from model_check.cli.exit_codes import EXIT_CODES, exit_code
-from model_check.cli.options.groups import (
-    names_in,
-    option_field,
-    pass_options,
-)
+from model_check.cli.options.groups import names_in, option_field, pass_options
 from model_check.cli.options.project import chosen
 from model_check.cli.options.usage import given, refuse
 from model_check.cli.output import described_bar, prepare_explorer, require_writable, usable
@@ -35,11 +31,7 @@ from model_check.plan.plan import plan_of
 from model_check.plan.plan_table import searches_table
 from model_check.plan.results import CounterexampleT
 from model_check.plan.search import DEPTHS, Depth, PlannedSearch, SubjectKind
-from model_check.plan.text import (
-    CORE_VERDICTS,
-    describe_last_search,
-    describe_progress,
-)
+from model_check.plan.text import CORE_VERDICTS, describe_last_search, describe_progress
 from model_check.plan.verdict import PlanResult
 from model_check.present.text.tables import show_table
 from model_check.stepped.play.selection import RunSelection

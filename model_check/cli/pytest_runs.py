@@ -24,9 +24,7 @@ import msgspec
 from msgspec import Struct
 
 from model_check.cli.conform_play import PlayOptions, conform_play_command
-from model_check.cli.options.groups import (
-    read_options,
-)
+from model_check.cli.options.groups import read_options
 from model_check.compat.command_lines.plugin import parse_plugin_options
 from model_check.conform.output.text import describe_finding
 from model_check.conform.stepped import outcome_of_search
@@ -37,10 +35,7 @@ from model_check.present.text.commands import profile_arguments
 from model_check.present.text.departures import notes_on_departures
 from model_check.present.text.runs import as_mermaid
 from model_check.present.text.summary import as_rows, describe_vacuous, reached_rows
-from model_check.present.text.verdict_text import (
-    describe_failure,
-    text_of_failure,
-)
+from model_check.present.text.verdict_text import describe_failure, text_of_failure
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.system import RaftAction

@@ -1,25 +1,18 @@
 """Searches for the worst consequence of each bug that a check has found.
 
-A check first runs a fixed list of searches. They mostly find *breaches*: steps in
-which one server breaks a rule. A user wants to know how many bugs there are, and whether each can
-lose data. So `with_costs` takes these steps on the system under test (the *subject*):
+The searches of the plan mostly find breaches. A user wants to know how many bugs there are, and
+whether each can lose data. So `with_costs` takes these steps:
 
-- It blames each finding on rules, and groups the findings into *causes*, or presumed bugs.
+- It blames each finding on rules, and groups the findings into causes, or presumed bugs.
 - For each cause, it runs a `ConsequenceSearch` for a run that violates a safety property. The
   search avoids the rules of other causes, so that a harmless bug is not blamed for another bug.
 - It searches once more with all causes together that did no damage alone.
 - It returns each `Cause` with its `Cost`: the consequences, such as "loses a committed entry".
 
-A cause is *open* while a worse consequence may still be found. Its *names* are the ids of its
-rules, numbered if two causes break the same rule. *Routine* rules are broken even in a fault-free
-run, so no search can avoid them. Idle workers run the coming searches ahead of time
-(*speculation*), so that a search which finds nothing need not be repeated here.
-
-A run is *unconvincing* if it violates a property with less than the usual harm, as a stale read
-that misses only a no-op does. Harm is *old* if the *base*, the build before the user's change, does
-it too. Old bugs and those in the user's *baseline* are *accepted*: they are not reported. A *known*
-bug is another thing: raft-ref documents it for this release of the library. It is reported, but
-``--depth quick`` may skip its search.
+A cause is *open* while a worse consequence may still be found. *Routine* rules are broken even in a
+fault-free run, so no search can avoid them. A run is *unconvincing* if it violates a property with
+less than the usual harm, as a stale read that misses only a no-op does. ``--depth quick`` may skip
+the search for a known bug.
 """
 
 from __future__ import annotations

@@ -1,15 +1,10 @@
-"""Groups the findings of a check into *causes*, so that a report lists each presumed bug once.
+"""Groups the findings of a check by presumed bug, so that a report lists each bug once.
 
-A check first runs a fixed list of searches, and then searches for the consequences of
-what they found. Each *finding* is a run of the system under test (the *subject*) that ends in a
-violation: a broken *rule* (a condition on one step of one server), a violated safety property, a
-crash, or a *stall* (no progress in the run's final, fault-free phase). Grouping has four steps:
-
-1. List the run's *breaches*, the steps that break a rule. Test which of them its end needs, by
-   repeating the run with each repaired.
+1. List the breaches in a finding's run. Test which of them its end needs, by repeating the run with
+   each repaired.
 2. Pick the rules to blame among those, unless other runs have shown the violation without them.
 3. Turn each rule into a *cause name*. That is the rule's id, with a number if two bugs break the
-   rule. They are told apart by *signature*: the rule with its run's conditions, such as a restart.
+   rule. Their signatures tell them apart.
 4. Group the findings that share a name. `single_causes` leaves out the findings that need several
    causes, and serves to plan searches. `all_causes` assigns them, too, for the report.
 

@@ -1,10 +1,7 @@
-"""Writes the result of a check as JUnit XML, which CI systems display.
+"""Writes the result of a plan as JUnit XML, with a test case for each search.
 
-A check runs a fixed list of searches, and each is a test case. It fails if the
-consequence (`Cost`) of one of its findings is unknown or severe enough for ``--fail-on``, and is
-skipped if it was not completed. Further test cases list the user's known bugs (the *baseline*) and,
-if nothing fails, give the verdict: an error if the check is inconclusive. The property
-``detection`` says how many of the catalogue's planted bugs a check like this one finds.
+A case fails if one of its causes fails the check, and is skipped if its search was not completed.
+Further cases list the baseline and the base. If nothing fails, a last case gives the verdict.
 """
 
 from __future__ import annotations
@@ -15,8 +12,8 @@ from typing import Any
 from xml.etree.ElementTree import Element, SubElement, indent, tostring
 
 from model_check.findings.cause import Cause
+from model_check.plan.notes import profile_notes
 from model_check.plan.results import CounterexampleT, SearchFinding
-from model_check.plan.text import notes_on_profile
 from model_check.plan.verdict import PlanResult
 from model_check.present.json.against import AgainstPart
 from model_check.present.text.against import against_rows
@@ -68,7 +65,7 @@ def as_junit(
         if (reason := error or result.why_worse_may_be_missed) is not None:
             _add_outcome(verdict, "error", error or f"inconclusive: {reason}")
         SubElement(verdict, "system-out").text = "\n".join(
-            [str(result.detection), *notes_on_profile(result)]
+            [str(result.detection), *map(str, profile_notes(result))]
         )
     return _serialized(suite)
 

@@ -1,11 +1,4 @@
-"""The notes and warnings on a result of the default plan of ``raft-ref check`` and ``conform``.
-
-The plan is a fixed list of searches. Its notes say what a user should know before relying on the
-verdict: counterexamples that were not fully shortened, what the adapter or the network kept the
-searches from testing, and the deviations (*departures*) from Raft's rules that were allowed. The
-set of those deviations is the *profile* of the *subject*, the Raft under test. A *cost* is the
-worst consequence of one defect.
-"""
+"""The notes and warnings that a user should read before relying on the verdict of a plan."""
 
 from __future__ import annotations
 
@@ -20,10 +13,7 @@ from model_check.present.text.causes import harmful_rules
 from model_check.present.text.departures import notes_on_departures
 from model_check.present.text.left_out import notes_on_left_out
 from model_check.present.text.notes import HarmfulDeviationNote, Note, notes_on_unsent
-from model_check.present.text.summary import (
-    describe_vacuous,
-    notes_on_limits,
-)
+from model_check.present.text.summary import describe_vacuous, notes_on_limits
 from model_check.present.text.wording import plain
 from model_check.stepped.confirming.finding import Finding
 from model_check.stepped.message_rules import rules_without_messages

@@ -1,17 +1,6 @@
-"""The JSON reports of plain ``raft-ref check`` and ``raft-ref conform``: their types and builders.
-
-Both commands run a fixed plan of searches. The
-system under test (the *subject*) is a Python step function (a *core*) or an external (*foreign*)
-implementation. Findings are grouped into *causes*, or presumed bugs, and the `Cost` of a cause is
-the consequences that were found for it.
+"""The JSON reports on the plan of ``raft-ref check`` and ``raft-ref conform``.
 
 The docstrings of the classes and their fields become the descriptions in the JSON schemas.
-
-In them, *guided* runs are coverage-guided random runs, and *played* runs follow prepared schedules.
-*Simulated* runs are those that an implementation's adapter takes by itself. ``detection`` lists the
-catalogue's planted bugs that a check like this one finds and misses. A cause's ``needs`` are
-conditions such as "restart". A search's ``remark`` is a caveat such as "only the first 1,000
-states".
 """
 
 from __future__ import annotations
@@ -32,9 +21,10 @@ from model_check.findings.location import CauseLocation
 from model_check.kernel.explore import Exploration, Verdict
 from model_check.plan.adapter.subject import AdapterSubject
 from model_check.plan.detection import Detection
+from model_check.plan.notes import plan_notes
 from model_check.plan.results import CounterexampleT, SearchFinding, SearchResult
 from model_check.plan.search import Depth, ExhaustiveSearch
-from model_check.plan.text import CORE_VERDICTS, milestone_names, notes_on_plan
+from model_check.plan.text import CORE_VERDICTS, milestone_names
 from model_check.plan.verdict import PlanResult
 from model_check.present.json.against import AgainstPart
 from model_check.present.json.check import CheckReport, report
@@ -264,7 +254,7 @@ def core_plan_report(result: PlanResult[CheckResult]) -> CorePlanReport:
         None,
         **_common_fields(result),
         verdict=CORE_VERDICTS[result.outcome],
-        notes=[*notes_on_plan(result)],
+        notes=[*map(str, plan_notes(result))],
         findings=findings,
         causes=[_cause_part(CoreCausePart, result, cause, report) for cause in result.causes],
         representative=findings[0] if findings else report(_largest_exploration(result)),

@@ -1,17 +1,5 @@
-"""The text that ``raft-ref check`` and ``raft-ref conform`` print for their default plan.
-
-The plan is a fixed list of searches: batches of guided random runs, scripted
-runs, and exhaustive explorations of small clusters. Its *subject* is either a *core*, a Raft step
-function in Python, or a *foreign* implementation behind an adapter. For both, this module writes
-the progress lines, the one-screen default output and the ``--verbose`` text.
-
-A *finding* is a violating run that a search found. Findings with one defect form a *cause*, whose
-`Cost` is its worst consequence. The *profile* is the set of allowed deviations (*departures*) from
-Raft's rules. *Detection* is how many bugs of the built-in catalogue the same searches find.
-
-Some adapters also *simulate*: they take random runs by themselves, at a speed that they declare,
-and the checker replays the unusual ones.
-"""
+"""The text on the plan of ``raft-ref check`` and ``raft-ref conform``: the lines of progress, and
+the words for the default and the verbose output."""
 
 from __future__ import annotations
 
@@ -29,7 +17,7 @@ from model_check.kernel.explore import Verdict
 from model_check.kernel.monitor import TOTALITY
 from model_check.plan.adapter.subject import AdapterSubject
 from model_check.plan.features import ALL_FEATURES
-from model_check.plan.notes import implementation_notes, plan_notes, profile_notes
+from model_check.plan.notes import implementation_notes, plan_notes
 from model_check.plan.results import CounterexampleT, SearchFinding, SearchResult
 from model_check.plan.search import (
     DEPTHS,
@@ -260,7 +248,7 @@ def summary_of_core_plan(result: PlanResult[CheckResult]) -> str:
         headline += describe_departures(result.subject.profile)
     rows = ("features", ", ".join(sorted(result.subject.features))), *_verbose_rows(result)
     first = filter(None, (_describe_tolerance(result), headline))
-    return "\n".join([*first, *as_rows(rows), *notes_on_plan(result)])
+    return "\n".join([*first, *as_rows(rows), *map(str, plan_notes(result))])
 
 
 def answer_of_core_plan(result: PlanResult[CheckResult], name: str) -> ShortAnswer:
@@ -389,16 +377,6 @@ def _simulates_slowly(result: PlanResult[CounterexampleT]) -> bool:
     # The steps of one more request are added, since a stopped request has counted none.
     expected = (result.simulated_steps + REQUEST_STEPS) / max(subject.init.simulation_speed, 1)
     return not result.search_findings and seconds > MOST_SLOWDOWN * max(expected, 1)
-
-
-def notes_on_plan(result: PlanResult[CounterexampleT]) -> Iterator[str]:
-    """Yield all notes on the plan's result, as lines."""
-    return map(str, plan_notes(result))
-
-
-def notes_on_profile(result: PlanResult[CounterexampleT]) -> Iterator[str]:
-    """Yield the notes on the allowed deviations, as lines."""
-    return map(str, profile_notes(result))
 
 
 def text_of_foreign_plan(result: PlanResult[Finding], subject: AdapterSubject) -> VerdictText:

@@ -1,17 +1,11 @@
-"""The combined result of the fixed plan of searches, and the verdict that follows from it.
+"""The combined result of the searches of a plan, and the verdict that follows from it.
 
-The system under test is the *subject*. The check has *failed* if a
-search found a violation (a *finding*). It has *passed* only if all searches are done, and the runs
-exercised the subject: a leader was elected, an entry was committed, and every event and feature had
-an effect. Otherwise it is *inconclusive*, and the result says why.
+The check has *failed* if a search has a finding. It has *passed* only if all searches are done, and
+the runs have exercised the subject: a leader was elected, an entry was committed, and every event
+and feature had an effect. A *milestone*, such as a compaction, shows that effect.
 
-A *milestone* is a notable event that shows such an effect, such as a compaction.
-
-*Guided* runs are the checker's coverage-guided random runs. *Simulated* runs are those that the
-adapter of an external implementation takes by itself; the checker replays the unusual ones.
-
-The check is also inconclusive if an adapter returns more kinds of failure than can be replayed, or
-if a step of a user's core has not returned after 10 seconds of processor time.
+Otherwise the check is *inconclusive*, and the result says why. That is also so if an adapter
+returns more kinds of failure than can be replayed, or a step of a user's core does not return.
 """
 
 from __future__ import annotations

@@ -1,9 +1,7 @@
 """Folds the repetitive parts of a run, so that a table or diagram of it stays short.
 
-A *burst* is a stretch of a run in which the same few actions repeat many times. It is shown as one
-*move* per server, such as "S1 gets 500 commands", with the total change of that server's state.
-Every other action is a move of its own. A *moment* is an action with the state of its server before
-it and the outcome.
+A *burst* is a stretch in which the same few actions repeat many times. It is shown as one *move*
+per server, such as "S1 gets 500 commands". Every other action is a move of its own.
 """
 
 from __future__ import annotations

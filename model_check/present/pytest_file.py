@@ -1,8 +1,7 @@
-"""Generates a pytest file from a counterexample (``--show pytest``), for use as a regression test.
+"""Generates a regression test from a counterexample: ``--show pytest``.
 
-The test replays the run, and fails as long as the run violates something. For the reference Raft
-(the *core*), the actions are written as Python code. For another (*foreign*) implementation, the
-test holds the run as a schedule, and calls ``raft-ref conform replay`` with the user's adapter.
+For a core, the actions are written as Python code. For an adapter, the test holds the run as a
+schedule, and calls ``raft-ref conform replay``.
 """
 
 from __future__ import annotations

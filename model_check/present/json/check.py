@@ -1,9 +1,7 @@
 """The JSON reports of ``raft-ref check`` with bounds, and of ``raft-ref check replay``.
 
-``check`` explores all states of a small cluster that runs a *core*: the reference Raft's step
-function, the user's own, or a *mutant* with a planted change. Its report holds the whole setup and
-any counterexample, and `parse_report` reads both back for a replay. Without bounds, ``check`` runs
-a default plan of searches, whose report embeds a `CheckReport` for each finding.
+A report holds the whole setup and any counterexample, and `parse_report` reads both back for a
+replay. The report on the plan embeds a `CheckReport` for each finding.
 """
 
 from __future__ import annotations

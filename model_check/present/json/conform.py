@@ -1,19 +1,5 @@
-"""The JSON reports of ``raft-ref conform explore``, ``conform play`` and ``conform replay``.
-
-These commands check a Raft implementation through its *adapter*, a program that drives the servers
-step by step. ``explore`` visits all states within bounds; ``play`` takes the implementation through
-a batch (*campaign*) of the reference Raft's runs; ``replay`` repeats one saved run (*schedule*). If
-the adapter itself misbehaves, each writes a `FailureReport`.
-
-A *finding* is a run that violates a property of the cluster, breaks a rule on single steps, or
-crashes a server. A *profile* is a set of allowed deviations (*departures*) from the rules, and a
-*baseline* is the user's file of accepted findings. An entry of it can be limited to a kind of
-``step``, such as a leader's, and to runs with the conditions in ``needs``, such as a restart. The
-commands add the baseline to the reports that are built here.
-
-The *default plan* is the list of searches of plain ``raft-ref conform``, whose report reuses these
-parts.
-"""
+"""The JSON reports of ``raft-ref conform explore``, ``play`` and ``replay``, and that on a failed
+adapter. `model_check.conform.output.report` adds the baseline and the locations."""
 
 from __future__ import annotations
 
@@ -46,9 +32,7 @@ from model_check.present.json.report import (
 )
 from model_check.raft.bounds import OF_THE_CORE
 from model_check.raft.setup import NetworkName
-from model_check.stepped.confirming.determinism import (
-    NotDeterministic,
-)
+from model_check.stepped.confirming.determinism import NotDeterministic
 from model_check.stepped.confirming.finding import Finding
 from model_check.stepped.confirming.result import ReplayResult
 from model_check.stepped.coverage import Shortfall

@@ -1,9 +1,7 @@
 """The JSON reports of ``raft-ref mutants`` and ``raft-ref mutants list``.
 
-A *mutant* is the reference Raft (the *core*) with one deliberate change: a known bug, or a harmless
-variation. ``mutants list`` describes the catalogue of mutants. ``mutants`` also explores each, to
-show that the checker catches (*kills*) the bugs, and only them. *Auxiliary* properties are
-invariants beyond the safety properties of the paper's Figure 3.
+The checker *kills* a mutant by catching its bug. *Auxiliary* properties are invariants beyond the
+safety properties of the paper's Figure 3.
 """
 
 from __future__ import annotations

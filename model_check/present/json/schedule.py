@@ -1,10 +1,4 @@
-"""The JSON report of ``raft-ref schedule``.
-
-A schedule is a text file that scripts one run of a Raft implementation: each line is an event, a
-delivery, or an expectation on the state of a server. The report says how far the run got, and
-whether it violated anything (the *finding*). It also lists the user's accepted findings (the
-*baseline*), and the *locations* in a library's source at which to look for the bug.
-"""
+"""The JSON report of ``raft-ref schedule``: how far the run got, and what it violated."""
 
 from __future__ import annotations
 

@@ -1,9 +1,4 @@
-"""The JSON report of ``raft-ref adapter test``.
-
-An *adapter* is the user's program through which the checker drives a Raft implementation, by
-requests and replies. This command tests the adapter itself, not the Raft behind it: its replies
-must be valid, and recorded runs must repeat in a new process, after a reset, and on a lone server.
-"""
+"""The JSON report of ``raft-ref adapter test``, which tests the adapter and not its Raft."""
 
 from __future__ import annotations
 

@@ -1,10 +1,4 @@
-"""Plain words for the deviations from Raft that a check allows: the row "allowed" of its output.
-
-Real libraries deviate from the paper in ways that are known to be safe. Each such deviation
-(`Departure`) weakens one rule. A `Profile` is a named set of deviations, such as those of etcd; the
-profile ``paper`` has none. Unless the user chooses a profile, a check may also enable some
-deviations (`FALLBACKS`) automatically.
-"""
+"""Plain words for the deviations from Raft that a check allows: the row "allowed"."""
 
 from __future__ import annotations
 

@@ -1,8 +1,7 @@
 """The content of a command's default output, which `layout` fits on one screen.
 
-A `ShortAnswer` has a verdict, its *causes* (the distinct defects that were found), *caveats*
-(whatever weakens the verdict), and advice. Many texts come with briefer wordings, from which the
-layout chooses. This module imports little, so that commands which use it start fast.
+Many texts come with briefer wordings, from which the layout chooses. This module imports little, so
+that commands which use it start fast.
 """
 
 from __future__ import annotations

@@ -1,9 +1,4 @@
-"""Says how the findings compare with the user's baseline.
-
-A *baseline* is a file of known findings that the user accepts, so that CI fails only on new
-findings. The output counts the entries that were seen again, and names the entries that were not
-seen (their bugs are rare, or fixed) or that this command has added.
-"""
+"""The rows on the entries of the baseline that a check has seen again, missed or added."""
 
 from __future__ import annotations
 

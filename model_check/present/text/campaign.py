@@ -1,8 +1,6 @@
 """The result of ``raft-ref conform play`` as text.
 
-That command takes a batch of runs of the reference Raft (a `Campaign`; it has nothing to do with
-elections), and plays their events and deliveries on the implementation under test. An action is
-skipped if the implementation has sent no matching message or does not support the event, so the
+An action is skipped if the implementation has sent no matching message or lacks the event. So the
 text also says how much of the runs was really played.
 """
 

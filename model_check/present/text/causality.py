@@ -1,9 +1,7 @@
 """Finds how the steps of a run depend on each other, through messages, disk writes and crashes.
 
 The explanation of a counterexample uses this to pick the steps that matter, and to point out
-delayed messages and entries that never reached the disk. A run is a sequence of *moments*: an
-action, the state of its server before it, and the outcome. Actions are numbered from 1. A *breach*
-is a step that breaks a rule of Raft.
+delayed messages and entries that never reached the disk.
 """
 
 from __future__ import annotations

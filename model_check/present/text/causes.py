@@ -1,14 +1,4 @@
-"""Explains a violating run for the default output: its harm, the rule to blame, and the key steps.
-
-A run may break several *rules* (conditions on one step of one server) before it does *harm*: it
-violates a safety property, crashes a server (`TOTALITY`), stops making progress (`Stall`), or
-breaks a *promise* of the library's documentation. A step that breaks a rule is a *breach*. A
-*cause* is one defect of the implementation, and its `Cost` records the rules that it breaks and the
-worst consequences that a further search found.
-
-A replayed run has one *moment* for each *action* (an event, a delivery or a loss): the action with
-its server's state and reaction. Actions are numbered from 1.
-"""
+"""Explains a violating run: its harm, the rule to blame, and the decisive steps."""
 
 from __future__ import annotations
 
@@ -33,11 +23,7 @@ from model_check.findings.stall import GoalKey, Stall
 from model_check.kernel.actions import Deliver
 from model_check.kernel.monitor import TOTALITY, Violation
 from model_check.present.text.answer import AnswerCause, AnswerRow
-from model_check.present.text.crashes import (
-    brief_crash_line,
-    crash_line,
-    crash_rows,
-)
+from model_check.present.text.crashes import brief_crash_line, crash_line, crash_rows
 from model_check.present.text.severity import risk_of, rule_row
 from model_check.present.text.stalls import narrower_statement, stall_rows
 from model_check.present.text.story import joined, story, with_names_of_reads

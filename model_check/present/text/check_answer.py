@@ -1,9 +1,4 @@
-"""The default, one-screen output of ``raft-ref check`` with bounds, and of ``check replay``.
-
-These commands check a *core*: the step function of the reference Raft, the user's own, or a
-*mutant* (the reference with a planted change). A failure is shown as a list of *causes*, one per
-defect, each with a counterexample and the step in it that breaks a rule of Raft.
-"""
+"""The default output of ``raft-ref check`` with bounds, and of ``raft-ref check replay``."""
 
 from __future__ import annotations
 
@@ -18,12 +13,7 @@ from model_check.present.text.allowed import allowed_caveat
 from model_check.present.text.answer import ShortAnswer
 from model_check.present.text.causes import ExplainedRun, harmful_rules
 from model_check.present.text.notes import note_rows
-from model_check.present.text.summary import (
-    bounds_caveat,
-    check_headline,
-    check_notes,
-    count,
-)
+from model_check.present.text.summary import bounds_caveat, check_headline, check_notes, count
 from model_check.raft.check import CheckResult, RaftReplay, Setup
 from model_check.raft.monitored import core_steps
 from model_check.runs.consequences.dependence import blamed_breaches

@@ -1,9 +1,7 @@
 """Describes one step of a Raft server as clauses, such as "votes for S2 in term 3".
 
-A step (*moment*) has a trigger, which is a message or a local event, and effects, which are read
-from the server's state before and after. Each clause has a weight for how much it is likely to
-matter to someone who debugs the run. `story` joins the clauses into sentences, and uses the weights
-to decide which steps of a long run are shown.
+Each clause has a weight for how much it is likely to matter to someone who debugs the run. `story`
+joins the clauses into sentences, and shows the heaviest steps of a long run.
 """
 
 from __future__ import annotations

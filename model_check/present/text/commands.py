@@ -1,9 +1,5 @@
-"""Builds the command lines that the output offers for replaying a finding in an implementation.
-
-A finding is saved as a *schedule*, a file with the actions of its run. The command line must add
-what the file lacks: the adapter that runs the implementation, and each checking option of the
-original `ForeignSetup` that differs from its default.
-"""
+"""Builds the command lines that replay a finding. They add what its schedule lacks: the adapter,
+and each option of the check that differs from its default."""
 
 from __future__ import annotations
 

@@ -1,8 +1,6 @@
 """The result of ``raft-ref conform explore`` as text.
 
-That command explores every state that a small cluster of the implementation under test can reach
-within some bounds. It asks the implementation's adapter for each step of a single server. A step
-that seems to break a rule of Raft counts only once a run of the whole cluster leads to it: until
+A step that seems to break a rule counts only once a run of the whole cluster leads to it. Until
 then the rule is *suspected*, or *unresolved* if the search for that run was stopped.
 """
 

@@ -1,9 +1,4 @@
-"""Marks each *cause* in the output, a group of findings, that is a known bug of the library.
-
-Known bugs are those that raft-ref documents for the library's releases. A match is *confirmed* if a
-release with that bug shows the cause too. A *caveat* is a row of the output: a label, a text (empty
-to omit the row), and briefer wordings.
-"""
+"""Marks the causes that are known bugs, and counts them."""
 
 from __future__ import annotations
 

@@ -1,9 +1,6 @@
-"""The places of a finding in a library's source, as rows of text and as GitHub annotations.
+"""The location of a cause, as rows of text and as GitHub annotations.
 
-A `CauseLocation` belongs to one *cause*, or presumed bug; cause 1 is the worst. It has the stack of
-a crash, and the *suspicious* functions, which the failing run executes and passing runs seldom do.
-If the check compares with a *base*, the library before the user's change, it also says which
-functions were changed, and at which action of the run the base first behaves differently.
+Its *suspects* are the functions that the failing run executes, and passing runs seldom do.
 """
 
 from __future__ import annotations

@@ -1,11 +1,4 @@
-"""Renders a whole run, usually a counterexample, as a table or as a Mermaid sequence diagram.
-
-The run may be of the reference Raft or of another implementation. It is shown move by move: a
-*move* is one action, or many repeated actions of one server folded together (see `folding`).
-
-A replayed run has one *moment* for each *action* (an event, a delivery or a loss): the action with
-its server's state and reaction. Actions are numbered from 1.
-"""
+"""Renders a whole run as a table or as a Mermaid diagram, move by move (see `folding`)."""
 
 from __future__ import annotations
 

@@ -1,9 +1,5 @@
-"""The output of ``raft-ref adapter test``.
-
-An *adapter* is the user's program through which the checker drives a Raft implementation. This
-command tests the adapter itself, not the Raft behind it. It also reports the adapter's
-`Visibility`: how many known bugs could be seen through the fields and events that it provides.
-"""
+"""The output of ``raft-ref adapter test``: the faults of the adapter, and how many mutants could be
+seen through the fields and events that it provides."""
 
 from __future__ import annotations
 

@@ -1,10 +1,7 @@
-"""Describes the risk of a defect, and the rule that it breaks, for the output.
+"""Describes the risk of a cause, and the rule that it breaks.
 
-A defect is given by the ``names`` of what it violates: safety *properties* of the cluster, and
-*rules* on single steps. A broken rule makes *harm* possible: a violated property, a crash or a lack
-of progress. Other modules describe crashes and lacks of progress. A *promise* is a guarantee in a
-library's documentation. A defect is *minor* if it risks no data. ``harmful`` names the rules that
-some run of the same check breaks on its way to harm.
+A cause is given by the ``names`` of the properties and rules that it violates. It is *minor* if it
+risks no data. ``harmful`` names the rules that some run of the check breaks on its way to harm.
 """
 
 from __future__ import annotations

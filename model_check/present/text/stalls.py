@@ -1,8 +1,7 @@
-"""Describes a *stall*, a run that makes no progress although its faults have ended: what is stuck,
-which steps repeat, and who leads in the end.
+"""Describes a stall: what is stuck, which steps repeat, and who leads in the end.
 
-The run's *moments* are its steps. ``stall.begins`` is the number of steps before the faults end,
-and ``stall.cycle`` the number before the steps begin to repeat, if they do.
+``stall.begins`` is the number of steps before the faults end, and ``stall.cycle`` the number before
+the steps begin to repeat, if they do.
 """
 
 from __future__ import annotations

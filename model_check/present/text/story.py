@@ -1,16 +1,12 @@
 """Retells a violating run as short sentences, each with a weight for how much it explains.
 
-The default output has room for about a dozen steps, and shows the heaviest. The *breach* is the
-step that breaks a rule of Raft; the harm, such as two leaders, may come many steps later. A step
-weighs as much as its most important clause (see `clauses`), and more if it prepares the breach or
-leads from the breach to the harm.
+The default output has room for about a dozen steps, and shows the heaviest. A step weighs as much
+as its most important clause (see `clauses`), and more if it prepares the breach or leads from the
+breach to the harm.
 
 For example, if S3 votes twice in a term, its first vote is promoted because it comes before the
 breach and concerns the same server and topic. The arrival of the second vote is promoted because it
 leads to the harm. Heartbeats that change nothing weigh 0, and are dropped.
-
-A replayed run has one *moment* for each *action* (an event, a delivery or a loss): the action with
-its server's state and reaction. Actions are numbered from 1.
 """
 
 from __future__ import annotations
@@ -43,16 +39,8 @@ from model_check.present.text.clauses import (
     step_clauses,
     write_answer_clauses,
 )
-from model_check.stepped.describe import (
-    AnyMessage,
-    AnyMoment,
-    AnyReplay,
-    server_name,
-)
-from raft_ref import (
-    Leader,
-    ReadRequest,
-)
+from model_check.stepped.describe import AnyMessage, AnyMoment, AnyReplay, server_name
+from raft_ref import Leader, ReadRequest
 from spec.monitor.run import RuleViolation
 
 FEW_STEPS = 5

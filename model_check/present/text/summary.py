@@ -1,10 +1,7 @@
 """The ``--verbose`` text of ``raft-ref check`` with bounds, and phrases that other commands share.
 
-That command explores every state of a small cluster that runs the *core*: the reference Raft, the
-user's own step function, or a *mutant* (the reference with a planted change). It checks
-*properties* of the cluster and *rules* on single steps. A *milestone* is an event, such as an
-election or a commit, that shows how far the runs got; a property is *vacuous* if no run reached a
-milestone without which the property cannot fail.
+A *milestone* is an event, such as a commit, that shows how far the runs got. A property is
+*vacuous* if no run has reached a milestone without which it cannot fail.
 """
 
 from __future__ import annotations
@@ -13,11 +10,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from functools import partial
 
 from model_check.findings import stall
-from model_check.findings.promises import (
-    PROMISE_STATEMENTS,
-    promise_of,
-    violation_details,
-)
+from model_check.findings.promises import PROMISE_STATEMENTS, promise_of, violation_details
 from model_check.kernel.explore import Exploration
 from model_check.kernel.monitor import TOTALITY, Violation
 from model_check.kernel.node import M

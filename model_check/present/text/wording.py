@@ -1,9 +1,5 @@
-"""Wordings for the default output, whose reader knows Raft but not this tool.
-
-The module phrases the message of a finding in the field's terms, and shortens long lists of checks
-so that they fit on one screen. A check is a *property* of the whole cluster, such as
-ElectionSafety, or a *rule* on one step of one server, such as VOTE-ONCE.
-"""
+"""Wordings for the default output, whose reader knows Raft but not this tool: a finding in the
+field's terms, and short forms of long lists of properties and rules."""
 
 from __future__ import annotations
 
