@@ -1,0 +1,64 @@
+"""The verdict and the status of an outcome, and how causes get their locations."""
+
+from collections import Counter
+from dataclasses import replace
+
+import pytest
+
+from model_check.conform.locations import with_locations
+from model_check.conform.outcome import BaselineUse, BaseResult, CheckOutcome
+from model_check.findings.cause import Cause, numbered
+from model_check.findings.location import CauseLocation
+from model_check.findings.signature import Signature
+from model_check.kernel.deadline import OutOfTime
+from model_check.targets.errors import TargetError
+
+VOTE, COMMIT = Signature("VOTE-ONCE"), Signature("COMMIT-QUORUM")
+ACCEPTED = {"baseline": BaselineUse(entries=(VOTE,), seen=frozenset({0}))}
+OLD = {"against": BaseResult("main", Counter({(VOTE, "same run"): 1}))}
+UNUSED = {"baseline": BaselineUse(entries=(VOTE,)), "against": BaseResult("main", Counter())}
+
+
+@pytest.mark.parametrize(
+    ("searches", "met", "verdict", "status", "excuse"),
+    [
+        ("conforms", UNUSED, "conforms", "passed", None),
+        ("conforms", ACCEPTED, "violates", "passed", "baseline"),
+        ("conforms", ACCEPTED | OLD, "violates", "passed", "base"),
+        ("not reproduced", ACCEPTED, "violates", "passed", "baseline"),
+        ("inconclusive", OLD, "inconclusive", "inconclusive", None),
+        ("failed-step", OLD, "failed-step", "failed", None),
+        ("unexpected", ACCEPTED, "unexpected", "failed", None),
+        ("adapter-failed", ACCEPTED, "adapter-failed", "adapter-failed", None),
+    ],
+)
+def test_old_and_accepted_violations_pass_but_do_not_conform(
+    *, searches, met, verdict, status, excuse
+):
+    outcome = CheckOutcome(search_verdict=searches, **met)
+    assert (outcome.verdict, outcome.status, outcome.excused_by) == (verdict, status, excuse)
+
+
+def test_an_entry_that_the_check_has_added_counts_as_seen():
+    use = BaselineUse.of((VOTE,), (VOTE, COMMIT), (), is_complete=True)
+    assert (use.added, use.seen) == ({1}, {1})
+
+
+@pytest.mark.parametrize(
+    ("error", "reason"),
+    [
+        (TargetError("no compiler"), "no compiler"),
+        (KeyboardInterrupt(), "interrupted"),
+        (OutOfTime("the budget"), "the budget has ended; a replay locates its cause"),
+    ],
+)
+def test_locating_that_ends_early_keeps_the_verdict_and_its_locations(error, reason):
+    def locations():
+        yield CauseLocation(cause=2)
+        raise error
+
+    first, second = numbered(Cause(findings=(name,)) for name in ("crash", "stall"))
+    outcome = CheckOutcome(search_verdict="violates", causes=(first, second))
+    located = first, replace(second, location=CauseLocation(cause=2))
+    expected = replace(outcome, causes=located, why_unlocated=reason)
+    assert with_locations(outcome, locations()) == expected
