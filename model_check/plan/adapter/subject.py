@@ -1,7 +1,7 @@
 """An implementation behind an adapter as the subject of ``raft-ref conform``.
 
-`AdapterSubject` takes the features and events to check from the adapter's self-test. It runs each
-search through `searches`, and handles the failures of the adapter itself.
+`AdapterSubject` runs each search through `searches`, replays and shortens the findings, and handles
+the failures of the adapter itself.
 """
 
 from __future__ import annotations
@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing, contextmanager
 from dataclasses import dataclass, replace
-from functools import cached_property, partial
+from functools import partial
 from typing import Any, Protocol, Self, cast
 
 from model_check.encoding.messages import ForeignMessage
@@ -23,14 +23,13 @@ from model_check.plan.adapter.accepted import (
     shortest_run_to_harm,
     with_accepted_breaches,
 )
+from model_check.plan.adapter.declared import DeclaredSubject
 from model_check.plan.adapter.results import confirmed_search_finding, search_finding
 from model_check.plan.adapter.searches import AdapterSearches
 from model_check.plan.adapter.setups import setup_like
-from model_check.plan.plan import trimmed
 from model_check.plan.results import SearchFinding, SearchResult
-from model_check.plan.search import Depth, ExhaustiveSearch, PlannedSearch
-from model_check.plan.subject import NONDETERMINISM, ObservedRun, Subject
-from model_check.raft.bounds import ASYNC_DISK
+from model_check.plan.search import ExhaustiveSearch, PlannedSearch
+from model_check.plan.subject import NONDETERMINISM, ObservedRun
 from model_check.runs.against.comparison import BaseComparison
 from model_check.runs.consequences.guides import ClusterShape
 from model_check.runs.guided.variants import VariantRun
@@ -39,19 +38,11 @@ from model_check.stepped.confirming.determinism import NotDeterministic, diagnos
 from model_check.stepped.confirming.fallbacks import first_breach, is_cleared
 from model_check.stepped.confirming.finding import Finding, first_rule_violation, monitored_steps
 from model_check.stepped.protocol.process import AdapterFailed
-from model_check.stepped.protocol.replies import InitOk
 from model_check.stepped.protocol.reuse import end_idle_processes, start_reusable
-from model_check.stepped.self_test.checks import NO_MESSAGE, SelfTest, self_test
-from model_check.stepped.self_test.effects import remedy_for
-from model_check.stepped.self_test.fixed_size import describe_undeclared_size, undeclared_size
-from model_check.stepped.self_test.visibility import visibility
-from model_check.stepped.servers.adapter import AdapterServers, provided_events
+from model_check.stepped.self_test.checks import self_test
+from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.servers.against import compare_finding
 from model_check.stepped.setup import ForeignSetup
-from model_check.stepped.simulation.search import can_simulate
-from model_check.targets.target import target_of
-from raft_ref import ContactLost
-from spec.milestones import RaftMilestone, reachable_milestones
 from spec.monitor.checker import RuleChecker
 from spec.monitor.profiles import REPLACING, Profile
 
@@ -71,77 +62,16 @@ class KnownBugs(Protocol):
 
 
 @dataclass
-class AdapterSubject(Subject[Finding]):
+class AdapterSubject(DeclaredSubject):
     """An implementation behind an adapter; `adapter_subject` creates it."""
 
-    given: ForeignSetup
-    init: InitOk
-    """The adapter's first reply, which declares its features and what it provides."""
-    tested: SelfTest
-    """The result of the adapter's self-test, with the state fields that the adapter hides."""
     failure: AdapterFailed | None
     """The first error of the adapter itself. After it, runs go on, but explorations are skipped.
     Nondeterminism replaces an earlier error, and ends the check."""
     seed: int = 0
     known_bugs: KnownBugs | None = None
     """The documented bugs, if the check gives them less time."""
-    kind = "adapter"
     _has_old_crash_in_self_test = False
-
-    def __post_init__(self) -> None:
-        self.profile, self.network = self.given.profile, self.given.space.network
-        self.baseline, self.base = self.given.baseline, self.given.base
-        self._has_disk = "disk" not in self.tested.hidden
-        self.features = self.given.features.union([ASYNC_DISK] if self._has_disk else [])
-        self.simulates = can_simulate(self.init, self.given.space)
-        self.minor_promises = frozenset(
-            promise.label for promise in self.init.promises if promise.harm == "minor"
-        )
-        self.fixed_servers = self.init.fixed_servers
-        self.is_unit_test = self.given.adapter.runs_test_class
-        if NO_MESSAGE in self.tested.shortfalls:
-            self.why_unsearchable = (
-                f"nothing was searched, since in the self-test {NO_MESSAGE}, and its reply must "
-                "list the vote requests in messages"
-            )
-
-    def plan(self, depth: Depth) -> tuple[PlannedSearch, ...]:
-        """Return the searches of its check at ``depth``; fewer, if the target declares that."""
-        searches, share = super().plan(depth), target_of(self.given.adapter).quick_share
-        if share is None or not self.simulates:
-            return searches
-        return trimmed(searches, depth, share)
-
-    def refuse_undeclared_size(self) -> None:
-        """Search nothing if the Raft ignores the size of its cluster: findings would be false."""
-        if size := undeclared_size(self.given.adapter, self.init):
-            self.why_unsearchable = f"{describe_undeclared_size(size)}, or give --servers {size}"
-
-    @property
-    def setup(self) -> ForeignSetup:
-        """The given setup, with the profile that is now in force."""
-        return replace(self.given, profile=self.profile)
-
-    @property
-    def milestones(self) -> Sequence[RaftMilestone]:
-        """The notable events, such as a commit, that runs with the declared features can reach."""
-        return reachable_milestones(self.features, has_disk=self._has_disk)
-
-    @property
-    def events(self) -> frozenset[type]:
-        """The event types that must have an effect: all that the adapter provides, except
-        ``contact_lost``, which the protocol allows to do nothing."""
-        return provided_events(self.init) - {ContactLost}
-
-    @property
-    def features_to_exercise(self) -> frozenset[str]:
-        """The features that must have an effect: all declared features, except a no-op that cannot
-        be seen since the adapter does not report applied entries."""
-        return self.features - {"noop"} if "applied" in self.tested.hidden else self.features
-
-    def remedy_for(self, name: str) -> str | None:
-        """Return the remedy that the adapter's self-test names too."""
-        return remedy_for(name)
 
     def shortfalls(self) -> Iterator[str]:
         """Yield the reasons to distrust a pass that the adapter's self-test has found."""
@@ -168,15 +98,6 @@ class AdapterSubject(Subject[Finding]):
             deadline.interrupted(OutOfTime(NONDETERMINISM))
         elif self.failure is failed:
             self.failure = cause  # so that it is not diagnosed again
-
-    def invisible(self) -> frozenset[str]:
-        """Return the mutants that the check could miss here, including those that need a field or
-        an event that the adapter does not provide."""
-        return super().invisible().union(self._unobservable)
-
-    @cached_property
-    def _unobservable(self) -> tuple[str, ...]:
-        return visibility(self.init.provided, self.features).invisible
 
     def obeys(self, counterexample: Finding, profile: Profile) -> bool:
         """Whether ``profile`` allows the run of ``counterexample``. It does not if the adapter

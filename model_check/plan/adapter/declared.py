@@ -1,0 +1,100 @@
+"""Derives what to check from an adapter's declarations and from its self-test."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from functools import cached_property
+
+from model_check.plan.plan import trimmed
+from model_check.plan.search import Depth, PlannedSearch
+from model_check.plan.subject import Subject
+from model_check.raft.bounds import ASYNC_DISK
+from model_check.stepped.confirming.finding import Finding
+from model_check.stepped.protocol.replies import InitOk
+from model_check.stepped.self_test.checks import NO_MESSAGE, SelfTest
+from model_check.stepped.self_test.effects import remedy_for
+from model_check.stepped.self_test.fixed_size import describe_undeclared_size, undeclared_size
+from model_check.stepped.self_test.visibility import visibility
+from model_check.stepped.servers.adapter import provided_events
+from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.simulation.search import can_simulate
+from model_check.targets.target import target_of
+from raft_ref import ContactLost
+from spec.milestones import RaftMilestone, reachable_milestones
+
+
+@dataclass
+class DeclaredSubject(Subject[Finding]):
+    """The plan, the features and the required coverage of an `AdapterSubject`."""
+
+    given: ForeignSetup
+    init: InitOk
+    """The adapter's first reply, which declares its features and what it provides."""
+    tested: SelfTest
+    """The result of the adapter's self-test, with the state fields that the adapter hides."""
+    kind = "adapter"
+
+    def __post_init__(self) -> None:
+        self.profile, self.network = self.given.profile, self.given.space.network
+        self.baseline, self.base = self.given.baseline, self.given.base
+        self._has_disk = "disk" not in self.tested.hidden
+        self.features = self.given.features.union([ASYNC_DISK] if self._has_disk else [])
+        self.simulates = can_simulate(self.init, self.given.space)
+        self.minor_promises = frozenset(
+            promise.label for promise in self.init.promises if promise.harm == "minor"
+        )
+        self.fixed_servers = self.init.fixed_servers
+        self.is_unit_test = self.given.adapter.runs_test_class
+        if NO_MESSAGE in self.tested.shortfalls:
+            self.why_unsearchable = (
+                f"nothing was searched, since in the self-test {NO_MESSAGE}, and its reply must "
+                "list the vote requests in messages"
+            )
+
+    def plan(self, depth: Depth) -> tuple[PlannedSearch, ...]:
+        """Return the searches of its check at ``depth``; fewer, if the target declares that."""
+        searches, share = super().plan(depth), target_of(self.given.adapter).quick_share
+        if share is None or not self.simulates:
+            return searches
+        return trimmed(searches, depth, share)
+
+    def refuse_undeclared_size(self) -> None:
+        """Search nothing if the Raft ignores the size of its cluster: findings would be false."""
+        if size := undeclared_size(self.given.adapter, self.init):
+            self.why_unsearchable = f"{describe_undeclared_size(size)}, or give --servers {size}"
+
+    @property
+    def setup(self) -> ForeignSetup:
+        """The given setup, with the profile that is now in force."""
+        return replace(self.given, profile=self.profile)
+
+    @property
+    def milestones(self) -> Sequence[RaftMilestone]:
+        """The notable events, such as a commit, that runs with the declared features can reach."""
+        return reachable_milestones(self.features, has_disk=self._has_disk)
+
+    @property
+    def events(self) -> frozenset[type]:
+        """The event types that must have an effect: all that the adapter provides, except
+        ``contact_lost``, which the protocol allows to do nothing."""
+        return provided_events(self.init) - {ContactLost}
+
+    @property
+    def features_to_exercise(self) -> frozenset[str]:
+        """The features that must have an effect: all declared features, except a no-op that cannot
+        be seen since the adapter does not report applied entries."""
+        return self.features - {"noop"} if "applied" in self.tested.hidden else self.features
+
+    def remedy_for(self, name: str) -> str | None:
+        """Return the remedy that the adapter's self-test names too."""
+        return remedy_for(name)
+
+    def invisible(self) -> frozenset[str]:
+        """Return the mutants that the check could miss here, including those that need a field or
+        an event that the adapter does not provide."""
+        return super().invisible().union(self._unobservable)
+
+    @cached_property
+    def _unobservable(self) -> tuple[str, ...]:
+        return visibility(self.init.provided, self.features).invisible
