@@ -70,7 +70,8 @@ def _ordered(*searches: PlannedSearch) -> tuple[PlannedSearch, ...]:
                 return 1
             case RandomRuns():
                 return 2
-        return 3
+            case _:
+                return 3
 
     return tuple(sorted(searches, key=lambda search: (DEPTHS.index(search.depth), stage(search))))
 
@@ -209,7 +210,8 @@ def with_servers(searches: Sequence[PlannedSearch], servers: int) -> tuple[Plann
                 return False
             case LargeRuns() | LastingFaultRuns() | RivalRuns():
                 return servers >= usual  # a server must fall behind while a majority goes on
-        return True
+            case _:
+                return True
 
     def resized(search: PlannedSearch) -> PlannedSearch:
         # If members can change, spare servers stay, and a tiny cluster gives the initial voters.
@@ -246,7 +248,8 @@ def trimmed(
                 return search.scaled(quick_share)
             case GuidedRuns():
                 return replace(search, steps=ceil(search.steps * _GUIDED_SHARE), is_resized=True)
-        return search
+            case _:
+                return search
 
     if depth == "quick":
         return tuple(map(reduced, searches))

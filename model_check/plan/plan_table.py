@@ -10,6 +10,7 @@ from model_check.plan.plan import plan_of
 from model_check.plan.search import (
     DEPTHS,
     Depth,
+    ExhaustiveSearch,
     LargeRuns,
     PlannedSearch,
     PlayedSchedules,
@@ -60,6 +61,11 @@ def _describe_search_bounds(kind: SubjectKind, search: PlannedSearch) -> str:
             return f"{servers}{voters}, {search.steps:,} steps"
         case PlayedSchedules():
             return f"{servers}, playing {' and '.join(search.kinds)}"
-    bounds = describe_bounds(Setup(bounds=search.bounds), of_our_core=kind == "core")
-    steps = f" and {search.max_adapter_steps:,} steps" if search.max_adapter_steps else ""
-    return f"{bounds}, {search.max_states:,} states{steps} at most" if search.max_states else bounds
+        case ExhaustiveSearch():
+            bounds = describe_bounds(Setup(bounds=search.bounds), of_our_core=kind == "core")
+            steps = f" and {search.max_adapter_steps:,} steps" if search.max_adapter_steps else ""
+            return (
+                f"{bounds}, {search.max_states:,} states{steps} at most"
+                if search.max_states
+                else bounds
+            )
