@@ -26,7 +26,7 @@ class Coverage:
     """How much of one run, or of several together, could be played, and what it reached."""
 
     actions: int = 0
-    """Actions of the core to be played."""
+    """The number of actions in the schedules to be played."""
     left_out: int = 0
     """Actions skipped because no message in flight matched."""
     deliveries: int = 0

@@ -372,7 +372,7 @@ def _waiting(disk: AsyncDisk) -> frozenset[Message]:
 
 
 def describe_output(output: Output | ForeignOutput | Released) -> str:
-    """An output of a server as text; empty for one that readers need not see."""
+    """An output of a server as text; empty if readers need not see it."""
     match output:
         case Send(message) | ForeignSent(message):
             return f"to {server_name(message.destination)}: {describe_message(message)}"

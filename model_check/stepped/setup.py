@@ -80,7 +80,7 @@ class ForeignSetup:
         return replace(self, space=replace(self.space, age=age))
 
     def widened(self, is_wide: bool) -> ForeignSetup:
-        """With large batches and windows if it ``is_wide``, unless the user has chosen."""
+        """This setup with large batches and windows if ``is_wide``, unless the user has chosen."""
         if not is_wide or WIDE_LIMITS in dict(self.adapter.options):
             return self
         options = *self.adapter.options, (WIDE_LIMITS, "true")
@@ -107,7 +107,8 @@ class ForeignSetup:
         return self.space.bounds.features
 
     def checker(self, hidden: frozenset[str]) -> RuleChecker:
-        """Checks the rules that bind the implementation, as far as nothing is ``hidden``."""
+        """Return the checker of the rules that bind the implementation and need no ``hidden``
+        field."""
         return foreign_checker(self.space, self.profile, hidden)
 
     def checker_of(self, run: ForeignReplay, hidden: frozenset[str]) -> RuleChecker:
@@ -177,7 +178,7 @@ def _hidden_fields(item: Property, hidden: frozenset[str]) -> frozenset[str]:
 
 
 def unjudged(space: Setup, hidden: frozenset[str]) -> dict[str, tuple[str, ...]]:
-    """The properties and rules that cannot be checked because of ``hidden`` fields, and which."""
+    """The properties and rules that cannot be checked, each with the ``hidden`` fields it needs."""
     _, properties = judgeable(space.run_properties, hidden)
     rules = reported_rules(space.bounds.features) if space.rules else ()
     lacking = {rule.id: tuple(sorted(rule.observes & hidden)) for rule in rules}

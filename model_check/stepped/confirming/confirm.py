@@ -36,7 +36,7 @@ from model_check.stepped.protocol.schedule import local_event
 from raft_ref import NodeId
 
 Histories: TypeAlias = Callable[[NodeId, ObservedState], Sequence[ForeignEvent]]
-"""The events after which the steps of a server in a state were learnt."""
+"""Returns the earlier events after which a server's steps in a state were learnt."""
 
 
 def confirm(
@@ -102,8 +102,8 @@ def outcome_change(before: ForeignOutcome, now: ForeignOutcome, *, is_exact: boo
 
 
 def _essential(step: ForeignStep) -> ForeignStep:
-    """``step`` without what no played run depends on: the fingerprint, and the order of messages to
-    different servers, which no network keeps."""
+    """``step`` without the parts that no played run depends on: the fingerprint, and the order of
+    messages to different servers, which no network keeps."""
     by_link = tuple(sorted(step.messages, key=attrgetter("destination")))
     return replace(step, state=replace(step.state, fingerprint=""), messages=by_link)
 
@@ -119,7 +119,7 @@ def _hidden_state(
     histories: tuple[Sequence[ForeignEvent], Sequence[ForeignEvent]],
     change: str,
 ) -> str:
-    """A complaint about two histories with the same fingerprint after which ``event`` differed."""
+    """The error for two histories with the same fingerprint, after which ``event`` differed."""
     first, second = ("; ".join(describe_event(node, each) for each in past) for past in histories)
     return (
         f"the adapter hides state: two histories of server {node} led to the same fingerprint, but "

@@ -33,7 +33,7 @@ from model_check.stepped.protocol.step_failure import StepFailed
 from raft_ref import NodeId
 
 PROCESSES = 8
-"""The most processes that are compared. They miss a choice between two orders once in 128 times."""
+"""The maximum number of processes to compare. They miss a coin flip once in 128 times."""
 FEW_PROCESSES = 2
 """The number of processes that are compared before a search is repeated without trust in
 fingerprints. It is low, since an adapter with incomplete fingerprints needs them in every
@@ -100,8 +100,8 @@ class NotDeterministic(AdapterFailed, ServersUnusable):
 
 
 def diagnosed(failed: AdapterFailed) -> AdapterFailed:
-    """Return a `NotRepeated` as `NotDeterministic` if it is that, or else as a plain failure.
-    Any other failure is returned as it is."""
+    """Return ``failed`` as `NotDeterministic` if it is a `NotRepeated` that nondeterminism
+    explains, and otherwise as a plain failure."""
     if not isinstance(failed, NotRepeated) or failed.inputs is None:
         return failed
     if shown := shown_nondeterminism(failed):

@@ -18,7 +18,7 @@ from spec.observation.observed_step import ShutDown
 MOST_PATHS = 3
 """How many differences are described; the others are only counted."""
 AROUND = 60
-"""Characters of a long string that are quoted, from shortly before its first difference."""
+"""The number of characters quoted from a long string, around its first difference."""
 
 
 def difference(before: ForeignStep, now: ForeignStep, decode: Callable[[str], object] = str) -> str:

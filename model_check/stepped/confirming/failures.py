@@ -28,5 +28,5 @@ def failure_label(description: str) -> str:
 
 
 def waste_of(failed: StepFailed) -> int:
-    """The steps that could have been taken in the time that a failure takes."""
+    """The time that a failure wastes, counted in ordinary steps."""
     return 0 if failed.is_alive else HANG_COST if failed.has_hung else RESTART_COST

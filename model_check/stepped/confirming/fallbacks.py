@@ -32,7 +32,7 @@ def first_breach(finding: Finding) -> Finding | None:
 def is_cleared(
     finding: Finding, setup: ForeignSetup, hidden: frozenset[str], profile: Profile
 ) -> bool:
-    """Whether ``profile`` tolerates the run of ``finding``, as to the rule that it violates."""
+    """Whether the run of ``finding`` keeps the violated rule once ``profile`` is allowed."""
     if not fits(profile, setup.features, hidden):
         return False
     others = frozenset(RULES_BY_ID) - rules_behind(finding.violation.property, profile)

@@ -34,7 +34,7 @@ class Finding:
 
     @property
     def is_broken_rule(self) -> bool:
-        """Whether the violation is nothing but the first broken rule."""
+        """Whether the run violates nothing but its first broken rule."""
         return self.breach is not None and self.breach.rule.id == self.violation.property
 
     @property
@@ -44,7 +44,7 @@ class Finding:
 
     @property
     def label(self) -> str:
-        """The name of what it violates, with the kind of a failure or the name of a promise."""
+        """The name of the violation, with the kind of a failure or the name of a promise."""
         if isinstance(self.violation, PromiseViolation):
             return self.violation.promise.label
         return (
@@ -69,7 +69,7 @@ def finding_in(run: ForeignReplay, breach: RuleViolation | None) -> Finding | No
 
 
 def verdict_on(findings: Iterable[Finding], *, conforms: bool) -> ConformanceVerdict:
-    """The verdict that ``findings`` give; without any, whether the rest ``conforms``."""
+    """Return the verdict of ``findings``; if there are none, ``conforms`` decides."""
     failures = [finding.is_failure for finding in findings]
     if failures:
         return "failed-step" if all(failures) else "violates"
@@ -85,7 +85,7 @@ def first_rule_violation(
 
 
 def cut_after(run: ForeignReplay, breach: RuleViolation) -> ForeignReplay:
-    """``run`` without the actions after the one that breaks the rule."""
+    """``run`` up to and including the action of ``breach``."""
     violation = Violation(breach.rule.id, f"S{breach.node}: {breach.mismatch}")
     return replace(run, moments=run.moments[: breach.action], violation=violation, not_enabled=None)
 

@@ -20,10 +20,8 @@ from raft_ref import NodeId
 
 
 class LiveServers:
-    """Servers that take each step for real.
-
-    A step cannot be taken back, and can only begin in the state in which the server is.
-    """
+    """Servers that take each step on the adapter's process. A step cannot be taken back, and must
+    begin in the server's current state."""
 
     def __init__(self, cluster: Cluster, reader: StepReader) -> None:
         self._cluster = cluster

@@ -25,7 +25,7 @@ from spec.extensions.disk.losable import Losable, acknowledged_at, losable_after
 
 
 class RunLosses:
-    """The changes that a crash may undo at each of this many ``servers``, as one run goes on."""
+    """Tracks, during one run, the changes that a crash may undo at each server."""
 
     def __init__(self, servers: int) -> None:
         self._losable: dict[NodeId, Losable | None] = dict.fromkeys(range(1, servers + 1))

@@ -19,7 +19,7 @@ MOST_STEPS = 1 << 13
 
 
 class MemoizedMonitor(RunMonitor):
-    """Shares its verdicts with the recent monitors that have an equal checker."""
+    """A monitor that shares its verdicts with recent monitors that have an equal checker."""
 
     def __init__(self, initial: tuple[NodeState, ...], checker: RuleChecker) -> None:
         super().__init__(initial, checker)

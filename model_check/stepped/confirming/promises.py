@@ -48,7 +48,7 @@ def promise_finding(
 
 
 class PromiseKept(StepProperty[NodeState, Event, Output]):
-    """No step breaks this promise of the library."""
+    """The property that no step breaks one promise of the library."""
 
     def __init__(self, promise: LibraryPromise) -> None:
         self._promise = promise

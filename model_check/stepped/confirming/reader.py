@@ -79,7 +79,7 @@ class StepReader:
         self._forget()
 
     def _forget(self) -> None:
-        """Know only the initial states."""
+        """Forget all states but the initial states."""
         self._states: dict[tuple[NodeId, str], ObservedState] = {
             (node, state.fingerprint): state for node, state in enumerate(self.initial, start=1)
         }
@@ -137,7 +137,7 @@ class StepReader:
         )
 
     def _interned(self, messages: list[ForeignMessage]) -> tuple[ForeignMessage, ...]:
-        """None are kept here, since a long run has many large messages."""
+        """Return ``messages`` uninterned, since a long run has many large messages."""
         return tuple(messages)
 
     def read_from(self, cluster: Cluster, node: NodeId, reply: EventReply) -> ForeignStep:
@@ -159,9 +159,10 @@ class StepReader:
         event: ForeignEvent,
         reply: EventReply | None = None,
     ) -> tuple[ForeignOutcome, MonitoredStep]:
-        """Cause ``event``, unless its ``reply`` is given: its outcome, and the step for the rules.
+        """Cause ``event``, unless its ``reply`` is given. Return the outcome, and the step for the
+        rules.
 
-        The server always takes the step. Only the translation of a known reply is recalled.
+        The server always takes the step. Only the translation of a repeated reply is cached.
 
         Raises:
             AdapterFailed, StepFailed: as `Cluster.perform`, `read_from` and `outcome_of` do.

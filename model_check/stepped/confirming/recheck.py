@@ -37,7 +37,7 @@ TakeStep: TypeAlias = Callable[[NodeId, ObservedState, ForeignEvent], ForeignOut
 
 
 class Rechecked(NamedTuple):
-    """A run up to its first violation of a property. Nothing counts that the baseline accepts."""
+    """A run up to its first violation of a property, ignoring what the baseline accepts."""
 
     run: ForeignReplay
     breach: RuleViolation | None
@@ -75,7 +75,8 @@ def _with_rules(setup: ForeignSetup, reader: StepReader, run: ForeignReplay) -> 
 
 
 class _SteppingOnce(ForeignServers):
-    """A replay asks for a step more than once, but a live server cannot take one back."""
+    """Caches the current step, since a replay asks for it again and a live server cannot redo
+    it."""
 
     def __init__(self, reader: StepReader, take: TakeStep) -> None:
         super().__init__(reader)

@@ -28,7 +28,7 @@ class ForeignResult(ABC):
     hidden: frozenset[str]
     """The fields that the adapter does not give."""
     provided: frozenset[str] = frozenset()
-    """The fields that it gives, and the events that it can cause."""
+    """The fields that the adapter gives, and the events that it can cause."""
     judged: tuple[str, ...]
     """The properties that could be checked."""
     unjudged: dict[str, tuple[str, ...]]
@@ -36,7 +36,7 @@ class ForeignResult(ABC):
     findings: tuple[Finding, ...] = ()
     """Violated properties, then broken rules, then failed steps."""
     unconfirmed: Finding | None = None
-    """The first finding that there was no time to confirm, so that it does not count."""
+    """The first finding that there was no time to confirm. It is not reported as a violation."""
     sent: frozenset[str] = frozenset()
     """The kinds of the messages that were sent."""
     nondeterminism: NotDeterministic | None = None
@@ -73,13 +73,13 @@ class ReplayResult(ForeignResult):
     breach: RuleViolation | None
     """The first rule that the run breaks. Unless a property is violated, the run ends there."""
     uncut: ForeignReplay
-    """The run with the actions after that, too."""
+    """The whole run, including the actions after the `breach`."""
     undeclared: str = ""
     """If the run has stopped at a custom event that the adapter lacks: the explanation."""
     undecided_healing: str = ""
     """The reason why the final fault-free phase could not be checked; otherwise empty."""
     availability_limits: tuple[AvailabilityLimit, ...] = ()
-    """The stalls under lasting faults in the run that are no findings."""
+    """The run's stalls under lasting faults that are only limits, not findings."""
 
     @classmethod
     def of(
@@ -116,8 +116,8 @@ class ReplayResult(ForeignResult):
     def verdict(self) -> ConformanceVerdict | None:
         """The verdict on the implementation; None if the run violates nothing any more.
 
-        If the run cannot be taken to its end, nothing is known: the implementation may still have
-        the fault, and only name a field differently.
+        A run that cannot be taken to its end is inconclusive: the implementation may still have the
+        bug, and only name a field differently.
         """
         if not self.findings and self.run.not_enabled is None and not self.undecided_healing:
             return None

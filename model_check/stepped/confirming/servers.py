@@ -88,7 +88,7 @@ class ForeignMonitor(PropertyMonitor[ObservedState, ForeignEvent, ForeignOutput,
     def observe(
         self, node: NodeId, before: ObservedState, event: ForeignEvent, outcome: ForeignOutcome
     ) -> Observation:
-        """Played runs repeat most of their steps, so each is evaluated once."""
+        """Observe a step, with a cache, since played runs repeat most of their steps."""
         key = node, before, event, outcome.state, outcome.outputs, outcome.failure
         if (found := self._known.get(key)) is None:
             found = super().observe(node, before, event, outcome)
@@ -112,7 +112,7 @@ def foreign_system(
     space: Setup,
     properties: Iterable[Property],
 ) -> ForeignSystem:
-    """Foreign servers within the bounds of ``space``, on its network; ``properties`` must hold."""
+    """The system of an adapter's servers, with the bounds and network of ``space``."""
     network = cast("Network[ForeignMessage, object]", space.network_object())
     has_disk = disk_of(node.initial(1)) is not None
     of_core = reachable_milestones(space.bounds.features, has_disk=has_disk)

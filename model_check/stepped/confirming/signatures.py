@@ -34,8 +34,8 @@ def signatures_in(
 ) -> RunSignatures:
     """The signatures of a run that ends with a violation.
 
-    ``harm`` is an earlier action with the property that it violates. The finding then counts as a
-    consequence of that, and has its signatures.
+    ``harm`` is an earlier action, with the property that it violates. The finding then counts as a
+    result of that violation, and gets its signatures.
     """
     assert run.violation is not None
     rules, monitor = RunMonitor(run.initial, checker), BaselineMonitor((), len(run.initial))

@@ -85,7 +85,7 @@ def without_fingerprint(step: ForeignStep) -> ForeignStep:
 
 
 def step_in_outcome(outcome: ForeignOutcome) -> ForeignStep:
-    """The learnt step that an engine sees as ``outcome``."""
+    """The adapter's step from which an engine's ``outcome`` was made."""
     outputs = outcome.outputs
     named = (output.leader for output in outputs if isinstance(output, NotLeader))
     return ForeignStep(
@@ -109,9 +109,10 @@ def kind_of_failure(failure: str) -> str:
 
 
 def can_occur(event: EnvironmentEvent, state: ObservedState) -> bool:
-    """Whether the protocol allows ``event``: only an outstanding write can be completed, only an
-    entry of the log compacted, only a leader's lease expire, only a backlog be applied; and a read
-    needs a free number. A busy server does not restart. For changes, see `allows_sole_voter`.
+    """Whether the adapter protocol allows ``event`` in ``state``.
+
+    For example, a write must be outstanding to complete, a lease needs a leader, and a busy server
+    does not restart. For membership changes, see `allows_sole_voter`.
     """
     if isinstance(event, ChangeRequest):
         return len(event.members.voters) > 1 or allows_sole_voter(state)

@@ -31,8 +31,8 @@ FURTHER_STEPS = 2_000
 def escalation(
     rule: Rule, found: ForeignReplay, setup: ForeignSetup, deadline: Deadline
 ) -> Finding | None:
-    """A confirmed violation of a property by the servers that were ``found`` to break ``rule``,
-    in a run that is found without breaking another rule of safety.
+    """Search for a run in which the servers that were ``found`` to break ``rule`` violate a
+    property, without breaking another safety rule. Return the confirmed finding, if any.
 
     Raises:
         AdapterFailed: if the adapter is at fault.

@@ -54,9 +54,9 @@ NEEDED: tuple[StateField, ...] = ("current_term", "role", "log")
 STEPS = 50
 """The number of actions of each random run that is confirmed."""
 MOST_FAILURES = 5
-"""For how many kinds of failed steps a run is looked for; the others are only counted."""
+"""The maximum number of kinds of failed steps that get a run; the others are only counted."""
 MOST_BREACHES = 5
-"""For how many potentially broken rules a witness is looked for; the others are only named."""
+"""The maximum number of potentially broken rules that get a search; the others are only named."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -66,7 +66,8 @@ class Conformance(ForeignResult):
     engine: EngineName
     exploration: ForeignExploration
     steps_judged: int = 0
-    """Steps on which the rules were checked; one counts again with each different evidence."""
+    """The number of steps checked by the rules. A step counts again with each different
+    evidence."""
     unresolved: tuple[WitnessResult, ...] = ()
     """Potential rule violations for which the search for a witness was ended early."""
     suspected: tuple[str, ...] = ()
@@ -86,7 +87,7 @@ class Conformance(ForeignResult):
 
     @property
     def shortfalls(self) -> tuple[Shortfall, ...]:
-        """Events missing within the bounds, so that finding no violation means little."""
+        """The events that never happened within the bounds, so that a pass means little."""
         if self.findings or self.exploration.verdict != "holds":
             return ()
         return exploration_shortfalls(self.exploration.reached, self.hidden)
@@ -165,14 +166,14 @@ class _ConformanceCheck:
         self._potential: list[PotentialViolation] = []
         """Potential violations of rules that no run in `_runs` breaks first."""
         self._witnesses: list[WitnessResult] = []
-        """The results for the first of these."""
+        """The results of the searches for witnesses of the first potential violations."""
         self._runs: list[ForeignReplay] = []
         """Runs with a violated property or a failed step."""
         self._promise_runs: list[ForeignReplay] = []
         self._confirmed: list[ForeignReplay] = []
 
     def result(self) -> Conformance:
-        """Do all of it, and report it.
+        """Run the exploration and its further searches, and return the result.
 
         Raises:
             AdapterFailed: if the adapter is at fault.

@@ -61,8 +61,8 @@ class ForeignNode(ForeignServers):
         self._most_rounds: float = bounds.max_rounds
         self._skips_refusals = True
         self.failing: str | None = None
-        """The kind of failure that counts as a violation. Steps that fail otherwise have no effect.
-        """
+        """The kind of failure that counts as a violation. Steps with other failures have no
+        effect."""
         self.avoids_failures = False
         """Whether steps that fail are not enabled at all, as in runs that a process must repeat."""
         self.failures: dict[str, str] = {}
@@ -115,7 +115,8 @@ class ForeignNode(ForeignServers):
             yield from (TransferRequest(each) for each in range(1, self.count + 1) if each != node)
 
     def _compactions(self, state: ObservedState) -> Iterator[Compact]:
-        """A server must refuse uncommitted entries. Such attempts would use up a limit."""
+        """The compactions to try. A server must refuse uncommitted entries, so those are left
+        out."""
         log, most = state.log, self._bounds.max_compactions
         tries_all = most is None or "commit_index" not in self._provided
         last = log.last_index if tries_all else min(state.commit_index, log.last_index)

@@ -92,7 +92,8 @@ class Learner:
         self._remote, self._workers = remote, workers
 
     def can_give(self, key: LocalEvent) -> bool:
-        """Whether `step` has an answer: the step is known, or ``max_steps`` allows to learn it."""
+        """Whether `step` can answer: the step is in the table, or ``max_steps`` allows learning
+        it."""
         return self._steps_left > 0 or key in self.table
 
     def step(self, key: LocalEvent) -> ForeignStep:
@@ -178,13 +179,13 @@ def _learn_remotely(
     histories: dict[tuple[NodeId, ObservedState], _Past],
     keys: Sequence[LocalEvent],
 ) -> list[EventReply | str]:
-    """Learn in a worker process. It needs nothing from earlier calls, so it can be replaced."""
+    """Learn in a worker process. No call depends on an earlier call, so workers can be replaced."""
     return _cluster_of(adapter).learn(Table(init, {}), lambda *start: histories[start], keys)
 
 
 @cache
 def _cluster_of(adapter: Adapter) -> _RepeatingCluster:
-    """The adapter of this worker process, with which it ends."""
+    """The adapter of this worker process, which ends with the worker."""
     return _RepeatingCluster(adapter, Event())
 
 
@@ -201,7 +202,7 @@ class _RepeatingCluster:
     def learn(
         self, table: Table, past: _PastOf, keys: Sequence[LocalEvent]
     ) -> list[EventReply | str]:
-        """For each of ``keys`` the reply, or how the server failed; fewer if the learner closes."""
+        """The reply or the failure for each of ``keys``; fewer if the learner closes meanwhile."""
         return [self._learn(table, past, key) for key in keys if not self._closing.is_set()]
 
     def _learn(self, table: Table, past: _PastOf, key: LocalEvent) -> EventReply | str:

@@ -65,7 +65,7 @@ class RuleCheck:
     """The result of checking the rules on the learnt steps."""
 
     steps: int = 0
-    """The number of steps checked; one counts again with each different evidence before it."""
+    """The number of steps checked. A step counts again with each different evidence before it."""
     violations: list[PotentialViolation] = field(default_factory=list)
     """For each rule that is potentially broken, the step that breaks it soonest."""
     undecided: dict[str, tuple[str, ...]] = field(default_factory=dict)

@@ -56,7 +56,7 @@ def replay_schedule(
 def _declared(
     actions: Iterable[ForeignAction], custom: CustomDeclarations
 ) -> tuple[list[ForeignAction], str]:
-    """The actions before the first custom event that the adapter lacks, and why it lacks that."""
+    """The actions before the first custom event that the adapter lacks, and an explanation."""
     found: list[ForeignAction] = []
     try:
         for action in actions:

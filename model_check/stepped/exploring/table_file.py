@@ -14,8 +14,8 @@ from typing import TypeAlias
 TABLE_VERSION = "3"
 
 SETTINGS = ("servers", "voters", "options")
-"""The parts of an identity that the user chooses. A table that differs only in these can still be
-trusted, and so it is kept."""
+"""The parts of an identity that the user chooses. A table that differs only in these is still
+trusted, and is kept."""
 
 StepRow: TypeAlias = tuple[int, int, int, str, bytes | None, str | None]
 """The columns of ``steps``."""
@@ -32,7 +32,7 @@ _STEPS = """CREATE TABLE steps (
 )"""
 _INSERT = "INSERT INTO steps (node, origin, event, reply, failure) VALUES (?, ?, ?, ?, ?)"
 _FIRST_PAGE = 4096
-"""Bytes. SQLite keeps the definitions of tables there."""
+"""The size in bytes of the start of the file, where SQLite keeps the definitions of tables."""
 
 
 class TableError(ValueError):
@@ -44,7 +44,7 @@ class UntrustedTable(Exception):
 
 
 class TableFile:
-    """The file ``path``, for the adapter with this ``identity``.
+    """The table file at ``path``, for the adapter with this ``identity``.
 
     Raises:
         TableError: if it cannot be opened.
@@ -59,7 +59,7 @@ class TableFile:
             raise self._unusable(error) from None
 
     def rows(self) -> list[StepRow]:
-        """The steps in the file, in the order in which they were learnt. An empty file is begun.
+        """The steps in the file, in the order of learning. An empty file gets an empty table.
 
         Raises:
             TableError: if it is no table, cannot be read, or is one for other `SETTINGS`.

@@ -42,8 +42,8 @@ class WitnessResult:
     run: ForeignReplay | None
     """A run whose last action breaks the rule."""
     stopped_by: str | None = None
-    """The reason why the search ended early. If nothing did and there is no run, the violation is
-    not real."""
+    """The reason why the search ended early. A complete search without a run refutes the
+    violation."""
 
 
 def find_witness(
@@ -79,7 +79,7 @@ def find_witness(
 
 
 class _StepNotTaken(StepProperty[NodeState, Event, Output]):
-    """Violated by the step of a potential violation, so that an engine finds a run to it."""
+    """A property that one given step violates, so that an engine finds a run to that step."""
 
     def __init__(self, potential: PotentialViolation) -> None:
         self._wanted = potential

@@ -96,12 +96,12 @@ class Adapter:
 
     @property
     def arguments(self) -> tuple[str, ...]:
-        """The last words of a raft-ref command line that starts it."""
+        """The last words of a raft-ref command line that starts this adapter."""
         return "--", *self.command
 
     @property
     def named_files(self) -> list[Path]:
-        """The paths that the words of its command would have as files."""
+        """The words of the adapter's command, each read as the path of a file."""
         return [Path(shutil.which(word) or word) for word in self.command]
 
     @property
@@ -111,7 +111,8 @@ class Adapter:
 
     @property
     def reuses_processes(self) -> bool:
-        """Whether searches share its processes; see `model_check.stepped.protocol.reuse`."""
+        """Whether searches share the adapter's processes; see
+        `model_check.stepped.protocol.reuse`."""
         return self.runs_test_class
 
     @property
@@ -157,7 +158,7 @@ LOCAL_COMMANDS: dict[tuple[str, ...], Callable[[], tuple[str, ...]]] = {}
 """In a remote worker: for another machine's command, a function that returns the local command."""
 
 INIT_TIMEOUT = 60.0
-"""The least seconds for ``init``, which may include imports or the start of a virtual machine."""
+"""The minimum timeout of ``init`` in seconds, which may include the start of a virtual machine."""
 MOST_PREFETCHED = 256
 """The most steps in one exchange. It bounds the memory for replies, the time between two checks of
 the deadline, and the work that is lost if the run takes other steps."""
@@ -248,7 +249,7 @@ class Cluster(AdapterProcess):
         return reply
 
     def begin_at(self, age: ClusterAge | None) -> None:
-        """Set `age`, and reset all servers. `init` is then as if they had started so.
+        """Set `age`, and reset all servers. `init` is updated as if they had started at that age.
 
         Raises:
             AgeRefused: if the adapter does not support this age.
@@ -275,7 +276,7 @@ class Cluster(AdapterProcess):
     def perform(
         self, node: NodeId, events: Sequence[ForeignEvent], *, from_start: bool
     ) -> list[EventReply]:
-        """Reset ``node`` if ``from_start``, then cause ``events``: one reply for each of these.
+        """Reset ``node`` if ``from_start``, then cause ``events``. Return a reply for each.
 
         Raises:
             AdapterFailed: if the adapter violates the protocol.
@@ -287,7 +288,7 @@ class Cluster(AdapterProcess):
         return self._perform(*self._requests_for(reset, [(node, each) for each in events]))
 
     def perform_all(self, events: Sequence[tuple[NodeId, ForeignEvent]]) -> list[EventReply]:
-        """Cause ``events`` at their servers, in one exchange: one reply for each.
+        """Cause ``events`` at their servers, in one exchange. Return a reply for each.
 
         Raises:
             AdapterFailed, StepFailed: as `perform` does.
@@ -297,7 +298,7 @@ class Cluster(AdapterProcess):
     def repeat(
         self, servers: int, events: Sequence[tuple[NodeId, ForeignEvent]]
     ) -> dict[NodeId, EventReply]:
-        """Reset all ``servers``, then cause ``events`` in this order: the last reply of each.
+        """Reset all ``servers``, then cause ``events`` in order. Return each server's last reply.
 
         Raises:
             AdapterFailed, StepFailed: as `perform` does.
@@ -310,7 +311,7 @@ class Cluster(AdapterProcess):
     def catch_up(
         self, reset: Sequence[NodeId], histories: Mapping[NodeId, Sequence[ForeignEvent]]
     ) -> dict[NodeId, EventReply]:
-        """Reset some servers, then repeat steps that were taken before: the last reply of each.
+        """Reset some servers, then repeat earlier steps. Return each server's last reply.
 
         Raises:
             AdapterFailed, StepFailed: as `perform` does.
@@ -390,7 +391,7 @@ class Cluster(AdapterProcess):
     def _event_replies(
         self, requests: list[NodeRequest], positions: list[int], replies: list[AnyReply]
     ) -> list[EventReply]:
-        """The replies but for those to ``crash``, which is half of a restart."""
+        """The replies, without those to ``crash``, which is only the first half of a restart."""
         wanted: list[EventReply] = []
         for number, reply in enumerate(replies):
             if isinstance(reply, EventReply):

@@ -151,7 +151,7 @@ class ForeignSend:
 
 @monitor_record
 class Continued:
-    """The step goes on with an earlier event, and the rules take it for that event."""
+    """Marks a step that continues an earlier event. The rules check it as that event."""
 
     event: Arrival | ElectionTimeout
 
@@ -228,8 +228,8 @@ def leaving(outputs: Iterable[ForeignOutput]) -> tuple[ForeignMessage, ...]:
 
 
 def as_core_output(output: ForeignOutput) -> Output | None:
-    """``output`` as an output of the core; None for a message of an unknown kind, and for one that
-    was made in an earlier step."""
+    """``output`` as an output of the core; None for a message that is of an unknown kind, or was
+    created in an earlier step."""
     if not isinstance(output, ForeignSend):
         return cast("Output", output)  # the rules pass over answers and broken promises
     message = understood(output.message)

@@ -31,7 +31,7 @@ from raft_ref.files.refusals import refusal_in
 STEP_TIMEOUT = 10.0
 """Seconds within which an adapter must answer each request, by default."""
 LONGEST_LINE = MAX_LINE
-"""Bytes. A longer line is an error."""
+"""The maximum length of a reply in bytes. A longer line is an error."""
 LONGEST_SHOWN = 2000
 """Characters of a line that an error message quotes."""
 STDERR_LINES = 20
@@ -170,7 +170,7 @@ class AdapterProcess:
         return replies
 
     def failed(self, reason: str, reply: AdapterReply) -> AdapterFailed:
-        """The exception for an adapter that is at fault for ``reason``, as ``reply`` shows.
+        """Return the exception that blames the adapter for ``reason``, quoting ``reply``.
 
         ``reply`` must belong to the last exchange.
         """

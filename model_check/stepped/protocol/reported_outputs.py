@@ -88,7 +88,7 @@ def reported_outputs(
 
 
 def reported_continuation(reply: EventReply, node: NodeId) -> Continued | None:
-    """The earlier event with which the step of ``node`` goes on, if any.
+    """The earlier event that the step of ``node`` continues, if any.
 
     Raises:
         AdapterProtocolError: if that is a message to another server.

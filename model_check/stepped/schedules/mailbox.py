@@ -14,7 +14,7 @@ from raft_ref import Restart
 
 
 class Mailbox:
-    """Shared by the interpreter and the writer, so that a line means the same to both."""
+    """The messages of a run. Interpreter and writer share it, so a line means the same to both."""
 
     def __init__(self, network: NetworkPart) -> None:
         self.is_fifo, self._capacity = network.name == "fifo", network.max_in_flight

@@ -67,7 +67,7 @@ class _Implementation(ABC):
 
     @abstractmethod
     def _repeated(self, run: Run[Any]) -> AnyReplay:
-        """``run`` with its violation, taken again by other code."""
+        """``run`` with its violation, as an independent replay confirms it."""
 
     def _failure(self, run: Run[Any]) -> AssertionError:
         if not is_searching():
@@ -81,7 +81,7 @@ class _Implementation(ABC):
         return ()
 
     def machine(self) -> type[RaftMachine]:
-        """The state machine that tests it."""
+        """The hypothesis state machine that tests this implementation."""
         return type(RaftMachine.__name__, (RaftMachine,), {"implementation": self})
 
     def start(
@@ -108,7 +108,7 @@ class _Implementation(ABC):
         return CheckedCluster(Source(servers, self._failure, self.setup.profile, fallbacks))
 
     def _try_out(self) -> None:
-        """Servers that do nothing violate nothing. So see that they commit without faults."""
+        """Check that the servers commit without faults, since idle servers violate nothing."""
         with closing(self._cluster(Bounds(servers=self.sizes[0]), ())) as cluster:
             self._check_observed(cluster)
             if "commit_index" in cluster.unobserved:
@@ -210,7 +210,7 @@ class OfStep(_Implementation):
         return repeated
 
     def _check_observed(self, cluster: CheckedCluster) -> None:
-        """Everything of a step function is observed."""
+        """Do nothing: all of a step function's state is observable."""
 
 
 @dataclass
