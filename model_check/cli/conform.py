@@ -49,6 +49,11 @@ class _ConformOptions(PlayOptions):
         "Go, JaCoCo's XML for a --library in Java, and otherwise LCOV.",
     )
 
+    @property
+    def recordings(self) -> Path | None:
+        """The directory of ``--save-schedule``, as a Raft with threads understands that option."""
+        return None if self.schedule_path is None else Path(self.schedule_path)
+
 
 @click.command(
     "conform",
@@ -76,10 +81,10 @@ def conform_command(options: _ConformOptions, /) -> int:
     step, 2 usage error, 3 the adapter failed, 4 inconclusive.
     """
     if (target := options.adapter.target).has_threads:
-        from model_check.cli.conform_threads import conform_threads  # few checks need it
+        from model_check.cli.conform_threads import prepare_threaded_check  # few checks need it
 
-        return conform_threads(target, options, options.plan)
-    if _chooses_plan(options):
+        prepare_threaded_check(target, options.play.seed, options.recordings)
+    if target.has_threads or _chooses_plan(options):
         return _conform(target, options)
     for ignored in chosen("against", "fail_on"):
         click.echo(f"warning: {ignored} does not apply to a single search", err=True)
@@ -131,5 +136,6 @@ def _check_options(target: Target, options: _ConformOptions, against: str | None
         baseline=baseline,
         against=against,
         coverage_path=options.coverage_path,
+        recordings=options.recordings,
         deadline=partial(deadline_of, options.max_seconds),
     )

@@ -10,7 +10,7 @@ from model_check.cli.options.profile import PAPER_OR_HARMLESS, profile_option
 from model_check.cli.options.settings import NETWORK, completed_setup, settings_field
 from model_check.cli.saving import prepare_saving
 from model_check.cli.sinks import Sinks
-from model_check.conform.stepped import SteppedOutcome
+from model_check.conform.check import AnyOutcome
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.stepped.setup import ForeignSetup
@@ -70,6 +70,6 @@ class CounterexampleOptions(JudgeOptions):
         self.prepare_outputs()
         return self.setup_within(self.bounds)
 
-    def write(self, outcome: SteppedOutcome) -> int:
+    def write(self, outcome: AnyOutcome) -> int:
         """Write all outputs for ``outcome``, and return the exit code."""
         return self.sinks.write(outcome, schedule_path=self.schedule_path, github=self.github)

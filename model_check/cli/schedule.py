@@ -109,7 +109,7 @@ def conform_replay_command(
     if target.has_threads:
         from model_check.cli.conform_threads import replay_threads  # few replays need it
 
-        return replay_threads(target, str(path), sinks, judged.adapter.unbuilt(Bounds().servers))
+        return replay_threads(target, str(path), judged.adapter.unbuilt(Bounds().servers), sinks)
     known = BaselineOptions(baseline_path=baseline_path, update_baseline=False).read(
         target, sinks.json_path, sinks.html_path
     )

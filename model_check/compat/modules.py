@@ -738,4 +738,7 @@ MOVED: dict[str, Homes] = {
     "model_check.libraries.coverage.go": "model_check.targets.coverage.meter",
     "model_check.libraries.coverage.project": "model_check.targets.coverage.meter",
     "model_check.libraries.locating.project": "model_check.targets.locating.locator",
+    "model_check.recorded.threaded.answer": "model_check.conform.output.threads.text",
+    "model_check.recorded.threaded.report": "model_check.conform.output.threads.report",
+    "model_check.cli.changed_lines": "model_check.targets.measuring",
 }

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from contextlib import ExitStack
 from dataclasses import replace
+from typing import TYPE_CHECKING, TypeAlias
 
 from model_check.conform.known_bugs import bugs_to_pass_over, with_names
 from model_check.conform.locations import located
@@ -22,13 +23,18 @@ from model_check.targets.base import BuiltBase
 from model_check.targets.session import BuildSession
 from model_check.targets.target import Target, target_of
 
+if TYPE_CHECKING:
+    from model_check.conform.threads import ThreadedOutcome
+
+AnyOutcome: TypeAlias = "SteppedOutcome | ThreadedOutcome"
+
 MOST_UPDATES = 8
 """The maximum number of times that the plan is repeated after additions to the baseline."""
 
 
 def check(
     target: Target, options: CheckOptions, session: BuildSession, observer: CheckObserver
-) -> SteppedOutcome:
+) -> AnyOutcome:
     """Build ``target``, search it for violations, and return the verdict with its causes. The
     builds last as long as ``session``.
 
@@ -41,6 +47,10 @@ def check(
     """
     against = options.against
     base = None if against is None else target.base(against, options.settings, session)
+    if target.has_threads:
+        from model_check.conform.threads import check_threads  # slow to load, and seldom needed
+
+        return check_threads(target, base, options, session, observer)
     return _check_stepped(target, base, options, session, observer)
 
 

@@ -37,5 +37,8 @@ class CheckOptions:
     """The revision, release or directory of the base, whose violations do not fail the check."""
     coverage_path: Path | None = None
     """The file for the lines that the runs reach."""
+    recordings: Path | None = None
+    """For a Raft with threads: the directory for the files of each cause's run. By default, that
+    is a new temporary directory."""
     deadline: Callable[[], Deadline] = Deadline
     """Returns the deadline of the check. It is called after builds, whose time may not count."""

@@ -4,7 +4,6 @@ from types import SimpleNamespace
 
 import pytest
 
-from model_check.cli.conform_threads import _annotate
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.table_verdict import TableVerdict
 from model_check.cluster.checks import ClusterJudgement
@@ -65,13 +64,6 @@ def test_the_first_line_of_a_crash(monkeypatch):
 def test_the_line_above_a_table_agrees_with_the_exit_code(unexpected, is_unfinished, code):
     verdict = TableVerdict(claim="", unexpected=[*unexpected], is_unfinished=is_unfinished)
     assert EXIT_CODES[verdict.headline.partition(":")[0]] == verdict.exit_code == code
-
-
-def test_the_annotation_of_a_pass_with_threads_says_so(capsys):
-    library = SimpleNamespace(source=None)
-    report = SimpleNamespace(verdict="violates", reason="nothing new", causes=(), library=library)
-    _annotate(report, [], err=False)
-    assert capsys.readouterr().out == "::warning title=raft-ref passed::nothing new\n"
 
 
 @pytest.mark.parametrize(

@@ -10,15 +10,19 @@ from xml.etree import ElementTree
 import jsonschema
 import pytest
 
-from model_check.cli import conform_threads
 from model_check.cli.main import run
+from model_check.conform.check import check
+from model_check.conform.observer import CheckObserver
+from model_check.conform.options import CheckOptions
 from model_check.findings.baseline_file import read_baseline
 from model_check.findings.rates import max_rate
 from model_check.kernel.deadline import Deadline
 from model_check.recorded.threaded import search
 from model_check.recorded.threaded.against import ThreadedBase
-from model_check.recorded.threaded.causes import FindingTally
 from model_check.recorded.threaded.runs import run_and_check
+from model_check.targets.catalogue import choose
+from model_check.targets.loaders.library import load_library
+from model_check.targets.session import BuildSession
 from spec import formats
 from tests.support.answers import flat, replay_in
 from tests.support.deadlines import alarm_at_call
@@ -82,6 +86,18 @@ def names(report):
 def test_correct_runs_conform_and_leave_no_file(answer):
     assert "6 of 6 runs in virtual time" in answer(0, CONFORM)
     assert not [*Path("found").iterdir()]
+
+
+def test_the_check_needs_no_command_line(harness, tmp_path):
+    harness(given(finding("TERM-ADOPT"), after=[RACE]), given(finding("COMMIT-STABLE")))
+    target = load_library(choose("hashicorp-raft"))
+    with BuildSession() as session:
+        outcome = check(target, CheckOptions(recordings=tmp_path), session, CheckObserver())
+    assert (outcome.verdict, outcome.status) == ("violates", "failed")
+    assert [
+        (cause.number, cause.worst.finding.rule, [bug.name for bug in cause.known])
+        for cause in outcome.causes
+    ] == [(1, "COMMIT-STABLE", []), (2, "TERM-ADOPT", ["concurrent-heartbeat"])]
 
 
 def test_a_sole_member_without_messages_conforms(checked):
@@ -301,15 +317,15 @@ def test_a_replay_does_not_take_another_race_for_its_bug(
 
 
 def test_a_budget_that_ends_after_the_runs_loses_no_finding(checked, monkeypatch):
-    deadline, entry = Deadline(), FindingTally.entry
+    deadline, repeats = Deadline(), search._repeats
 
-    def entry_at_the_alarm(tally, cause):
+    def repeats_at_the_alarm(*arguments):
         deadline.interrupted(KeyboardInterrupt())
         deadline.check()
-        return entry(tally, cause)
+        return repeats(*arguments)
 
-    monkeypatch.setattr(conform_threads, "deadline_of", lambda _: deadline)
-    monkeypatch.setattr(FindingTally, "entry", entry_at_the_alarm)
+    monkeypatch.setattr("model_check.cli.conform.deadline_of", lambda _: deadline)
+    monkeypatch.setattr(search, "_repeats", repeats_at_the_alarm)
     assert names(checked(1, given(finding("COMMIT-STABLE")))) == ["COMMIT-STABLE"]
 
 
@@ -368,6 +384,13 @@ def test_an_entry_has_the_rate_of_all_the_runs_that_it_fits(checked, monkeypatch
     ]
 
 
+def test_the_annotation_of_a_pass_says_so(harness, capsys):
+    harness(given(finding("Progress")))
+    assert run(shlex.split(f"{CONFORM} --baseline known.toml --update-baseline --github")) == 0
+    passed = "::warning title=raft-ref passed::nothing new; the baseline accepts 1 known finding\n"
+    assert capsys.readouterr().out.endswith(passed)
+
+
 @pytest.mark.expensive
 def test_an_entry_that_is_not_seen_is_named(checked, answer, harness):
     checked(0, given(finding("Progress")), options="--baseline known.toml --update-baseline")
@@ -402,6 +425,6 @@ def test_what_needs_an_adapter_is_refused(words, error, capsys):
 @pytest.mark.parametrize("start", [search._reduce_settings, search._with_kept_files])
 def test_the_signal_of_the_budget_loses_no_finding(start, checked, monkeypatch):
     with alarm_at_call(monkeypatch, start, 1) as deadline:
-        monkeypatch.setattr(conform_threads, "deadline_of", lambda _: deadline)
+        monkeypatch.setattr("model_check.cli.conform.deadline_of", lambda _: deadline)
         assert names(checked(1, given(finding("COMMIT-STABLE")))) == ["COMMIT-STABLE"]
     assert deadline.left == 0

@@ -35,6 +35,7 @@ from model_check.bench.report import (
 from model_check.cluster.report import SimulationReport, TortureReport
 from model_check.compat.command_lines.reports import OLD_COMMANDS, OLD_NEEDS
 from model_check.compat.files.report_fields import DEPRECATED_FIELDS
+from model_check.conform.output.threads.report import ThreadedReport
 from model_check.encoding.messages import ADAPTER_FIELDS, MESSAGE_FIELDS
 from model_check.linearizability.format import AnyOperationLine
 from model_check.liveness.report import (
@@ -67,7 +68,6 @@ from model_check.proof.core.report import ProveCoreReport, ProvePathsReport
 from model_check.proof.report import ProveReport, SatisfiableReport
 from model_check.recorded.lab.report import LabReport
 from model_check.recorded.maelstrom.report import MaelstromReport
-from model_check.recorded.threaded.report import ThreadedReport
 from model_check.recorded.traces.native.lines import (
     NAMED_REQUEST_FIELDS,
     AnyTraceLine,

@@ -16,10 +16,9 @@ from collections.abc import Callable, Hashable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from functools import partial
 from itertools import chain
-from typing import TypeVar
+from typing import TypeAlias, TypeVar
 
 from model_check.findings.cost import SAFETY_VIOLATIONS, rank
-from model_check.findings.known import KnownMatch
 from model_check.findings.races import accepts
 from model_check.findings.rates import exceeds, max_rate
 from model_check.findings.severity import severity_class
@@ -28,6 +27,9 @@ from model_check.recorded.threaded.runs import HarnessRun
 from model_check.recorded.threaded.sources import RunFinding
 
 _KeyT = TypeVar("_KeyT")
+
+RunCounts: TypeAlias = Counter[frozenset[Signature]]
+"""The number of runs for each set of findings, whether or not the baseline accepts them."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -46,12 +48,6 @@ class FindingGroup:
     """The option names of the settings that differ from the default in all runs of the group."""
     exceeded: Signature | None = None
     """The baseline entry that matches these findings, but allows them in fewer runs."""
-    known: tuple[KnownMatch, ...] = ()
-    """The library's documented bugs that this group resembles."""
-    candidates: tuple[str, ...] = ()
-    """The names of the known races that it follows, if the runs do not tell which one causes it."""
-    why_new: str = ""
-    """The evidence that the base of ``--against`` lacks this cause, or shows it far less often."""
 
     @property
     def runs(self) -> int:
@@ -89,6 +85,25 @@ class FindingGroup:
             needs = self.needs
         return replace(self.finding.signature, needs=needs)
 
+    @property
+    def name(self) -> str:
+        """The violated rule, with the symptom, the promise or the conditions in parentheses."""
+        finding = self.finding
+        mark = finding.symptom or " and ".join(sorted(self.signature.needs))
+        if finding.promise:
+            mark = ", ".join([finding.signature.key, *sorted(self.needs & self.run.unusual)])
+        return f"{finding.rule} ({mark})" if mark else finding.rule
+
+    def baseline_entry(self, counts: RunCounts) -> Signature:
+        """Return `signature`, with a maximum rate that follows from the runs that it accepts."""
+        entry, unusual = self.signature, self.run.unusual
+        seen = sum(
+            count
+            for findings, count in counts.items()
+            if any(accepts(entry, found, unusual) for found in findings)
+        )
+        return replace(entry, max_rate=max_rate(seen, counts.total()))
+
     def merged(self, other: FindingGroup) -> FindingGroup:
         """Return the union of both groups, with the example of this group."""
         return replace(
@@ -99,18 +114,18 @@ class FindingGroup:
         )
 
 
-def _example_order(cause: FindingGroup) -> tuple[int, ...]:
+def _example_order(group: FindingGroup) -> tuple[int, ...]:
     """Return the sort key for examples of one kind: the worst, nearest to the default settings,
     proved by a file, and earliest."""
-    finding = cause.finding
-    return cause.severity, len(cause.run.changed_options), finding.judge == "harness", finding.line
+    finding = group.finding
+    return group.severity, len(group.run.changed_options), finding.judge == "harness", finding.line
 
 
-def _merge_into(causes: dict[_KeyT, FindingGroup], key: _KeyT, cause: FindingGroup) -> None:
-    """Add ``cause`` to the group at ``key``, keeping the better example."""
-    if earlier := causes.get(key):
-        cause = FindingGroup.merged(*sorted([earlier, cause], key=_example_order))
-    causes[key] = cause
+def _merge_into(groups: dict[_KeyT, FindingGroup], key: _KeyT, group: FindingGroup) -> None:
+    """Add ``group`` to the group at ``key``, keeping the better example."""
+    if earlier := groups.get(key):
+        group = FindingGroup.merged(*sorted([earlier, group], key=_example_order))
+    groups[key] = group
 
 
 class FindingTally:
@@ -122,8 +137,7 @@ class FindingTally:
         """The new findings by *kind*: their signature with only its unusual conditions."""
         self._known: dict[int, FindingGroup] = {}
         """The known findings, by the index of the baseline entry that accepts them."""
-        self._runs = Counter[frozenset[Signature]]()
-        """The number of runs for each set of findings."""
+        self.run_counts: RunCounts = Counter()
 
     @property
     def has_new_finding(self) -> bool:
@@ -136,19 +150,14 @@ class FindingTally:
         """The indexes of the baseline's entries that have accepted a finding."""
         return frozenset(self._known)
 
-    @property
-    def findings(self) -> frozenset[Signature]:
-        """The signatures of all findings, whether or not the baseline accepts them."""
-        return frozenset(chain.from_iterable(self._runs))
-
     def add(self, run: HarnessRun) -> None:
         """Count the findings of a run."""
-        bit = 1 << self._runs.total()
-        self._runs[frozenset(finding.signature for finding in run.findings)] += 1
+        bit = 1 << self.run_counts.total()
+        self.run_counts[frozenset(finding.signature for finding in run.findings)] += 1
         earlier, known = self._examples(), dict[int, FindingGroup]()
         for finding in run.findings:
             found = finding.signature
-            cause = FindingGroup(
+            group = FindingGroup(
                 run=run,
                 finding=finding,
                 run_bits=bit,
@@ -159,60 +168,50 @@ class FindingTally:
                 index for index, entry in enumerate(self._baseline) if self._accepts(entry, found)
             ]:
                 # Each baseline entry keeps only the run's first finding that it accepts.
-                known = dict.fromkeys(indexes, cause) | known
+                known = dict.fromkeys(indexes, group) | known
             else:
-                _merge_into(self._kinds, replace(found, needs=found.needs & run.unusual), cause)
-        for index, cause in known.items():
-            _merge_into(self._known, index, cause)
+                _merge_into(self._kinds, replace(found, needs=found.needs & run.unusual), group)
+        for index, group in known.items():
+            _merge_into(self._known, index, group)
         examples = self._examples()
         for seed, candidate in (earlier | {run.seed: run}).items():
             if seed not in examples:
                 candidate.discard()
 
-    def entry(self, cause: FindingGroup) -> Signature:
-        """Return the baseline entry for a cause, with a maximum rate derived from these runs."""
-        entry = cause.signature
-        seen = sum(
-            count
-            for found, count in self._runs.items()
-            if any(self._accepts(entry, signature) for signature in found)
-        )
-        return replace(entry, max_rate=max_rate(seen, self._runs.total()))
-
     def keep_only(self, is_wanted: Callable[[Signature], object]) -> None:
         """Forget the other kinds of findings, before they are grouped with the wanted ones."""
-        self._kinds = {kind: cause for kind, cause in self._kinds.items() if is_wanted(kind)}
+        self._kinds = {kind: group for kind, group in self._kinds.items() if is_wanted(kind)}
 
-    def causes(self) -> list[FindingGroup]:
+    def groups(self) -> list[FindingGroup]:
         """Return the groups of new or too frequent findings, the worst first."""
         groups: dict[Hashable, FindingGroup] = {}
-        for kind, cause in sorted(
+        for kind, group in sorted(
             self._kinds.items(), key=lambda item: (len(item[0].needs), item[1].order)
         ):
             if (key := self._group_of(kind, groups)) in groups:
                 also = groups[key].also
                 if key == kind.needs:
                     also |= {kind.violates}
-                cause = replace(groups[key].merged(cause), also=also)
-            groups[key] = cause
+                group = replace(groups[key].merged(group), also=also)
+            groups[key] = group
         found = [*groups.values(), *self._too_frequent()]
-        return sorted(found, key=lambda cause: (cause.severity, cause.order))
+        return sorted(found, key=lambda group: (group.severity, group.order))
 
     def _examples(self) -> dict[int, HarnessRun]:
         """Return the runs that are the example of some group, by seed."""
         return {
-            cause.run.seed: cause.run for cause in chain(self._kinds.values(), self._known.values())
+            group.run.seed: group.run for group in chain(self._kinds.values(), self._known.values())
         }
 
     def _too_frequent(self) -> Iterator[FindingGroup]:
         """Yield the known findings that exceed their entry's rate, unless another allows more."""
-        runs = self._runs.total()
-        for index, cause in self._known.items():
+        runs = self.run_counts.total()
+        for index, group in self._known.items():
             entry = self._baseline[index]
-            if exceeds(cause.runs, runs, entry.max_rate) and not any(
+            if exceeds(group.runs, runs, entry.max_rate) and not any(
                 other.covers(entry) and other.max_rate > entry.max_rate for other in self._baseline
             ):
-                yield replace(cause, exceeded=entry)
+                yield replace(group, exceeded=entry)
 
     def _group_of(self, kind: Signature, groups: Mapping[Hashable, FindingGroup]) -> Hashable:
         """Return the key of the group for a kind of finding, with as few conditions as possible.

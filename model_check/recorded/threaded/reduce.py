@@ -30,15 +30,17 @@ MakeRun: TypeAlias = Callable[[int, Mapping[str, str]], HarnessRun]
 
 
 def simpler_examples(
-    cause: FindingGroup, pinned: Mapping[str, str], make_run: MakeRun, most_runs: int
+    group: FindingGroup, pinned: Mapping[str, str], make_run: MakeRun, most_runs: int
 ) -> Iterator[FindingGroup]:
-    """Yield ``cause``, a group of findings, with example runs that have ever fewer non-default
-    settings. The options that the user has ``pinned`` stay. The option ``settings`` names a preset
-    for all settings, so pinning it leaves nothing to reduce."""
+    """Yield ``group`` with example runs that have ever fewer non-default settings.
+
+    The options that the user has ``pinned`` stay. The option ``settings`` names a preset for all
+    settings, so pinning it leaves nothing to reduce.
+    """
     misses, variations = Counter[frozenset[str]](), count(1)
-    random = Random(cause.run.seed)  # noqa: S311 - no secret
+    random = Random(group.run.seed)  # noqa: S311 - no secret
     for attempt in range(0 if "settings" in pinned else most_runs):
-        values = dict(setting.as_option for setting in changed_settings(cause.run.settings))
+        values = dict(setting.as_option for setting in changed_settings(group.run.settings))
         free = [name for name in values if name not in pinned]
         single = min((frozenset([name]) for name in free), key=misses.__getitem__, default=None)
         if single is None or misses[single] >= _TRIES:
@@ -46,35 +48,35 @@ def simpler_examples(
         dropped = single
         if attempt == 0:
             dropped = frozenset(free)
-        elif attempt % 2:  # a setting that another run of the cause lacks is probably not needed
+        elif attempt % 2:  # a setting that another run of the group lacks is probably not needed
             some = single | {name for name in free if random.getrandbits(1)}
-            dropped = frozenset(free) - cause.common_settings or some
+            dropped = frozenset(free) - group.common_settings or some
         kept = {name: value for name, value in values.items() if name not in dropped}
         # First keep the seed, since dropping an unused setting leaves the run as it is. Later
         # attempts at the same settings vary the timing.
-        seed = varied(cause.run.seed, next(variations)) if misses[dropped] else cause.run.seed
+        seed = varied(group.run.seed, next(variations)) if misses[dropped] else group.run.seed
         misses[dropped] += 1
         try:
             run = make_run(seed, {"settings": "default", **kept, **pinned})
         except RefusedSettings:
             continue
-        if len(run.changed_options) < len(values) and (simpler := _shown_by(run, cause)):
-            yield (cause := simpler)
+        if len(run.changed_options) < len(values) and (simpler := _shown_by(run, group)):
+            yield (group := simpler)
         else:
             run.discard()
 
 
-def _shown_by(run: HarnessRun, cause: FindingGroup) -> FindingGroup | None:
-    """Return ``cause`` with ``run`` as its example, if the run has the same finding with no less
+def _shown_by(run: HarnessRun, group: FindingGroup) -> FindingGroup | None:
+    """Return ``group`` with ``run`` as its example, if the run has the same finding with no less
     harm (a lower ``severity`` is worse). A further unusual condition may mean another bug."""
-    wanted = cause.finding.signature
+    wanted = group.finding.signature
     for finding in run.findings:
-        other, found = replace(cause, run=run, finding=finding), finding.signature
-        is_alike = replace(wanted, needs=cause.signature.needs).covers(found)
+        other, found = replace(group, run=run, finding=finding), finding.signature
+        is_alike = replace(wanted, needs=group.signature.needs).covers(found)
         if (
             is_alike
             and found.needs & run.unusual <= wanted.needs
-            and other.severity <= cause.severity
+            and other.severity <= group.severity
         ):
             return other
     return None

@@ -22,13 +22,14 @@ from typing import TypeVar
 
 from model_check.findings.availability import AvailabilityLimit
 from model_check.findings.base import OldViolations
+from model_check.findings.cause import Cause, numbered
 from model_check.findings.races import accepts
 from model_check.findings.signature import Baseline, Signature
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.worker_processes import leaving_interrupts_to_the_parent, workers
 from model_check.recorded.runner.series import RunProgress, keep_directory, results_in_order
 from model_check.recorded.threaded.against import FrequencyComparison, ThreadedBase
-from model_check.recorded.threaded.causes import FindingGroup, FindingTally
+from model_check.recorded.threaded.causes import FindingGroup, FindingTally, RunCounts
 from model_check.recorded.threaded.reduce import simpler_examples
 from model_check.recorded.threaded.runs import HarnessRun, run_and_check
 
@@ -59,8 +60,6 @@ class ThreadedSearch:
     workers: int = 1
     stop_at_first: bool = False
     baseline: Baseline = ()
-    limits: str = ""
-    """The parts of the library that the harness leaves out."""
     keep: Path | None = None
     """The directory for the recordings of findings; by default, a new temporary one."""
     options: Mapping[str, str] = field(default_factory=dict)
@@ -80,10 +79,8 @@ class ThreadedResult:
 
     search: ThreadedSearch
     runs: int
-    causes: Sequence[FindingGroup]
-    """The causes that the baseline does not accept, the worst first."""
-    entries: Baseline
-    """For each of the `causes`, the baseline entry that would accept it."""
+    causes: tuple[Cause[FindingGroup], ...]
+    """The new causes, the worst first. The evidence of each is one group."""
     seen: frozenset[int]
     """The indexes of the baseline's entries that have accepted a finding."""
     reached: Mapping[str, int]
@@ -94,10 +91,13 @@ class ThreadedResult:
     """The seeds of the examples whose finding did not show when the run was repeated."""
     old: OldViolations = field(default_factory=Counter)
     """The findings that the base has too."""
-    findings: frozenset[Signature] = frozenset()
-    """The signatures of the findings of all runs."""
+    run_counts: RunCounts = field(default_factory=Counter)
     limits: Sequence[tuple[AvailabilityLimit, HarnessRun]] = ()
     """The limits of availability that are no `causes`, each with a run whose files are gone."""
+
+    def repeats(self, group: FindingGroup) -> bool:
+        """Return whether the finding of the group's example can be shown again."""
+        return group.finding.judge != "harness" or group.run.seed not in self.unrepeated
 
 
 def seeds_from(seed: int) -> Iterator[int]:
@@ -156,7 +156,13 @@ def search_runs(
             reasons.append(f"{len(unjudged):,} of the runs cannot be judged: {unjudged[0]}")
         reasons += comparison.undecided if comparison else ()
         with deadline.finishing():
-            causes = _new_causes(tally, comparison)
+            if comparison:
+                tally.keep_only(comparison.why_new)
+            groups = tally.groups()
+            why_new = [
+                comparison.why_new(group.finding.signature) if comparison else ""
+                for group in groups
+            ]
         # A search that ends after one run is taken for the replay of a seed, which is shown
         # unchanged.
         is_replay = progress.done == 1 and not (search.base or search.baseline)
@@ -164,24 +170,26 @@ def search_runs(
             # Reducing only simplifies the examples, so an interrupt here loses no finding.
             with suppress(KeyboardInterrupt), enforced(deadline):
                 on_progress("reducing the settings of the findings")
-                _reduce_settings(causes, search, Path(name), deadline)
+                _reduce_settings(groups, search, Path(name), deadline)
         with deadline.finishing():
-            causes = _with_kept_files(causes, search.keep)
+            groups = _with_kept_files(groups, search.keep)
             unrepeated = {
-                cause.run.seed for cause in causes if not _repeats(cause, search, Path(name))
+                group.run.seed for group in groups if not _repeats(group, search, Path(name))
             }
-            new = {cause.finding.limit.name for cause in causes if cause.finding.limit}
+            new = {group.finding.limit.name for group in groups if group.finding.limit}
             return ThreadedResult(
                 search=search,
                 runs=progress.done,
-                causes=causes,
-                entries=tuple(map(tally.entry, causes)),
+                causes=numbered(
+                    Cause(findings=(group,), why_new=why)
+                    for group, why in zip(groups, why_new, strict=True)
+                ),
                 seen=tally.seen,
                 reached=dict(reached),
                 inconclusive_reasons=reasons,
                 unrepeated=frozenset(unrepeated),
                 old=comparison.old if comparison else Counter(),
-                findings=tally.findings,
+                run_counts=tally.run_counts,
                 limits=[limits[name] for name in sorted(limits.keys() - new)],
             )
 
@@ -226,26 +234,15 @@ def _counts_as_last(
     return search.stop_at_first and comparison.has_new_kind()
 
 
-def _new_causes(tally: FindingTally, comparison: FrequencyComparison | None) -> list[FindingGroup]:
-    """Return the causes, except those that the base has too."""
-    if comparison is None:
-        return tally.causes()
-    tally.keep_only(comparison.why_new)
-    return [
-        replace(cause, why_new=comparison.why_new(cause.finding.signature))
-        for cause in tally.causes()
-    ]
-
-
 def _reduce_settings(
-    causes: list[FindingGroup], search: ThreadedSearch, directory: Path, deadline: Deadline
+    groups: list[FindingGroup], search: ThreadedSearch, directory: Path, deadline: Deadline
 ) -> None:
-    """Give the ``causes`` examples with fewer non-default settings, the unknown ones first."""
+    """Give the ``groups`` examples with fewer non-default settings, the unknown ones first."""
     numbers = count(1)
 
     def make_run(seed: int, options: Mapping[str, str]) -> HarnessRun:
         deadline.check()
-        prefix = f"reduced-{next(numbers)}"  # the example of another cause may have the same seed
+        prefix = f"reduced-{next(numbers)}"  # the example of another group may have the same seed
         (directory / prefix).mkdir()
         run = run_and_check(search.harness, seed, directory / prefix, search.unusual, options)
         files = {
@@ -255,16 +252,16 @@ def _reduce_settings(
         return replace(run, files=files)
 
     def is_known(place: int) -> bool:
-        found = causes[place].finding.signature
+        found = groups[place].finding.signature
         return any(accepts(bug, found, search.unusual) for bug in search.known)
 
     limits = chain(REDUCING_RUNS, repeat(REDUCING_RUNS[-1]))
-    for rank, place in enumerate(sorted(range(len(causes)), key=is_known)):
+    for rank, place in enumerate(sorted(range(len(groups)), key=is_known)):
         limit = next(limits)
         if rank and search.runs <= RUNS["quick"] and is_known(place):
             limit = min(limit, REDUCING_RUNS_IF_KNOWN)
-        for simpler in simpler_examples(causes[place], search.options, make_run, limit):
-            causes[place] = simpler
+        for simpler in simpler_examples(groups[place], search.options, make_run, limit):
+            groups[place] = simpler
 
 
 @dataclass(frozen=True)
@@ -320,36 +317,36 @@ def findings_of_seed(
     return frozenset(finding.signature_without(unshared) for finding in run.findings)
 
 
-def _with_kept_files(causes: Sequence[FindingGroup], directory: Path | None) -> list[FindingGroup]:
-    """Copy the files of each cause's example to ``directory``, and return causes that name the
+def _with_kept_files(groups: Sequence[FindingGroup], directory: Path | None) -> list[FindingGroup]:
+    """Copy the files of each group's example to ``directory``, and return groups that name the
     copies."""
-    if not causes:
+    if not groups:
         return []
     directory = keep_directory(directory, "raft-ref-findings-")
     kept = []
-    for cause in causes:
-        # Every cause has a recording, though that of a store or transport alone is empty.
+    for group in groups:
+        # Every group has a recording, though that of a store or transport alone is empty.
         files = {
             source: shutil.copyfile(path, directory / path.name)
-            for source, path in cause.run.files.items()
+            for source, path in group.run.files.items()
             if source == "wire" or path.stat().st_size
         }
-        kept.append(replace(cause, run=replace(cause.run, files=files)))
+        kept.append(replace(group, run=replace(group.run, files=files)))
     return kept
 
 
-def _repeats(cause: FindingGroup, search: ThreadedSearch, directory: Path) -> bool:
-    """Return whether the user can see the cause's example again.
+def _repeats(group: FindingGroup, search: ThreadedSearch, directory: Path) -> bool:
+    """Return whether the user can see the group's example again.
 
     A finding in the messages or the clients' history can be checked again from the saved file. A
     finding of the harness itself needs its seed to repeat the run, which is tried here.
     """
-    if cause.finding.judge != "harness":
+    if group.finding.judge != "harness":
         return True
     try:
         again = run_and_check(
-            search.harness, cause.run.seed, directory, search.unusual, cause.run.options
+            search.harness, group.run.seed, directory, search.unusual, group.run.options
         )
     except KeyboardInterrupt:  # the finding must not be lost
         return False
-    return any(finding.signature == cause.finding.signature for finding in again.findings)
+    return any(finding.signature == group.finding.signature for finding in again.findings)

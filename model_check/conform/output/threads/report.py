@@ -1,42 +1,27 @@
-"""Decides the verdict on a library with threads, and defines its JSON report.
-
-A Raft library that owns its threads cannot be fed single events. So its *harness*, a Go program,
-runs a whole cluster under random faults, once for each seed. It records the messages (the *wire*)
-and the clients' operations (the *history*). Similar violations of many runs form a *cause*. A
-*baseline* is the user's file of known findings, which do not fail the check. Nor do *old* findings,
-which ``--against`` also sees in an earlier build, the *base*.
-
-A *promise* is a guarantee beyond Raft in the library's documentation. A *symptom* is the harness's
-name for a finding that it recognises directly. Races are instead named by the rare (*unusual*)
-conditions that precede them.
-"""
+"""The JSON report on a Raft with threads."""
 
 from __future__ import annotations
 
-import shlex
 from collections.abc import Mapping, Sequence
 from typing import Literal
 
-from msgspec import structs
-
+from model_check.conform.output.text import compared_base
+from model_check.conform.output.threads.findings import described
+from model_check.conform.output.threads.text import threaded_notes, verdict_reason
+from model_check.conform.threads import ThreadedOutcome
 from model_check.findings.availability import AvailabilityLimit
+from model_check.findings.cause import Cause
 from model_check.findings.known import KnownMatch
 from model_check.findings.location import CauseLocation
 from model_check.findings.promises import LibraryPromise
-from model_check.findings.settings import SettingValue, changed_settings, settings_phrase
-from model_check.present.json.against import AgainstPart, against_part
+from model_check.findings.settings import SettingValue, changed_settings
+from model_check.present.json.against import AgainstPart
 from model_check.present.json.conform import KnownPart, known_parts
 from model_check.present.json.report import Count, Report, ReportPart
-from model_check.present.text.against import nothing_new
-from model_check.present.text.summary import count
 from model_check.recorded.threaded.causes import FindingGroup
-from model_check.recorded.threaded.finding_text import described
-from model_check.recorded.threaded.runs import HarnessRun
-from model_check.recorded.threaded.search import ThreadedResult
 from model_check.recorded.threaded.sources import FindingSource
 from model_check.targets.coverage.meter import CodeCoverage
 from model_check.targets.library_part import LibraryPart
-from model_check.targets.target import Target
 
 
 class ThreadedCause(ReportPart, frozen=True, kw_only=True):
@@ -116,81 +101,46 @@ class ThreadedReport(Report, frozen=True, kw_only=True):
     """Warnings, such as on changed lines that no run has reached."""
 
 
-def threaded_report(outcome: ThreadedResult, target: Target) -> ThreadedReport:
-    """Return the report on all runs. A new cause outweighs an incomplete check."""
-    assert target.library_part is not None  # only libraries have a harness
-    causes = [_cause_part(cause, outcome, target) for cause in outcome.causes]
-    verdict: Literal["violates", "inconclusive", "conforms"] = "violates"
-    against = against_part(base.name, outcome.old) if (base := outcome.search.base) else None
-    if causes:
-        place = f" at line {causes[0].line} of a recording" if causes[0].line else ""
-        reason = causes[0].violates + place
-        if len(causes) > 1:
-            reason += f", and {count(len(causes) - 1, 'more cause')}"
-    elif outcome.inconclusive_reasons:
-        verdict, reason = "inconclusive", outcome.inconclusive_reasons[0]
-    elif against and against.old:
-        reason = nothing_new(against)
-    elif outcome.seen:
-        reason = f"nothing new; the baseline accepts {count(len(outcome.seen), 'known finding')}"
-    else:
-        verdict, reason = "conforms", "no run breaks a rule, and each recovers from its faults"
+def threaded_report(outcome: ThreadedOutcome) -> ThreadedReport:
+    """Return the report on all runs."""
+    result, verdict = outcome.result, outcome.verdict
+    assert verdict in ("violates", "inconclusive", "conforms")
+    assert outcome.target.library_part is not None  # only shipped libraries have a harness yet
     return ThreadedReport(
         verdict=verdict,
-        reason=reason,
-        library=target.library_part,
-        seed=outcome.search.seed,
-        runs=outcome.runs,
-        planned=outcome.search.runs,
-        reached=outcome.reached,
-        causes=causes,
-        against=against,
-        doubts=outcome.inconclusive_reasons,
-        baseline=known_parts(outcome.search.baseline, outcome.seen),
-        availability_limits=[_with_run(limit, run, target) for limit, run in outcome.limits],
+        reason=verdict_reason(outcome),
+        library=outcome.target.library_part,
+        seed=result.search.seed,
+        runs=result.runs,
+        planned=result.search.runs,
+        reached=result.reached,
+        causes=[_cause_part(cause, outcome) for cause in outcome.causes],
+        doubts=result.inconclusive_reasons,
+        baseline=known_parts(outcome.baseline.entries, outcome.baseline.seen),
+        against=compared_base(outcome),
+        locations=outcome.locations,
+        code_coverage=outcome.reached_code.coverage,
+        availability_limits=outcome.availability_limits,
+        notes=[*map(str, threaded_notes(outcome))],
     )
 
 
-def _with_run(limit: AvailabilityLimit, run: HarnessRun, target: Target) -> AvailabilityLimit:
-    """Return ``limit`` with the settings of its run, and the command that repeats it."""
-    replay = ["raft-ref", "conform", "replay", str(run.seed), *target.arguments, *_options(run)]
-    return structs.replace(limit, settings=settings_phrase(run.settings), replay=shlex.join(replay))
-
-
-def _options(run: HarnessRun) -> list[str]:
-    return [f"--option={name}={value}" for name, value in run.options.items()]
-
-
-def _cause_part(cause: FindingGroup, outcome: ThreadedResult, target: Target) -> ThreadedCause:
-    """Return a cause as the report has it.
-
-    Its replay command checks the saved file that proves it. For a finding of the harness, the
-    command repeats the run, if the seed does so.
-    """
-    finding, seed = cause.finding, cause.run.seed
-    files = {judge: str(path) for judge, path in cause.run.files.items()}
-    replay = ["wire", files["wire"]]
-    if finding.judge == "history":
-        replay = ["linearizable", files["history"]]
-    elif finding.judge == "harness" and seed not in outcome.unrepeated:
-        replay = ["conform", *target.arguments, "--seed", str(seed), "--stop-at-first"]
-        replay += _options(cause.run)
-    mark = finding.symptom or " and ".join(sorted(cause.signature.needs))
-    if finding.promise:
-        mark = ", ".join([finding.signature.key, *sorted(cause.needs & cause.run.unusual)])
+def _cause_part(cause: Cause[FindingGroup], outcome: ThreadedOutcome) -> ThreadedCause:
+    group, finding = cause.worst, cause.worst.finding
+    files = {judge: str(path) for judge, path in group.run.files.items()}
     return ThreadedCause(
-        name=f"{finding.rule} ({mark})" if mark else finding.rule,
+        name=group.name,
         violates=finding.rule,
         key=finding.signature.key,
         detail=finding.signature.detail,
-        needs=sorted(cause.signature.needs),
-        runs=cause.runs,
-        max_rate=cause.exceeded.max_rate if cause.exceeded else None,
-        also=sorted(cause.also - {finding.rule}),
+        needs=sorted(group.signature.needs),
+        runs=group.runs,
+        max_rate=group.exceeded.max_rate if group.exceeded else None,
+        also=sorted(group.also - {finding.rule}),
         summary=finding.summary,
         consequence=finding.harm[0] if finding.harm else None,
-        seed=seed,
-        settings=changed_settings(cause.run.settings),
+        seed=group.run.seed,
+        settings=changed_settings(group.run.settings),
         promise=finding.promise,
         known=cause.known,
         candidates=cause.candidates,
@@ -201,5 +151,5 @@ def _cause_part(cause: FindingGroup, outcome: ThreadedResult, target: Target) ->
         recording=files["wire"],
         history=files.get("history"),
         output=files.get("harness"),
-        replay=["raft-ref", *replay],
+        replay=outcome.replay_command(group),
     )

@@ -1,0 +1,254 @@
+"""Checks a Raft that owns its threads, and repeats single runs of it.
+
+`model_check.recorded.threaded` makes the runs. This module turns their result into an outcome: it
+names and locates the causes, and updates the baseline.
+"""
+
+from __future__ import annotations
+
+import shlex
+import shutil
+from collections.abc import Iterator
+from dataclasses import dataclass, replace
+from itertools import chain
+from pathlib import Path
+
+from msgspec import structs
+
+from model_check.conform.baseline import GivenBaseline
+from model_check.conform.known_bugs import BugNames
+from model_check.conform.locations import with_locations
+from model_check.conform.measurement import Measurement
+from model_check.conform.observer import CheckObserver
+from model_check.conform.options import CheckOptions
+from model_check.conform.outcome import BaselineUse, BaseResult, CheckOutcome, CheckVerdict
+from model_check.findings.availability import AvailabilityLimit
+from model_check.findings.base import kind_of
+from model_check.findings.baseline_file import NewEntry
+from model_check.findings.cause import Cause, numbered
+from model_check.findings.known import unknown_first
+from model_check.findings.location import CauseLocation
+from model_check.findings.races import accepts
+from model_check.findings.settings import settings_phrase
+from model_check.findings.signature import Baseline, Signature
+from model_check.kernel.monitor import TOTALITY
+from model_check.recorded.runner.process import printed_text
+from model_check.recorded.threaded.against import ThreadedBase
+from model_check.recorded.threaded.causes import FindingGroup
+from model_check.recorded.threaded.functions import unshared_functions
+from model_check.recorded.threaded.runs import HarnessRun
+from model_check.recorded.threaded.search import (
+    RUNS,
+    ThreadedResult,
+    ThreadedSearch,
+    findings_of_seed,
+    search_runs,
+)
+from model_check.stepped.protocol.cluster import Adapter
+from model_check.targets.base import BuiltBase
+from model_check.targets.known_bugs import KnownBug, signatures_of
+from model_check.targets.session import BuildSession
+from model_check.targets.target import Target
+
+
+@dataclass(frozen=True, kw_only=True)
+class ThreadedOutcome(CheckOutcome[FindingGroup]):
+    """The outcome of a check through a harness."""
+
+    target: Target
+    result: ThreadedResult
+    """The work that was done."""
+    is_one_seed: bool = False
+    """Whether the user has asked for a single run, which is then shown in full."""
+
+    def replay_command(self, group: FindingGroup) -> list[str]:
+        """Return the command that shows the example of ``group`` again.
+
+        It checks the saved file that proves the finding. For a finding of the harness, it repeats
+        the run, if the seed does so.
+        """
+        run, judge = group.run, group.finding.judge
+        if judge == "history":
+            return ["raft-ref", "linearizable", str(run.files["history"])]
+        if judge == "harness" and self.result.repeats(group):
+            seed = "--seed", str(run.seed), "--stop-at-first"
+            return ["raft-ref", "conform", *self.target.arguments, *seed, *_option_words(run)]
+        return ["raft-ref", "wire", str(run.files["wire"])]
+
+
+def check_threads(
+    target: Target,
+    base: BuiltBase | None,
+    options: CheckOptions,
+    session: BuildSession,
+    observer: CheckObserver,
+) -> ThreadedOutcome:
+    """Return the outcome of random runs of the harness; see `model_check.conform.check`."""
+    measurement = Measurement(target, options, base, session)
+    search = ThreadedSearch(
+        harness=Path(measurement.command[0]),
+        unusual=target.unusual_conditions,
+        runs=RUNS[options.plan.depth],
+        seed=options.seed,
+        workers=options.plan.local_workers,
+        stop_at_first=options.plan.stop_at_first,
+        baseline=options.baseline.entries,
+        known=signatures_of(target.known_bugs),
+        options=dict(options.settings.options),
+        base=_threaded_base(base, target, session) if base else None,
+        keep=options.recordings,
+    )
+    result = _named_result(search, target, options, session, observer)
+    result = _with_baseline_updated(result, options.baseline, observer)
+    outcome = _outcome(target, result, options.baseline.entries)
+    outcome = replace(outcome, reached_code=measurement.finish(fails=outcome.status == "failed"))
+    return with_locations(outcome, _crash_locations(outcome, options.settings, session))
+
+
+def replay_seed(
+    target: Target, options: CheckOptions, session: BuildSession, observer: CheckObserver
+) -> ThreadedOutcome:
+    """Return the outcome of the one run that the seed and the settings of ``options`` choose."""
+    search = ThreadedSearch(
+        harness=Path(target.command(session)[0]),
+        unusual=target.unusual_conditions,
+        runs=1,
+        seed=options.seed,
+        options=dict(options.settings.options),
+    )
+    result = _named_result(search, target, options, session, observer)
+    return replace(_outcome(target, result), is_one_seed=True)
+
+
+def replay_bug(
+    target: Target,
+    bug: KnownBug,
+    options: CheckOptions,
+    session: BuildSession,
+    observer: CheckObserver,
+) -> ThreadedOutcome:
+    """Return the outcome of a search for ``bug`` alone, which is inconclusive if no run shows it.
+
+    The bug's recorded seed is tried first. An edit of the target changes the run of a seed, so
+    further runs follow if need be.
+    """
+    search = ThreadedSearch(
+        harness=Path(target.command(session)[0]),
+        unusual=target.unusual_conditions,
+        runs=RUNS["quick"],
+        seed=bug.seeds.get(target.version or "", bug.seeds.get("".join(bug.versions[:1]), 0)),
+        stop_at_first=True,
+        wanted=tuple(bug.signatures),
+    )
+    result = _named_result(search, target, options, session, observer)
+    if not result.causes:
+        unseen = f"{result.runs:,} runs do not show {bug.name}: it is fixed, or rare"
+        result = replace(result, inconclusive_reasons=[unseen, *result.inconclusive_reasons])
+    return _outcome(target, result)
+
+
+def _threaded_base(base: BuiltBase, target: Target, session: BuildSession) -> ThreadedBase:
+    changed, harness = Path(target.command(session)[0]), Path(base.command[0])
+    unshared = unshared_functions(target.package, changed, harness)
+    return ThreadedBase(base.name, harness, base.known, unshared)
+
+
+def _named_result(
+    search: ThreadedSearch,
+    target: Target,
+    options: CheckOptions,
+    session: BuildSession,
+    observer: CheckObserver,
+) -> ThreadedResult:
+    """Return the result of ``search``, with the known bugs named and after the other causes. A
+    cause that is new against a base gets no name."""
+    deadline = options.deadline()
+    with observer.status("making the first runs") as update:
+        result = search_runs(search, deadline, update)
+    if search.base or not result.causes:
+        return result
+    names = BugNames(target, options.settings, session, deadline)
+    seen = frozenset(chain.from_iterable(result.run_counts))
+    causes = [_named(cause, names, seen) for cause in result.causes]
+    causes.sort(key=lambda cause: (unknown_first(cause.known), bool(cause.candidates)))
+    return replace(result, causes=numbered(causes))
+
+
+def _named(
+    cause: Cause[FindingGroup], names: BugNames, seen: frozenset[Signature]
+) -> Cause[FindingGroup]:
+    """Return ``cause`` with the known bugs that it matches, given the findings ``seen`` in all
+    runs. Only the conditions that all its runs have count."""
+    group = cause.worst
+    if group.exceeded:
+        return cause
+    run, found = group.run, replace(group.finding.signature, needs=group.needs)
+
+    def is_shown_by(command: tuple[str, ...]) -> bool:
+        shown = findings_of_seed(Path(command[0]), run.seed, None, run.unusual, run.options)
+        return kind_of(found) in map(kind_of, shown or ())
+
+    known, candidates = names.of_threaded_cause(found, run.settings, seen, is_shown_by)
+    return replace(cause, known=known, candidates=candidates)
+
+
+def _with_baseline_updated(
+    result: ThreadedResult, baseline: GivenBaseline, observer: CheckObserver
+) -> ThreadedResult:
+    """If the user has asked for it, add the causes to the ``baseline``, and return ``result`` with
+    them accepted. A baseline changes no run, so no run is made again."""
+    if baseline.extend is None:
+        return result
+    search, groups = result.search, [cause.worst for cause in result.causes]
+    if search.keep is None:  # the answer names none of these recordings
+        for folder in {group.run.files["wire"].parent for group in groups}:
+            shutil.rmtree(folder)
+    added: list[NewEntry] = []
+    for group in groups:
+        entry = group.baseline_entry(result.run_counts)
+        if group.exceeded or not any(accepts(it.signature, entry, search.unusual) for it in added):
+            added.append(NewEntry(entry, (f"For example: {group.finding.summary}.",)))
+    entries = baseline.extend(added)
+    if added:
+        observer.say(f"added {len(added)} to {baseline.path}")
+    return replace(result, causes=(), search=replace(search, baseline=entries))
+
+
+def _outcome(target: Target, result: ThreadedResult, before: Baseline = ()) -> ThreadedOutcome:
+    """Return the outcome for ``result``, whose baseline had the entries ``before`` at the start.
+    A cause outweighs an incomplete search."""
+    search = result.search
+    verdict: CheckVerdict = "inconclusive" if result.inconclusive_reasons else "conforms"
+    is_complete = result.runs == search.runs
+    return ThreadedOutcome(
+        search_verdict="violates" if result.causes else verdict,
+        causes=result.causes,
+        baseline=BaselineUse.of(before, search.baseline, result.seen, is_complete=is_complete),
+        against=BaseResult(search.base.name, result.old) if search.base else None,
+        availability_limits=tuple(_with_run(limit, run, target) for limit, run in result.limits),
+        target=target,
+        result=result,
+    )
+
+
+def _with_run(limit: AvailabilityLimit, run: HarnessRun, target: Target) -> AvailabilityLimit:
+    """Return ``limit`` with the settings of its run, and the command that repeats that run."""
+    words = "raft-ref", "conform", "replay", str(run.seed), *target.arguments, *_option_words(run)
+    return structs.replace(limit, settings=settings_phrase(run.settings), replay=shlex.join(words))
+
+
+def _crash_locations(
+    outcome: ThreadedOutcome, settings: Adapter, session: BuildSession
+) -> Iterator[CauseLocation]:
+    """Yield the stack in the target's source for each cause that is a crash."""
+    for cause in outcome.causes if outcome.target.has_sources else ():
+        if cause.worst.finding.rule == TOTALITY and (
+            output := cause.worst.run.files.get("harness")
+        ):
+            build = outcome.target.probed(settings, session)
+            if build.table.sources:
+                yield build.crash_location(cause.number, printed_text(output))
+
+
+def _option_words(run: HarnessRun) -> list[str]:
+    return [f"--option={name}={value}" for name, value in run.options.items()]
