@@ -717,6 +717,7 @@ MOVED: dict[str, Homes] = {
         "model_check.targets.checkout",
         "model_check.targets.revisions: revision_tree",
     ),
+    "model_check.targets.projects.build": "model_check.targets.projects.copies: built_copy",
     "model_check.ladder.foreign": (
         "model_check.plan.adapter.subject: * ForeignSubject=AdapterSubject "
         "foreign_subject=adapter_subject"

@@ -14,13 +14,14 @@ import re
 import shutil
 import sys
 import tempfile
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
 
 from model_check.targets.errors import WriteDenied
+from model_check.targets.processes import run_tool
 from raft_ref.files import landlock
 from raft_ref.files.text import abridged
 
@@ -84,13 +85,20 @@ class Confinement:
                         path.mkdir(parents=True, exist_ok=True)
                 yield path
 
-    def build_environment(self, environment: Mapping[str, str]) -> dict[str, str]:
-        """Return ``environment`` with an empty temporary directory. The shared one may hold
-        anything of the user's."""
+    def run(
+        self,
+        command: Sequence[str | Path],
+        directory: Path,
+        environment: Mapping[str, str],
+        pass_fds: Sequence[int] = (),
+    ) -> tuple[int, str]:
+        """Call `run_tool` within these limits, and with an empty temporary directory. The shared
+        one may hold anything of the user's."""
         shutil.rmtree(temporary := self.place / "tmp", ignore_errors=True)
         temporary.mkdir(exist_ok=True)
         java = f'{environment.get("JAVA_TOOL_OPTIONS", "")} "-Djava.io.tmpdir={temporary}"'
-        return {**environment, "TMPDIR": str(temporary), "JAVA_TOOL_OPTIONS": java.strip()}
+        environment = {**environment, "TMPDIR": str(temporary), "JAVA_TOOL_OPTIONS": java.strip()}
+        return run_tool(command, directory, environment, pass_fds, self.writable)
 
     def launcher(self) -> tuple[str, ...]:
         """Return the words that confine the command after them. It is an adapter, which may keep

@@ -197,15 +197,12 @@ class Toolchain(ABC):
             TargetError: if it fails.
         """
         command = self.find_tool(tool), *arguments
-        environment, writable = self.environment(), None
-        if self.choice.source is not None:  # its build may run the user's code, such as build.rs
-            confinement = Confinement(self.work, [self.manifest], Path(self.choice.source))
-            environment, writable = confinement.build_environment(environment), confinement.writable
-        directory = self.work / "adapter"
-        exit_code, output = run_tool(command, directory, environment, [self.lock], writable)
+        source = self.choice.source  # its build may run the user's code, such as build.rs
+        run = Confinement(self.work, [self.manifest], Path(source)).run if source else run_tool
+        exit_code, output = run(command, self.work / "adapter", self.environment(), [self.lock])
         if exit_code < 0:
             raise self._interrupted(tool, f"signal {-exit_code}")
-        if exit_code and writable:
+        if exit_code and source:
             require_no_denial(f"the build of {self.choice}", output)
         if exit_code:
             raise self.failure(tool, output)

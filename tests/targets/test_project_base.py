@@ -16,7 +16,7 @@ import pytest
 from model_check.targets.catalogue import choose
 from model_check.targets.errors import TargetError
 from model_check.targets.loaders.library_base import choose_base, with_adapters
-from model_check.targets.projects import build
+from model_check.targets.projects import copies
 from model_check.targets.projects.base import built_base, choose_project_base
 from model_check.targets.projects.file import find_project
 from tests.support import projects
@@ -229,7 +229,7 @@ def test_outputs_are_kept_only_for_the_same_files(tmp_path, monkeypatch):
         (tmp_path / name).mkdir(exist_ok=True)
         return tmp_path / name
 
-    monkeypatch.setattr(build, "reserved_directory", unlocked)
+    monkeypatch.setattr(copies, "reserved_directory", unlocked)
     script = "mkdir -p t/deps; touch t/.cargo-lock; cat raft | tee -a t/out t/deps/lib"
     commit({"raft": "1"} | project_file(build=script, adapter="paste t/out t/deps/lib"))
     assert [of_base(), of_base()] == ["1\t1", "11\t11"]

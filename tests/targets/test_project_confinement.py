@@ -62,7 +62,8 @@ def commit_build(script, **files):
 def test_a_write_outside_the_copy_is_stopped(installed, monkeypatch, script):
     monkeypatch.setenv("CCACHE_DIR", os.environ["HOME"])  # which is more than a cache
     commit_build(script)
-    with pytest.raises(WriteDenied, match=r"`sh -e b` was stopped from writing outside .*denied"):
+    denial = r"raft-ref.toml, line 2: the build `sh -e b` was stopped from writing outside .*denied"
+    with pytest.raises(WriteDenied, match=denial):
         of_base()
     installed.write_text("new")  # this process is not confined
 

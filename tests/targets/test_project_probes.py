@@ -7,11 +7,13 @@ import re
 import pytest
 
 from model_check.targets.catalogue import ProtocolCode
+from model_check.targets.checkout import TreeFile
 from model_check.targets.locating.changes import changed_lines, unreached_changes
 from model_check.targets.locating.stacks import project_stack
 from model_check.targets.probes.basic_blocks import with_block_probes
 from model_check.targets.probes.python import python_probes
 from model_check.targets.probes.table import ProbeTable, SourceProbe
+from model_check.targets.projects.probed import _with_probes
 from model_check.targets.projects.protocol_code import handwritten, project_code
 
 # Each § marks the place of a probe, and « » the braces that it needs.
@@ -65,6 +67,18 @@ def test_each_basic_block_begins_with_a_probe(file, marked):
     probed = re.sub(r"(crate::raft_ref_probe|RaftRefProbes0.hit)\(\d+\);", "§", probed)
     assert probed.partition("\nfinal class")[0] == marked.replace("«", "{").replace("»", "}")
     assert len(probes) == marked.count("§")
+
+
+def test_a_new_block_leaves_the_probes_of_other_files_alone(tmp_path):
+    def probed(body):
+        sources = {"a.rs": f"fn a() {{ {body} }}", "b.rs": "fn b() { c() }"}
+        tree = {name: TreeFile(text.encode()) for name, text in sources.items()}
+        edited, table = _with_probes(tree, sources, "rust", tmp_path)
+        (number,) = re.findall(rb"probe\((\d+)", edited["b.rs"].content)
+        assert table.probes[int(number)][:2] == ("b.rs", 1)
+        return edited["b.rs"]
+
+    assert probed("b()") == probed("if x { b() }")
 
 
 def test_the_basic_blocks_of_python():

@@ -95,7 +95,7 @@ class ProbeMeter(CoverageMeter):
         blocks = [
             (probe, hit)
             for probe, hit in zip(build.table.probes, hits, strict=False)
-            if self._counts(code, probe.file, probe.line)
+            if probe.line and self._counts(code, probe.file, probe.line)
         ]
         if build.language == "go":
             return cover_profile(blocks, cache(build.import_path))

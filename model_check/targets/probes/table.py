@@ -22,6 +22,7 @@ class SourceProbe(NamedTuple):
 
     file: str
     line: int
+    """0 if the probe stands for no block."""
     last_line: int
     column: int = 0
     """This and the next two fields are known only in Go, whose cover profiles need them."""

@@ -1,9 +1,11 @@
 """A *project*: a Raft in any language, whose ``raft-ref.toml`` builds and starts its adapter.
 
-`file` reads that file. `build` runs its build, in place or in a copy with other files, and
-`relocation` keeps such a copy from using the original, and `installs` from replacing its programs.
-`base` builds an earlier revision, if need
-be with today's `adapter_files`. `probed` adds the probes for locations and coverage, in which only
-the `protocol_code` counts. `omissions` keeps the copies of a large repository small, and
-`go_modules` lets an adapter use the ``vendor`` folder of its Raft.
+`file` reads that file, and `build` runs its build. `base` builds an earlier revision, if need be
+with today's `adapter_files`. `probed` adds the probes for locations and coverage, in which only the
+`protocol_code` counts. `go_modules` lets an adapter use the ``vendor`` folder of its Raft.
+
+The base and the probes are built in `copies`. `relocation` keeps a copy from using the original,
+and `installs` from replacing the original's programs. `omissions` keeps a copy small, and
+`dependencies` adds what Git ignores. `cargo_copy` and `cargo_units` spare Cargo from compiling
+again what the user has compiled.
 """

@@ -23,7 +23,7 @@ from model_check.targets.projects.adapter_files import (
     lent_files,
     project_tree,
 )
-from model_check.targets.projects.build import built_copy
+from model_check.targets.projects.copies import built_copy
 from model_check.targets.projects.dependencies import (
     IgnoredDependencies,
     with_dependencies_if_needed,

@@ -136,6 +136,10 @@ class Project:
         """Return a ``path`` of the file as a path from the current directory."""
         return os.path.relpath(self.directory / os.path.expanduser(path))
 
+    def line_of(self, key: str) -> int:
+        """Return the number of the line with ``key``; 0 if there is none."""
+        return _line_of(self.path, key) if self.path.is_file() else 0
+
     def error(self, key: str, cause: str, remedy: str) -> TargetError:
         """Return the error for the line with ``key``. A copy's file is unknown to the user, so it
         is not named."""
@@ -238,7 +242,10 @@ def _require_known(path: Path, key: str, known: tuple[str, ...], place: str) -> 
 
 
 def _error(path: Path, key: str, cause: str, remedy: str) -> TargetError:
+    return TargetError(str(InputError(cause, remedy, file=str(path), number=_line_of(path, key))))
+
+
+def _line_of(path: Path, key: str) -> int:
     text = read_text(path)
     found = re.search(rf"""(?m)^[ \t\[]*(conform\.)?["']?{re.escape(key)}["']?\s*[=.\]]""", text)
-    number = text.count("\n", 0, found.start()) + 1 if found else 0
-    return TargetError(str(InputError(cause, remedy, file=str(path), number=number)))
+    return text.count("\n", 0, found.start()) + 1 if found else 0

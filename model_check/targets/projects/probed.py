@@ -29,7 +29,8 @@ from model_check.targets.probes.python import PythonTracer
 from model_check.targets.probes.table import RUNTIMES, VARIABLE, ProbeTable, SourceProbe
 from model_check.targets.processes import run_tool
 from model_check.targets.projects.adapter_files import adapter_files, project_tree
-from model_check.targets.projects.build import built_copy
+from model_check.targets.projects.cargo_copy import vendored_crates
+from model_check.targets.projects.copies import built_copy
 from model_check.targets.projects.dependencies import (
     IgnoredDependencies,
     with_dependencies_if_needed,
@@ -54,8 +55,9 @@ _TOOLS = {
     "rust": r"\bcargo\b|\btarget/(?:debug|release)",
     "java": r"\b(?:javac?|mvnw?|gradlew?)\b",
 }
-_CHECKSUMS = ".cargo-checksum.json"
-_WITH_LINE_NUMBERS = {"CARGO_PROFILE_RELEASE_DEBUG": "1", "CARGO_PROFILE_RELEASE_STRIP": "false"}
+_ALIGNMENT = 32
+"""The probes of each file are padded to a multiple of this number. Otherwise an edit that adds a
+block would renumber the probes of all later files, which would then be compiled again."""
 _OWN_FOLDERS = {
     SHIPPED.resolve().parents[2] / name for name in ("model_check", "raft_ref", "spec", "tests")
 }
@@ -94,7 +96,9 @@ def probed_project(
         def attempt(ignored: IgnoredDependencies, say: Callable[[str], None]) -> ProbedProject:
             place = "probes-with-ignored" if ignored.files else "probes"
             try:
-                copy = built_copy(project, ignored.files | edited, place, say, _WITH_LINE_NUMBERS)
+                copy = built_copy(
+                    project, ignored.files | edited, place, say, has_line_numbers=True
+                )
             except TargetError as error:
                 raise type(error)(f"a copy with probes does not build: {error}") from None
             built = ProbedProject(
@@ -113,8 +117,7 @@ def probed_project(
 
 def sources_in(tree: Tree, language: str) -> dict[str, str]:
     """Return the text of the `handwritten` files of this language."""
-    # Cargo refuses a vendored crate that was edited, whatever its folder is called.
-    crates = tuple(it.removesuffix(_CHECKSUMS) for it in tree if it.endswith(f"/{_CHECKSUMS}"))
+    crates = vendored_crates(tree)  # Cargo refuses a vendored crate that was edited
     return handwritten(
         {
             name: file.content.decode(errors="surrogateescape")
@@ -157,7 +160,7 @@ def _with_probes(
     for name, text in sources.items():
         code, found = insert(name, text, len(probes))
         edited[name] = TreeFile(code.encode(errors="surrogateescape"))
-        probes += found
+        probes += found + [SourceProbe(name, 0, 0)] * (-len(found) % _ALIGNMENT)
     for name in _crate_roots(tree, sources) if language == "rust" else ():
         edited[name] = TreeFile(
             edited[name].content + b"\n" + (RUNTIMES / "probes.rs").read_bytes()

@@ -10,7 +10,6 @@ from __future__ import annotations
 import os
 import re
 import shlex
-from collections.abc import Mapping
 from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
@@ -99,23 +98,18 @@ class Relocation:
         text = re.sub(r"(?<![^\s;&(])[\w.][\w./-]*(?=/bin/)", shared, self.text(text))
         return text.replace("PYTHONPATH=", f"PYTHONPATH={shlex.quote(str(self.python_folder))}:")
 
-    def environment(self, added: Mapping[str, str]) -> dict[str, str]:
-        """Return the variables that the commands of the written copy need, with those ``added``."""
+    def environment(self) -> dict[str, str]:
+        """Return the variables that the commands of the written copy need."""
         changed = {}
         for name, value in os.environ.items():
             # A path that the copy lacks is that of a tool's cache, unless code is searched there.
             moved, is_searched = self.text(value), name.endswith(("PATH", "FLAGS", "LIBS", "WORK"))
             if moved != value and name not in _UNMOVED and (is_searched or os.path.exists(moved)):
                 changed[name] = f"{moved}:{value}" if name == "PATH" else moved
-        for name in ("CARGO_TARGET_DIR", "CARGO_BUILD_TARGET_DIR"):
-            if os.path.isabs(target := os.environ.get(name, "")):
-                moved = self.text(target)
-                changed[name] = str(self.copy / "target") if moved == target else moved
-        paths = self.text(added.get("PYTHONPATH", "")), self.text(os.environ.get("PYTHONPATH", ""))
+        paths = str(self.python_folder), self.text(os.environ.get("PYTHONPATH", ""))
         return {
             **changed,
-            **added,
-            "PYTHONPATH": ":".join(filter(None, (str(self.python_folder), *paths))),
+            "PYTHONPATH": ":".join(filter(None, paths)),
             "PIP_PREFIX": str(self.python_folder),
             "PIP_IGNORE_INSTALLED": "1",  # or pip would uninstall the original
             "VIRTUAL_ENV": "",

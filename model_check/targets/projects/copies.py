@@ -1,0 +1,155 @@
+"""Builds a project from other files than the user's, in a copy that stays in the cache.
+
+If the files are the same next time, the build finds its outputs there. Otherwise it begins clean,
+but for Cargo's intermediate files. The build of a copy is confined to it.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+import shutil
+import time
+from collections.abc import Callable, Mapping
+from contextlib import suppress
+from dataclasses import replace
+from pathlib import Path
+from typing import NamedTuple
+
+from msgspec import structs
+
+from model_check.targets.cache import reserved_directory, writing_to_cache
+from model_check.targets.checkout import Tree, digest_of, read_file, write_tree
+from model_check.targets.confinement import Confinement
+from model_check.targets.errors import TargetError, WriteDenied
+from model_check.targets.projects.build import build_project
+from model_check.targets.projects.cargo_copy import CargoCopy, vendored_crates
+from model_check.targets.projects.file import Project
+from model_check.targets.projects.installs import redirected_installs, refuse_installs
+from model_check.targets.projects.relocation import Relocation
+
+_MAY_BUILD = re.compile(
+    r"(?<![\w.-])(?:c?make|go|cargo|mvnw?|gradlew?|npm|cp|install|sh|bash)\s|\.sh\b"
+)
+"""Matches an adapter's command that may build or install before it starts the adapter."""
+
+
+class _Stamp(NamedTuple):
+    """Digests of the files from which a copy was built. An empty digest matches nothing."""
+
+    vendored: str = ""
+    """Covers the vendored crates, in which Cargo would overlook an edit."""
+    layout: str = ""
+    """Covers all but the text of Rust sources, the only inputs that Cargo surely tracks."""
+    contents: str = ""
+
+    @classmethod
+    def taken(cls, file: Path) -> _Stamp:
+        """Read and delete a stamp. If the clock has gone back since, an edit would seem old."""
+        is_valid = file.exists() and file.stat().st_mtime < time.time()
+        digests = file.read_text("latin-1").split(" ")[:3] if is_valid else ()
+        file.unlink(missing_ok=True)
+        return cls(*digests)
+
+    @classmethod
+    def of(cls, tree: Tree, build: str | None) -> _Stamp:
+        files, crates = {name: it.content for name, it in tree.items()}, vendored_crates(tree)
+        recipe = build, sorted((name, file.kind) for name, file in tree.items())
+        rust = {it for it in tree if it.endswith(".rs") and tree[it].kind != "link"}
+        return cls(
+            digest_of("", {name: files[name] for name in files if name.startswith(crates)}),
+            digest_of(recipe, {name: files[name] for name in files.keys() - rust}),
+            digest_of(recipe, files),
+        )
+
+
+def built_copy(
+    project: Project,
+    tree: Tree,
+    purpose: str,
+    say: Callable[[str], None],
+    *,
+    has_line_numbers: bool = False,
+) -> Project:
+    """Return ``project`` as built from the files of ``tree``. The copy is valid until this process
+    ends, and is kept for the next one with the same ``purpose``. A Rust program that
+    ``has_line_numbers`` prints them in the stack of a panic.
+
+    Raises:
+        TargetError: if it cannot be built.
+    """
+    refuse_installs(project, tree)
+
+    def build(say: Callable[[str], None]) -> Project:
+        copy.directory.mkdir(parents=True, exist_ok=True)
+        try:
+            build_project(copy, say, confinement)
+        except WriteDenied as denied:
+            line = copy.line_of("build") or project.line_of("build")
+            raise WriteDenied(f"{project}, line {line}: {denied}") from None
+        stamp.write_text(" ".join(new), "utf-8")
+        # Any other adapter does only what the user's does, and a denial would look like a crash.
+        may_build = _MAY_BUILD.search(project.table.adapter or "")
+        return replace(copy, launcher=confinement.launcher()) if may_build else copy
+
+    with writing_to_cache():
+        place = reserved_directory(f"{digest_of(str(project.path))}-{purpose}")
+        move, stamp = Relocation(project.root, place / "tree"), place / "stamp"
+        files = (cargo := CargoCopy(tree, move)).files()
+        old, new = _Stamp.taken(stamp), _Stamp.of(files, project.table.build)
+        if old.contents != new.contents:
+            kept = cargo.intermediates() if old.vendored == new.vendored else set()
+            # A source that the build has overwritten would, once restored, pass for its output.
+            is_intact = old.layout == new.layout and old == _Stamp.of(
+                _read_back(files, move.copy), project.table.build
+            )
+            _write_copy(files, move, kept, keeps_times=is_intact)
+        stamp.write_text(new.vendored, "utf-8")  # the rest holds only once the build has succeeded
+        (move.python_folder / "sitecustomize.py").write_text(move.sitecustomize(), "utf-8")
+        cargo.configure(has_line_numbers=has_line_numbers)
+        environment = redirected_installs(move, tree, move.environment() | cargo.environment)
+        copy = _moved(project, move, environment)
+        confinement = Confinement(place, {Path(name).name for name in tree}, project.root)
+        if old.layout != new.layout and cargo.copy_dependencies():
+            with suppress(TargetError):  # a build script may refuse moved outputs, as CMake does
+                return build(lambda _: None)
+            _write_copy(files, move, set(), keeps_times=False)
+        return build(say)
+
+
+def _moved(project: Project, move: Relocation, environment: Mapping[str, str]) -> Project:
+    build, adapter = (
+        text and move.command(text, project.directory)
+        for text in (project.table.build, project.table.adapter)
+    )
+    return Project(
+        move.copy / project.path.relative_to(project.root),
+        structs.replace(project.table, build=build, adapter=adapter),
+        tuple(environment.items()),
+        move.copy,
+    )
+
+
+def _write_copy(tree: Tree, move: Relocation, kept: set[Path], *, keeps_times: bool) -> None:
+    """Write ``tree``, with the original's dependencies that Git does not have, and remove all else
+    but the ``kept`` paths. Unless it ``keeps_times``, all files become new."""
+    for folder in (move.python_folder, move.install_folder, *[move.copy] * (not keeps_times)):
+        write_tree({}, folder, kept)
+    write_tree(tree, move.copy, kept)
+    yesterday = time.time() - 86_400
+    for name, file in () if keeps_times else tree.items():
+        if file.is_binary:  # it may be a stale output, which make must not take for up to date
+            os.utime(move.copy / name, (yesterday, yesterday))
+    for manifest in map(Path, tree):
+        if own := {"Cargo.toml": "Cargo.lock", "package.json": "node_modules"}.get(manifest.name):
+            source, target = (root / manifest.parent / own for root in (move.original, move.copy))
+            if source.is_dir() and not os.path.lexists(target):
+                shutil.copytree(source, target, symlinks=True)
+            elif source.is_file() and not os.path.lexists(target):
+                shutil.copy(source, target)
+
+
+def _read_back(tree: Tree, copy: Path) -> Tree:
+    """Return the files of ``tree`` as they now are in ``copy``. Cargo may update its lock files."""
+    names = (name for name in tree if (copy / name).is_file() or (copy / name).is_symlink())
+    return {it: tree[it] if it.endswith("Cargo.lock") else read_file(copy / it) for it in names}
