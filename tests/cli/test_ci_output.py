@@ -56,7 +56,7 @@ def test_an_option_of_the_adapter_asks_for_no_annotation(capsys):
 
 
 def test_an_internal_error_is_an_annotation(capsys, monkeypatch):
-    monkeypatch.setattr("model_check.cli.conform_play.run_campaign", fail)
+    monkeypatch.setattr("model_check.conform.single_search.run_campaign", fail)
     assert end_of(["conform", "play", "--github", "--", "adapter"], monkeypatch) == 70
     (line,) = annotations(capsys.readouterr().err)
     assert line.startswith("::error title=raft-ref internal error::")
