@@ -8,6 +8,8 @@ from contextlib import closing, suppress
 from dataclasses import dataclass, replace
 from functools import partial
 
+from msgspec import structs
+
 from model_check.kernel.distributed.pool import sent_to_actors
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.process import AdapterFailed
@@ -21,6 +23,7 @@ from model_check.targets.coverage.llvm import LlvmMeter
 from model_check.targets.coverage.meter import CoverageMeter, ProbeMeter, ToolMeter
 from model_check.targets.errors import TargetError
 from model_check.targets.known_bugs import signatures_of
+from model_check.targets.library_part import LibraryPart
 from model_check.targets.loaders.library_base import choose_base, with_adapters
 from model_check.targets.loaders.library_build import library_build, library_sources
 from model_check.targets.probed import ProbedBuild
@@ -44,7 +47,7 @@ def load_library(choice: LibraryChoice) -> Target:
         title=str(choice),
         arguments=choice.arguments,
         description=shlex.join(choice.arguments),
-        library_part=choice,
+        library_part=LibraryPart(**structs.asdict(choice)),  # a report takes no subclass
         version=choice.version,
         package=library.package,
         has_threads=library.has_threads,
