@@ -1,12 +1,9 @@
-"""Decides whether a baseline's entry accepts a finding in a library that runs on its own threads.
-
-A *baseline* is the user's list of known findings. An entry's ``needs`` are the conditions that a
-run must have met.
+"""Decides whether a baseline's entry accepts a finding in a Raft that owns its threads.
 
 One race can show as almost any violation, so the violated rule does not identify such a bug. The
-library's test harness therefore notes *unusual conditions*: rare events that known races need, such
-as a heartbeat that is handled while the main loop is at work. The library's ``library.toml`` lists
-them.
+harness therefore notes *unusual conditions*: rare events that known races need, such as a heartbeat
+that is handled while the main loop is at work. The target lists them, and an entry's ``needs`` may
+name some.
 
 An entry with an unusual condition accepts every finding that follows the condition, unless the
 finding is more severe than the entry. For example, an entry for a falling term after a concurrent
@@ -25,7 +22,7 @@ from model_check.findings.signature import Signature
 
 
 def accepts(entry: Signature, found: Signature, unusual: frozenset[str]) -> bool:
-    """Return whether ``entry`` accepts the finding, given the library's ``unusual`` conditions."""
+    """Return whether ``entry`` accepts the finding, given the target's ``unusual`` conditions."""
     follows_the_race = bool(entry.needs & unusual) and entry.needs <= found.needs
     # A lower class is more severe.
     is_no_worse = severity_class(entry.violates) <= severity_class(found.violates)

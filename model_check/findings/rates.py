@@ -1,9 +1,8 @@
-"""Notices when a known finding has become much more frequent.
+"""Notices when an accepted finding has become much more frequent.
 
-A second bug with a known symptom looks like the first bug, but makes the symptom more frequent. So
-an entry of a baseline, the user's list of known findings, accepts its finding only in a share of
-the runs. This needs independent runs, as a library with its own threads has: the number of runs
-with a finding is then binomial.
+A second bug with the same symptom looks like the first bug, but makes the symptom more frequent. So
+a baseline's entry accepts its finding only in a share of the runs. This needs independent runs, as
+a Raft with threads has: the number of runs with a finding is then binomial.
 """
 
 from __future__ import annotations

@@ -3,6 +3,7 @@
 import json
 import pickle
 import shlex
+from dataclasses import replace
 from itertools import islice
 from pathlib import Path
 from xml.etree import ElementTree
@@ -14,15 +15,19 @@ from model_check.cli.main import run
 from model_check.conform.check import check
 from model_check.conform.observer import CheckObserver
 from model_check.conform.options import CheckOptions
+from model_check.conform.output.threads.report import threaded_report
+from model_check.conform.output.threads.text import threaded_answer
 from model_check.findings.baseline_file import read_baseline
 from model_check.findings.rates import max_rate
 from model_check.kernel.deadline import Deadline
+from model_check.plan.checking import PlanSettings
 from model_check.recorded.threaded import search
 from model_check.recorded.threaded.against import ThreadedBase
 from model_check.recorded.threaded.runs import run_and_check
 from model_check.targets.catalogue import choose
 from model_check.targets.loaders.library import load_library
 from model_check.targets.session import BuildSession
+from model_check.targets.target import CommandTarget
 from spec import formats
 from tests.support.answers import flat, replay_in
 from tests.support.deadlines import alarm_at_call
@@ -91,13 +96,25 @@ def test_correct_runs_conform_and_leave_no_file(answer):
 def test_the_check_needs_no_command_line(harness, tmp_path):
     harness(given(finding("TERM-ADOPT"), after=[RACE]), given(finding("COMMIT-STABLE")))
     target = load_library(choose("hashicorp-raft"))
+    options = CheckOptions(plan=PlanSettings(workers=1), recordings=tmp_path)
     with BuildSession() as session:
-        outcome = check(target, CheckOptions(recordings=tmp_path), session, CheckObserver())
+        outcome = check(target, options, session, CheckObserver())
     assert (outcome.verdict, outcome.status) == ("violates", "failed")
     assert [
         (cause.number, cause.worst.finding.rule, [bug.name for bug in cause.known])
         for cause in outcome.causes
     ] == [(1, "COMMIT-STABLE", []), (2, "TERM-ADOPT", ["concurrent-heartbeat"])]
+
+
+def test_the_target_need_not_be_a_shipped_library(tmp_path):
+    program = recorded_program(tmp_path / "own", {0: given(finding("COMMIT-STABLE"))})
+    target = replace(CommandTarget.of((str(program),)), has_threads=True)
+    options = CheckOptions(plan=PlanSettings(workers=1), recordings=tmp_path)
+    with BuildSession() as session:
+        outcome = check(target, options, session, CheckObserver())
+    assert threaded_answer(outcome).checked.startswith(f"{program}: 6 of 6 runs")
+    report = threaded_report(outcome)
+    assert (report.library, report.reason) == (None, "COMMIT-STABLE at line 5 of a recording")
 
 
 def test_a_sole_member_without_messages_conforms(checked):

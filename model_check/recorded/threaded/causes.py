@@ -135,8 +135,8 @@ class FindingTally:
         self._baseline, self._accepts = baseline, partial(accepts, unusual=unusual)
         self._kinds: dict[Signature, FindingGroup] = {}
         """The new findings by *kind*: their signature with only its unusual conditions."""
-        self._known: dict[int, FindingGroup] = {}
-        """The known findings, by the index of the baseline entry that accepts them."""
+        self._accepted: dict[int, FindingGroup] = {}
+        """The accepted findings, by the index of the baseline entry that accepts them."""
         self.run_counts: RunCounts = Counter()
 
     @property
@@ -148,13 +148,13 @@ class FindingTally:
     @property
     def seen(self) -> frozenset[int]:
         """The indexes of the baseline's entries that have accepted a finding."""
-        return frozenset(self._known)
+        return frozenset(self._accepted)
 
     def add(self, run: HarnessRun) -> None:
         """Count the findings of a run."""
         bit = 1 << self.run_counts.total()
         self.run_counts[frozenset(finding.signature for finding in run.findings)] += 1
-        earlier, known = self._examples(), dict[int, FindingGroup]()
+        earlier, accepted = self._examples(), dict[int, FindingGroup]()
         for finding in run.findings:
             found = finding.signature
             group = FindingGroup(
@@ -168,11 +168,11 @@ class FindingTally:
                 index for index, entry in enumerate(self._baseline) if self._accepts(entry, found)
             ]:
                 # Each baseline entry keeps only the run's first finding that it accepts.
-                known = dict.fromkeys(indexes, group) | known
+                accepted = dict.fromkeys(indexes, group) | accepted
             else:
                 _merge_into(self._kinds, replace(found, needs=found.needs & run.unusual), group)
-        for index, group in known.items():
-            _merge_into(self._known, index, group)
+        for index, group in accepted.items():
+            _merge_into(self._accepted, index, group)
         examples = self._examples()
         for seed, candidate in (earlier | {run.seed: run}).items():
             if seed not in examples:
@@ -200,13 +200,14 @@ class FindingTally:
     def _examples(self) -> dict[int, HarnessRun]:
         """Return the runs that are the example of some group, by seed."""
         return {
-            group.run.seed: group.run for group in chain(self._kinds.values(), self._known.values())
+            group.run.seed: group.run
+            for group in chain(self._kinds.values(), self._accepted.values())
         }
 
     def _too_frequent(self) -> Iterator[FindingGroup]:
-        """Yield the known findings that exceed their entry's rate, unless another allows more."""
+        """Yield the accepted findings above their entry's rate, unless another allows more."""
         runs = self.run_counts.total()
-        for index, group in self._known.items():
+        for index, group in self._accepted.items():
             entry = self._baseline[index]
             if exceeds(group.runs, runs, entry.max_rate) and not any(
                 other.covers(entry) and other.max_rate > entry.max_rate for other in self._baseline

@@ -16,12 +16,11 @@ from model_check.findings.location import CauseLocation
 from model_check.findings.promises import LibraryPromise
 from model_check.findings.settings import SettingValue, changed_settings
 from model_check.present.json.against import AgainstPart
-from model_check.present.json.conform import KnownPart, known_parts
+from model_check.present.json.conform import CheckedLibrary, KnownPart, known_parts
 from model_check.present.json.report import Count, Report, ReportPart
 from model_check.recorded.threaded.causes import FindingGroup
 from model_check.recorded.threaded.sources import FindingSource
 from model_check.targets.coverage.meter import CodeCoverage
-from model_check.targets.library_part import LibraryPart
 
 
 class ThreadedCause(ReportPart, frozen=True, kw_only=True):
@@ -81,7 +80,7 @@ class ThreadedReport(Report, frozen=True, kw_only=True):
     verdict: Literal["violates", "inconclusive", "conforms"]
     """The verdict. With known findings alone it is `violates`, but the exit code is 0."""
     reason: str
-    library: LibraryPart
+    library: CheckedLibrary
     seed: Count
     runs: Count
     planned: Count
@@ -105,7 +104,6 @@ def threaded_report(outcome: ThreadedOutcome) -> ThreadedReport:
     """Return the report on all runs."""
     result, verdict = outcome.result, outcome.verdict
     assert verdict in ("violates", "inconclusive", "conforms")
-    assert outcome.target.library_part is not None  # only shipped libraries have a harness yet
     return ThreadedReport(
         verdict=verdict,
         reason=verdict_reason(outcome),

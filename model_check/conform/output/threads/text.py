@@ -140,9 +140,9 @@ def _brief_name(cause: Cause[FindingGroup]) -> str:
 
 def _describe_scope(outcome: ThreadedOutcome) -> str:
     """Return what was checked: the target, the number of runs, and the events in them."""
-    result = outcome.result
+    result, target = outcome.result, outcome.target
     runs = f"{result.runs:,} of {result.search.runs:,} runs in virtual time"
-    return f"{outcome.target.title}: {runs}, {describe_reached(result.reached)}"
+    return f"{target.title or target.description}: {runs}, {describe_reached(result.reached)}"
 
 
 def _caveats(outcome: ThreadedOutcome) -> Iterator[Caveat]:
