@@ -15,7 +15,8 @@ from model_check.targets.build import TOOLCHAINS
 from model_check.targets.catalogue import Library, as_folder, libraries
 from model_check.targets.checkout import mirror, read_files
 from model_check.targets.errors import TargetError
-from model_check.targets.projects.file import PROJECT_FILE, repository_root
+from model_check.targets.git import repository_root
+from model_check.targets.projects.file import PROJECT_FILE
 
 
 def copy_adapter(name: str, directory: Path) -> None:

@@ -6,11 +6,14 @@ library, from a user's project file or from a command line, and nothing else ask
 A target builds four things, each within the `session` of a command: its adapter; its `base`, the
 target as it was before a change; the releases that have its `known_bugs`; and a `probed` build,
 whose `probes` record the code that runs. By the probes, `locating` names the functions behind a
-finding, and `measuring` tells the `coverage` and the changed lines that no run has reached.
+finding. `measuring` tells the `coverage` of the `protocol_code`, and its unreached changes.
 
 The other modules do the loaders' work. For a library, `catalogue` reads the manifests of
 `model_check.adapters.libraries`, and `build` compiles an adapter with the `toolchain` of its
 language (`go`, `cargo` or `maven`), against a `release` or a user's `checkout`. The `cache` keeps
 the result, and `transfer` copies it to the nodes of a Ray cluster. `go_runtime` makes a Go program
 with threads repeatable. `projects` builds a user's own Raft, by the commands of its project file.
+
+To ship another library, add a folder to `model_check.adapters.libraries`. To treat some targets
+differently, add a field to `Target` that says why, and set it in the loaders.
 """

@@ -7,7 +7,6 @@ its adapter. A library that owns its threads has a harness instead, which runs a
 from __future__ import annotations
 
 import re
-from fnmatch import fnmatchcase
 from functools import cache
 from pathlib import Path
 from typing import Annotated, Literal
@@ -18,27 +17,11 @@ from model_check.adapters.libraries import SHIPPED
 from model_check.raft.setup import NetworkName
 from model_check.targets.errors import TargetError
 from model_check.targets.library_part import LibraryPart
+from model_check.targets.protocol_code import ProtocolCode
 from raft_ref.files.documents import read_toml
 from raft_ref.files.errors import InputError
 
 MANIFEST = "library.toml"
-
-
-class ProtocolCode(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """The part of a library whose coverage is measured: all but generated code, printing, test
-    helpers, transports and file stores. Nothing is left out for being hard to reach."""
-
-    without_files: tuple[str, ...] = ()
-    """Patterns for paths in the library's package. A ``*`` also matches ``/``."""
-    without_functions: tuple[str, ...] = ()
-    """Patterns for names such as ``Status.String`` or ``Vote::fmt``."""
-
-    def has(self, file: str, function: str) -> bool:
-        """Return whether the function of this name in this file is protocol code."""
-        return not (
-            any(fnmatchcase(file, pattern) for pattern in self.without_files)
-            or any(fnmatchcase(function, pattern) for pattern in self.without_functions)
-        )
 
 
 class Library(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):

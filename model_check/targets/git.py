@@ -17,6 +17,12 @@ class GitFailed(TargetError):
     """Git is missing, or has refused a command."""
 
 
+def repository_root(directory: Path) -> Path | None:
+    """Return the root of the Git work tree that has the absolute path ``directory``, if any."""
+    folders = directory, *directory.parents
+    return next((folder for folder in folders if os.path.exists(folder / ".git")), None)
+
+
 def outside_hooks() -> dict[str, str]:
     """Return the environment without the `HOOK_VARIABLES`."""
     return {name: value for name, value in os.environ.items() if name not in HOOK_VARIABLES}

@@ -118,7 +118,8 @@ def _startable(command: Sequence[str], target: Target, session: BuildSession) ->
     if not target.has_threads:
         return tuple(command)
     # Unlike /tmp, the cache surely allows running a script.
-    script = session.scratch(cache_directory()) / "harness"
+    (cache := cache_directory()).mkdir(parents=True, exist_ok=True)
+    script = session.scratch(cache) / "harness"
     script.write_bytes(os.fsencode(f'#!/bin/sh\nexec {shlex.join(command)} "$@"\n'))
     script.chmod(0o700)
     return (str(script),)

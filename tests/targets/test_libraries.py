@@ -14,10 +14,11 @@ import pytest
 from model_check.cli.main import run
 from model_check.targets import build, cache, catalogue
 from model_check.targets.build import adapter_variants, built, unreleased_files
-from model_check.targets.catalogue import LibraryChoice, ProtocolCode, choose, libraries
+from model_check.targets.catalogue import LibraryChoice, choose, libraries
 from model_check.targets.checkout import Checkout, mirror, read_files
 from model_check.targets.errors import TargetError
 from model_check.targets.go import Go
+from model_check.targets.protocol_code import ProtocolCode
 from model_check.targets.toolchain import CompileError
 from spec.monitor.profiles import profile_named
 from tests.stepped.test_conform import TOY

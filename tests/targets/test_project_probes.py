@@ -6,7 +6,6 @@ import re
 
 import pytest
 
-from model_check.targets.catalogue import ProtocolCode
 from model_check.targets.checkout import TreeFile
 from model_check.targets.locating.changes import changed_lines, unreached_changes
 from model_check.targets.locating.stacks import project_stack
@@ -14,7 +13,8 @@ from model_check.targets.probes.basic_blocks import with_block_probes
 from model_check.targets.probes.python import python_probes
 from model_check.targets.probes.table import ProbeTable, SourceProbe
 from model_check.targets.projects.probed import _with_probes
-from model_check.targets.projects.protocol_code import handwritten, project_code
+from model_check.targets.projects.protocol_code import project_code
+from model_check.targets.protocol_code import ProtocolCode, handwritten
 
 # Each § marks the place of a probe, and « » the braces that it needs.
 RUST = """fn step(m: Message) -> Result<String> {

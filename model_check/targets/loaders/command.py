@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
-from functools import partial
 
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.targets.probed import ProbedBuild
@@ -25,5 +24,8 @@ class _ScriptTarget(CommandTarget):
 
     def probed(self, settings: Adapter, session: BuildSession) -> ProbedBuild:
         adapter = replace(settings, command=self.words)
-        build = partial(probed_script, adapter, session.scratch())
-        return session.once((self, "probes"), "the adapter with probes", build)
+        return session.once(
+            (self, "probes"),
+            "the adapter with probes",
+            lambda: probed_script(adapter, session.scratch()),
+        )

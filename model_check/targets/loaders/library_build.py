@@ -9,12 +9,12 @@ from pathlib import Path
 from model_check.findings.location import CodePlace
 from model_check.targets.build import TOOLCHAINS
 from model_check.targets.catalogue import Library, LibraryChoice
+from model_check.targets.git import repository_root
 from model_check.targets.locating.stacks import library_stack, stack_without_sources
 from model_check.targets.probed import Blocks, CodeFilter, ProbedBuild
 from model_check.targets.probes.basic_blocks import with_block_probes
 from model_check.targets.probes.table import ProbeTable, SourceProbe, read_probe_table
-from model_check.targets.projects.file import repository_root
-from model_check.targets.projects.protocol_code import handwritten
+from model_check.targets.protocol_code import handwritten
 
 
 def library_sources(command: Sequence[str], language: str) -> Mapping[str, str] | None:

@@ -101,7 +101,10 @@ class _ProjectTarget(Target):
 
     def probed(self, settings: Adapter, session: BuildSession) -> ProbedBuild:
         adapter = replace(settings, command=self.command(session))
-        build = partial(probed_project, self.project, adapter, session.scratch(), session.say)
+
+        def build() -> ProbedBuild:
+            return probed_project(self.project, adapter, session.scratch(), session.say)
+
         return session.once((self, "probes"), "the adapter with probes", build)
 
     def probed_if_changed(

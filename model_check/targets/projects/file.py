@@ -12,8 +12,9 @@ from typing import Annotated, Any, Literal
 
 import msgspec
 
-from model_check.targets.catalogue import ProtocolCode
 from model_check.targets.errors import TargetError
+from model_check.targets.git import repository_root
+from model_check.targets.protocol_code import ProtocolCode
 from raft_ref.files.documents import read_text, read_toml
 from raft_ref.files.errors import InputError
 from spec.monitor.profiles import PROFILE_KEYS, PROJECT_TABLE
@@ -151,12 +152,6 @@ class Project:
 def as_argument(text: str) -> str:
     """Return the argument that gives a program ``text`` in UTF-8, whatever the locale."""
     return os.fsdecode(text.encode(errors="surrogateescape"))
-
-
-def repository_root(directory: Path) -> Path | None:
-    """Return the root of the Git work tree that has the absolute path ``directory``, if any."""
-    folders = directory, *directory.parents
-    return next((folder for folder in folders if os.path.exists(folder / ".git")), None)
 
 
 def find_project(directory: Path, *, is_needed: bool = True) -> Project | None:

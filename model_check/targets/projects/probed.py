@@ -22,6 +22,7 @@ from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.targets.checkout import Tree, TreeFile
 from model_check.targets.errors import TargetError
+from model_check.targets.git import repository_root
 from model_check.targets.go import find_go
 from model_check.targets.probes.basic_blocks import with_block_probes
 from model_check.targets.probes.go import COVER_OPTIONS, with_go_probes
@@ -35,14 +36,11 @@ from model_check.targets.projects.dependencies import (
     IgnoredDependencies,
     with_dependencies_if_needed,
 )
-from model_check.targets.projects.file import PROJECT_FILE, Project, repository_root
+from model_check.targets.projects.file import PROJECT_FILE, Project
 from model_check.targets.projects.omissions import Omissions
 from model_check.targets.projects.probed_build import ProbedProject
-from model_check.targets.projects.protocol_code import (
-    SUFFIXES,
-    handwritten,
-    is_adapter,
-)
+from model_check.targets.projects.protocol_code import SUFFIXES
+from model_check.targets.protocol_code import handwritten, is_adapter
 from raft_ref.entry import CLASS_ADAPTER
 from raft_ref.files.packages import is_installed
 

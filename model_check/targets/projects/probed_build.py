@@ -7,7 +7,6 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from model_check.findings.location import CodePlace
-from model_check.targets.catalogue import ProtocolCode
 from model_check.targets.coverage.changes import with_import_hook
 from model_check.targets.coverage.import_hook import WITHOUT_PROBES
 from model_check.targets.errors import TargetError
@@ -15,6 +14,7 @@ from model_check.targets.go import Go
 from model_check.targets.locating.stacks import project_stack
 from model_check.targets.probed import Blocks, CodeFilter, ProbedBuild
 from model_check.targets.projects.protocol_code import ProjectCode, project_code
+from model_check.targets.protocol_code import ProtocolCode
 
 
 @dataclass(frozen=True, kw_only=True)

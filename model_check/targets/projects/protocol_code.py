@@ -1,8 +1,7 @@
-"""Tells a user's Raft from the other code of the project: its *protocol code*.
+"""Tells a user's Raft from the other handwritten code of the project.
 
-Tests, generated code and raft-ref's own files are known by their names and texts. Packages of
-which nothing runs, such as a server around the Raft, are known only after some runs. The adapter is
-left out too, unless the Raft is in it, as in the skeletons.
+Packages of which nothing runs, such as a server around the Raft, are known only after some runs.
+The adapter is left out too, unless the Raft is in it, as in the skeletons.
 """
 
 from __future__ import annotations
@@ -12,55 +11,18 @@ from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass
 from pathlib import PurePosixPath
 
-from model_check.targets.catalogue import ProtocolCode
 from model_check.targets.probes.table import ProbeTable
+from model_check.targets.protocol_code import ProtocolCode, is_adapter
 from model_check.targets.source_code import code_lines, functions_in
 
 SUFFIXES = {"python": ".py", "go": ".go", "rust": ".rs", "java": ".java"}
 """The languages whose projects get probes, with the endings of their source files."""
 
-_FOREIGN = re.compile(r"(?:^|/)(?:\.\w[^/]*|vendor|(?:site|dist)-packages|raft_ref)/")
-_TEST = re.compile(
-    r"(?:^|/)(?:tests?|testdata|testing|test_?utils?|benches)/"
-    r"|(?:^|/)(?:test_[^/]*|conftest|tests?|testing)\.\w+$|(?:_tests?|Tests?)\.\w+$"
-)
-_GENERATED = re.compile(
-    r"(?im)^\s*(?://|#|/?\*).*(?:generated.*do not (?:edit|modify)|@generated\b)"
-    r"|^@(?:[\w.]+\.)?Generated\b"
-)
-_PROTOCOL_FILE = "The adapter protocol of raft-ref"
-_ADAPTER = re.compile(
-    r'"raftref/kit|\bCluster\) \((?:\w+\.)?Adapter, error\)|\bEvent\) (?:\w+\.)?Outputs\b'
-    r"|\braft_ref_kit\b|\bResult<\((?:\w+::)?About\b|\bProtocol\.(?:serve|Server)\b"
-    r"|\braft_ref(?:\.| import )(?:adapter|aio)\b"
-)
 _HOOKS = re.compile(r"(?i)raft[-_]?ref[^/]*$")
 _BUILT_APART = re.compile(r"(?m)^//(?:go:| \+)build |^fn main\(|\bstatic void main\(")
 _WORDS_OF_RAFT = "vote", "commit", "leader", r"quorum|majority|/2\b|\*2\b|2\*|>>1\b"
 _PRINTING = {"String", "GoString", "fmt", "toString", "__repr__", "__str__"}
 _ONLY_FOR_THE_CHECKER = {"main", "configure", "state", "fingerprint"}
-
-
-def is_adapter(text: str) -> bool:
-    """Return whether a source file speaks the adapter protocol, itself or by raft-ref's code."""
-    return bool(_ADAPTER.search(text)) or ("in_reply_to" in text and "fingerprint" in text)
-
-
-def handwritten(sources: Mapping[str, str]) -> dict[str, str]:
-    """Return ``sources`` without dependencies, tests, generated code and raft-ref's own files. An
-    adapter may be among the tests."""
-    ours = tuple(
-        str(PurePosixPath(file).with_name(stem)).lower()
-        for file, text in sources.items()
-        if _PROTOCOL_FILE in text[:200]
-        for stem in (PurePosixPath(file).name, "simulation")
-    )
-    return {
-        file: text
-        for file, text in sources.items()
-        if not (_FOREIGN.search(file) or file.lower().startswith(ours) or _GENERATED.search(text))
-        and (not _TEST.search(file) or is_adapter(text))
-    }
 
 
 @dataclass(frozen=True)

@@ -6,7 +6,8 @@ import os
 from dataclasses import dataclass
 from pathlib import Path
 
-from model_check.targets.projects.file import PROJECT_FILE, repository_root
+from model_check.targets.git import repository_root
+from model_check.targets.projects.file import PROJECT_FILE
 
 DEFAULT_FOLDER = Path("raft-check")
 _MANIFESTS = "go.mod", "go.work", "Cargo.toml", "pyproject.toml", "pom.xml", "package.json"

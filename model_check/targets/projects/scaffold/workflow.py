@@ -9,8 +9,7 @@ from importlib import metadata
 from pathlib import Path
 from urllib.parse import urlsplit
 
-from model_check.targets.git import GitFailed, git
-from model_check.targets.projects.file import repository_root
+from model_check.targets.git import GitFailed, git, repository_root
 from model_check.targets.projects.scaffold.files import Scaffold, render
 from model_check.targets.projects.scaffold.layout import relative
 
