@@ -331,7 +331,7 @@ def _lines(calls: Sequence[JepsenCall], has_keys: bool) -> list[AnyOperationLine
 
 
 def _require_whole(file: HistoryFile) -> None:
-    """Without one of its writes a correct history would be accused, so no line may be lost."""
+    """Without one of its writes a correct history would be reported, so no line may be lost."""
     if file.skipped.strange:
         raise file.error("the object is no operation", PAGE, *file.skipped.strange)
     if file.skipped.cut:

@@ -207,7 +207,7 @@ def _unanswered(line: AnyOperationLine) -> AnyOperationLine:
 
 
 def require_one_run(judged: JudgedHistory, budget: SearchBudget) -> None:
-    """Refuse to accuse files that were merged by default, but look like several runs.
+    """Refuse a violation in files that were merged by default, but look like several runs.
 
     Raises:
         InputError: if they share a client, and are linearizable one by one but not together.

@@ -38,7 +38,7 @@ from model_check.runs.shorten import shortened_within
 from spec.extensions.membership.rules import removed_leader
 from spec.milestones import RaftMilestone
 from spec.monitor.checker import RuleChecker
-from spec.monitor.fallbacks import FALLBACKS, Accusation, Fallbacks, clearing
+from spec.monitor.fallbacks import FALLBACKS, Fallbacks, ViolatingRun, clearing
 from spec.monitor.profiles import PAPER, Profile
 from spec.monitor.run import MonitoredStep, rule_violations
 
@@ -307,7 +307,7 @@ class Subject(ABC, Generic[CounterexampleT]):
             # No deviation concerns this violation, so the search for a profile is skipped.
             return False
         start, findings = self._initial_profile or self.profile, (*self.tolerated, finding)
-        violations = [*map(self._accusation, findings)]
+        violations = [*map(self._violating_run, findings)]
         found = clearing(start, self.fallbacks, violations)
         if found is not None and found != self.profile:
             self._initial_profile, self.profile, self.tolerated = start, found, findings
@@ -323,12 +323,12 @@ class Subject(ABC, Generic[CounterexampleT]):
         """Whether `clears` would allow ``finding``. The profile stays as it is."""
         if not self.may_clear(finding.names[0]):
             return False
-        violations = [*map(self._accusation, (*self.tolerated, finding))]
+        violations = [*map(self._violating_run, (*self.tolerated, finding))]
         start = self._initial_profile or self.profile
         return clearing(start, self.fallbacks, violations) is not None
 
-    def _accusation(self, finding: SearchFinding[CounterexampleT]) -> Accusation:
-        return Accusation(finding.names[0], partial(self.obeys, finding.counterexample))
+    def _violating_run(self, finding: SearchFinding[CounterexampleT]) -> ViolatingRun:
+        return ViolatingRun(finding.names[0], partial(self.obeys, finding.counterexample))
 
     def complete(
         self,

@@ -8,7 +8,7 @@ from functools import partial
 
 from model_check.raft.check import CheckResult, Setup
 from model_check.raft.monitored import core_steps
-from spec.monitor.fallbacks import Accusation, FallbackChoice, Fallbacks, rules_behind
+from spec.monitor.fallbacks import FallbackChoice, Fallbacks, ViolatingRun, rules_behind
 from spec.monitor.profiles import Profile, profile_named
 from spec.monitor.run import rule_violations
 
@@ -33,7 +33,7 @@ def check_with_fallbacks(
     while True:
         profile, result = choice.profile, check(setup)
         if setup.rules and (violation := result.exploration.violation):
-            choice.clears(Accusation(violation.property, partial(is_cleared, result)))
+            choice.clears(ViolatingRun(violation.property, partial(is_cleared, result)))
         if choice.profile == profile:
             return result
         setup = replace(setup, profile=choice.profile.name)

@@ -41,7 +41,7 @@ def fallbacks_for(given: Profile | None) -> Fallbacks:
     return unexplored if given.departures else DEFAULT_DEPARTURES
 
 
-class Accusation(NamedTuple):
+class ViolatingRun(NamedTuple):
     """A run that violates a rule or a property."""
 
     name: str
@@ -70,25 +70,23 @@ def fits(profile: Profile, features: frozenset[str], hidden: frozenset[str] = fr
     return profile.covers(features) and not any(it.observes & hidden for it in checked)
 
 
-def clearing(
-    start: Profile, fallbacks: Fallbacks, accusations: Sequence[Accusation]
-) -> Profile | None:
-    """``start`` with those of ``fallbacks`` that clear all accusations, and that were explored
+def clearing(start: Profile, fallbacks: Fallbacks, runs: Sequence[ViolatingRun]) -> Profile | None:
+    """``start`` with those of ``fallbacks`` that clear all ``runs``, and that were explored
     together; None if there are none.
 
-    Each accusation first gets a single departure. One step may need several, so whole profiles are
-    tried next, and lose the departures that no accusation needs.
+    Each run first gets a single departure. One step may need several, so whole profiles are
+    tried next, and lose the departures that no run needs.
     """
 
-    def clears(added: _Added, accusation: Accusation) -> bool:
-        name, is_cleared_by, causes = accusation
+    def clears(added: _Added, run: ViolatingRun) -> bool:
+        name, is_cleared_by, causes = run
         if (profile := extended(start, added)) is None:
             return False
         # A rule may also be broken by a promise, which another choice does not make.
         may_clear = name in RULES_BY_ID or profile.weakened & {name, *causes}
         return bool(may_clear) and is_cleared_by(profile)
 
-    def extensions(added: _Added, left: Sequence[Accusation], *, whole: bool) -> Iterator[_Added]:
+    def extensions(added: _Added, left: Sequence[ViolatingRun], *, whole: bool) -> Iterator[_Added]:
         if not left:
             yield added
             return
@@ -100,10 +98,10 @@ def clearing(
                 if wider is added:
                     return
 
-    for added in extensions(frozenset(), accusations, whole=False):
+    for added in extensions(frozenset(), runs, whole=False):
         return extended(start, added)
-    for added in extensions(frozenset(), accusations, whole=True):
-        needed = _needed(added, lambda fewer: all(clears(fewer, each) for each in accusations))
+    for added in extensions(frozenset(), runs, whole=True):
+        needed = _needed(added, lambda fewer: all(clears(fewer, each) for each in runs))
         return extended(start, needed)
     return None
 
@@ -144,12 +142,12 @@ class FallbackChoice:
         self.profile = start
         """The one in force."""
         self._start, self._fallbacks = start, fallbacks
-        self._cleared: tuple[Accusation, ...] = ()
+        self._cleared: tuple[ViolatingRun, ...] = ()
 
-    def clears(self, accusation: Accusation) -> bool:
-        """Put a profile in force that also clears ``accusation``, if there is one."""
-        found = clearing(self._start, self._fallbacks, [*self._cleared, accusation])
+    def clears(self, run: ViolatingRun) -> bool:
+        """Put a profile in force that also clears ``run``, if there is one."""
+        found = clearing(self._start, self._fallbacks, [*self._cleared, run])
         if found is not None:
             self.profile = found
-            self._cleared += (accusation,)
+            self._cleared += (run,)
         return found is not None

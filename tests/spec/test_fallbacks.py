@@ -10,7 +10,7 @@ from raft_ref import Members
 from raft_ref.features import MEMBERSHIP
 from spec.monitor.fallbacks import (
     FALLBACKS,
-    Accusation,
+    ViolatingRun,
     clearing,
     fallbacks_for,
     fits,
@@ -88,9 +88,9 @@ def test_stale_leaders_may_be_ignored_only_where_pre_votes_spread_the_term() -> 
     assert "the promise of" in str(verdict(PROFILES["ra"], name, ignores))
 
 
-def needing(name: str, features: frozenset[str] = frozenset()) -> Accusation:
+def needing(name: str, features: frozenset[str] = frozenset()) -> ViolatingRun:
     wanted = DEPARTURES[name]
-    return Accusation(wanted.rule.id, lambda it: wanted in it.departures and fits(it, features))
+    return ViolatingRun(wanted.rule.id, lambda it: wanted in it.departures and fits(it, features))
 
 
 def chosen(*names: str, features: frozenset[str] = frozenset()) -> set[str] | None:
@@ -140,8 +140,8 @@ def test_a_borrowed_promise_is_checked_and_tolerates_nothing() -> None:
 
 def test_two_departures_that_one_step_needs_are_taken_together() -> None:
     both = {DEPARTURES["keeps-an-old-vote"], DEPARTURES["keeps-an-old-vote-while-refusing"]}
-    accusation = Accusation("VOTE-REQUESTED", lambda it: both <= {*it.departures})
-    assert {*clearing(PAPER, FALLBACKS, [accusation]).departures} == both
+    run = ViolatingRun("VOTE-REQUESTED", lambda it: both <= {*it.departures})
+    assert {*clearing(PAPER, FALLBACKS, [run]).departures} == both
 
 
 def test_nothing_is_chosen_that_was_not_explored() -> None:
@@ -154,9 +154,9 @@ def test_nothing_is_chosen_that_was_not_explored() -> None:
 
 def test_an_earlier_choice_gives_way_to_one_that_goes_with_a_later() -> None:
     clears, forgets = DEPARTURES["loser-clears-its-vote"], DEPARTURES["loser-forgets-its-vote"]
-    either = Accusation(vote_once.id, lambda it: bool({clears, forgets} & {*it.departures}))
+    either = ViolatingRun(vote_once.id, lambda it: bool({clears, forgets} & {*it.departures}))
     assert clears in clearing(PAPER, FALLBACKS, [either]).departures
-    broken_promise = Accusation("VOTE-SELF", lambda it: "VOTE-SELF" not in it.promised)
+    broken_promise = ViolatingRun("VOTE-SELF", lambda it: "VOTE-SELF" not in it.promised)
     for later in (needing("empty-request-truncates"), broken_promise):
         assert forgets in clearing(PAPER, FALLBACKS, [either, later]).departures
 

@@ -5,7 +5,7 @@ That release had no claims: it took every trace to show each step whole, with no
 read as making these claims.
 
 A first line with neither ``unobserved`` nor claims is valid in both releases, and means less since
-2b9d725. It keeps that meaning, so that a server with threads is never accused; but
+2b9d725. It keeps that meaning, so that a server with threads is never reported; but
 `with_note_on_claims` says where that changes a verdict.
 """
 

@@ -14,7 +14,7 @@ from model_check.recorded.traces.judge import judge_trace
 from model_check.recorded.traces.verdict import TraceVerdict, TraceViolation
 from model_check.recorded.traces.whole import Trace
 from spec.monitor.departures import Departure
-from spec.monitor.fallbacks import Accusation, FallbackChoice, Fallbacks, fits
+from spec.monitor.fallbacks import FallbackChoice, Fallbacks, ViolatingRun, fits
 from spec.monitor.profiles import Profile
 
 
@@ -50,7 +50,7 @@ def judge_with_fallbacks(
         for fault in () if deadline.ended else reversed(first_by_name.values()):
             causes = frozenset(each.rule.id for each in fault.suspected)
             if fault.name in verdict.profile.promised or not _is_hopeless(fault, fallbacks):
-                choice.clears(Accusation(fault.name, partial(is_cleared, fault, verdict), causes))
+                choice.clears(ViolatingRun(fault.name, partial(is_cleared, fault, verdict), causes))
         if choice.profile == verdict.profile:
             return verdict
 

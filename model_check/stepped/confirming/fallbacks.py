@@ -15,7 +15,7 @@ from typing import TypeVar
 from model_check.stepped.confirming.finding import Finding, cut_after, monitored_steps
 from model_check.stepped.confirming.result import ForeignResult
 from model_check.stepped.setup import ForeignSetup, foreign_checker
-from spec.monitor.fallbacks import Accusation, FallbackChoice, Fallbacks, fits, rules_behind
+from spec.monitor.fallbacks import FallbackChoice, Fallbacks, ViolatingRun, fits, rules_behind
 from spec.monitor.profiles import REPLACING, Profile
 from spec.monitor.run import rule_violations
 from spec.rules import RULES_BY_ID
@@ -51,7 +51,7 @@ def clear(
     is_restated = first is not finding and finding.violation.property in REPLACING
     for each in (first, finding) if is_restated else (first,):
         name = each.violation.property
-        if choice.clears(Accusation(name, partial(is_cleared, each, setup, hidden))):
+        if choice.clears(ViolatingRun(name, partial(is_cleared, each, setup, hidden))):
             return
 
 

@@ -30,7 +30,7 @@ from raft_ref import (
 )
 from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import EnvironmentEvent
-from spec.monitor.fallbacks import Accusation, FallbackChoice, Fallbacks, fits, rules_behind
+from spec.monitor.fallbacks import FallbackChoice, Fallbacks, ViolatingRun, fits, rules_behind
 from spec.monitor.profiles import Profile, profile_named
 from spec.properties import RaftStep
 
@@ -229,7 +229,7 @@ class CheckedCluster:
         """``run`` with fallbacks that it obeys; without any, the run to report."""
         while (name := run.violated) is not None:
             profile, tried = self._choice.profile, {self._choice.profile: run}
-            self._choice.clears(Accusation(name, partial(self._is_cleared, name, tried)))
+            self._choice.clears(ViolatingRun(name, partial(self._is_cleared, name, tried)))
             if self._choice.profile == profile:
                 # Shortening must not turn the fault into a harmless one.
                 return next((it for it in [*tried.values()][1:] if it.violated == name), run)

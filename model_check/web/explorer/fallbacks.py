@@ -8,7 +8,7 @@ from functools import lru_cache, partial
 from model_check.web.explorer.moves import Moves
 from model_check.web.explorer.run import take
 from model_check.web.explorer.subjects import ExploredSubject
-from spec.monitor.fallbacks import Accusation, FallbackChoice, fits, rules_behind
+from spec.monitor.fallbacks import FallbackChoice, ViolatingRun, fits, rules_behind
 from spec.monitor.profiles import Profile
 
 
@@ -32,7 +32,7 @@ def as_needed_for(subject: ExploredSubject, moves: Moves) -> ExploredSubject:
     while subject.fallbacks:
         before = choice.profile
         for name in alarms(before):
-            choice.clears(Accusation(name, partial(is_cleared, name)))
+            choice.clears(ViolatingRun(name, partial(is_cleared, name)))
         if choice.profile == before:
             break
     return _judged_by(subject, choice.profile)
