@@ -198,7 +198,8 @@ def test_a_limit_is_reported_and_replayed_without_failing(tmp_path, capsys):
 
     sinks = "--html", "page.html", "--save-schedule", "."
     assert conform("--depth", "quick", "--workers", "1", *sinks) == (0, [name])
-    assert name in capsys.readouterr().out
+    out, err = capsys.readouterr()
+    assert (name in out, (out + err).count("limit: ")) == (True, 1)
     assert f'download="limit-{name}.txt"' in (tmp_path / "page.html").read_text("utf-8")
     saved = tmp_path / "limits" / f"limit-{name}.txt"
     assert conform("replay", str(saved)) == (0, [name])

@@ -9,7 +9,8 @@ from tests.support.projects import fake_raft_ref
 TESTS = {"go": "go test ./...", "rust": "cargo test"}
 LINTERS = {
     "go": "cd raft-check; GOWORK=off go vet -trimpath . raftref/kit/...; cd ..; go vet .; "
-    "gofmt -l . .raft-ref/kit",
+    "gofmt -l . .raft-ref/kit; cd raft-check; "
+    "GOWORK=off go doc raftref/kit Accepted | grep -q 'Refused *= .refused.'",
     "rust": "cargo fmt --check; cargo clippy --all-targets -- -D warnings; cd raft-check; "
     "cargo fmt --check; cargo clippy -- -D warnings; cd ..; rm Cargo.toml; "
     "cd .raft-ref/kit/rust; cargo fmt --check; cargo clippy -- -D warnings",
