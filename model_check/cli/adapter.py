@@ -25,6 +25,7 @@ from model_check.present.text.summary import as_rows
 from model_check.raft.bounds import Bounds
 from model_check.stepped.self_test.checks import self_test, with_five_servers
 from model_check.stepped.self_test.contradictions import with_contradictions
+from model_check.stepped.self_test.divergence import with_diverged_logs
 from model_check.stepped.self_test.effects import with_effects
 from model_check.stepped.self_test.simulation import with_simulation
 from model_check.stepped.self_test.visibility import visibility_after
@@ -71,7 +72,8 @@ def self_test_command(options: _TestOptions, /, *, json_path: Path | None) -> in
     require_writable(json_path)
     adapter = options.adapter.with_servers(options.bounds.servers)
     adapter = replace(adapter, voters=options.bounds.voters)
-    result = with_simulation(with_effects(with_contradictions(self_test(adapter))))
+    result = with_diverged_logs(with_contradictions(self_test(adapter)))
+    result = with_simulation(with_effects(result))
     refuse_bad_options(adapter, result.failure)
     result = result if chosen("servers") else with_five_servers(result)
     visible = visibility_after(result)

@@ -12,11 +12,14 @@ from jsonschema import Draft202012Validator
 from model_check.cli.main import run
 from model_check.present.text.self_test import describe_self_test
 from model_check.raft.mutants import MUTANTS
+from model_check.stepped.protocol import core
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.declarations import BASIC_NAMES
 from model_check.stepped.self_test.checks import CHECKS, SelfTest, self_test, with_five_servers
+from model_check.stepped.self_test.divergence import with_diverged_logs
 from model_check.stepped.self_test.visibility import visibility, visibility_after
 from spec import formats
+from tests.support import in_process
 from tests.support.paths import PEERS, SUPPORT
 
 CARELESS = SUPPORT / "careless_adapter.py"
@@ -158,3 +161,13 @@ def test_the_java_skeleton_declares_its_dependencies(tmp_path: Path, capsys) -> 
     assert run(["adapter", "new", "--lang", "java", str(tmp_path)]) == 0
     assert "<artifactId>gson</artifactId>" in (tmp_path / "pom.xml").read_text()
     assert "/usr/share" not in capsys.readouterr().out
+
+
+@pytest.mark.expensive
+def test_diverged_logs_blame_no_bug_of_replication_on_the_adapter(monkeypatch):
+    monkeypatch.setattr(Adapter, "start", in_process.start)
+    near = "COMMIT-QUORUM", "ACK-", "FOLLOWER-"
+    for name in (name for name, bug in MUTANTS.items() if (bug.breaks or "").startswith(near)):
+        options = (("mutant", name),)
+        adapter = Adapter(command=core.COMMAND, servers=3, options=options, step_timeout=60)
+        assert with_diverged_logs(SelfTest(adapter=adapter)).verdict == "passed", name

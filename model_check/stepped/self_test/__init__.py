@@ -2,6 +2,6 @@
 
 In reading order: `recording` takes a few runs, `repeating` repeats them in several ways and
 compares the replies, and `checks` makes a result of both. `visibility` computes which known bugs
-the adapter's reports could show. `simulation` tries the request of that name. `effects` and
-`contradictions` look for mistakes that would spoil a whole check.
+the adapter's reports could show. `simulation` tries the request of that name. `effects`,
+`contradictions` and `divergence` look for mistakes that would spoil a whole check.
 """

@@ -1,11 +1,12 @@
 """Runs of the self-test. No property or rule is checked on them.
 
-Messages arrive in order and once, and only restarts lose them, so the runs suit every network.
+Messages arrive in order and once. In the `directed_plans` and the random walk, only restarts lose
+them, so those runs suit every network.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Collection, Iterator
 from random import Random
 from typing import NamedTuple, TypeAlias
 
@@ -134,7 +135,7 @@ class RunRecorder:
         for request in ("election_timeout", *self._provided("propose", "read", "transfer")):
             yield from self._cause(1, request)
             for timer in self._provided(*_TIMERS) * MOST_TIMEOUTS:
-                yield from self._settle_without_messages()
+                yield from self._settle_losing(self._states)
                 for server, state in self._states.items():
                     if timer == "request_timeout" or isinstance(state.role, Leader):
                         yield from self._cause(server, timer)
@@ -155,9 +156,43 @@ class RunRecorder:
             yield self._take(1, change_towards(goal, self._states[1].log, ["joint_consensus"]))
             yield from self._in_turn(*heartbeats)
 
-    def _settle_without_messages(self) -> Iterator[RecordedStep]:
+    def diverging(self, last_index: int = 0) -> Iterator[RecordedStep]:
+        """Of three servers, S3 comes to lead with uncommitted entries. S1 is cut off, fills its log
+        in an older term up to ``last_index``, by default that of S3, and asks for votes."""
+        yield from self._in_turn("election_timeout", "propose", "heartbeat_timeout")
+        yield from self._elect_without_first(2)
+        yield from self.losing((1,), 2, "propose", "heartbeat_timeout")
+        yield from self._elect_without_first(3)  # its first request does not match at S1
+        yield from self.losing((1, 2), 3, "propose", "propose")
+        lacking = (last_index or self._states[3].log.last_index) - self._states[1].log.last_index
+        yield from self.losing((2, 3), 1, *["propose"] * min(lacking, MOST_DELIVERIES))
+        yield from self.losing((2, 3), 1, "restart", "contact_lost", "election_timeout")
+
+    def answering(self, request: ForeignMessage) -> Iterator[RecordedStep]:
+        """S1 gets a ``request`` from another run, and its messages are lost."""
+        self._in_flight = [request]
+        yield from self._settle_losing((2, 3))
+
+    def _elect_without_first(self, node: NodeId) -> Iterator[RecordedStep]:
+        """Yield the steps up to the election of ``node``, in which S1 takes no part."""
+        for server in (2, 3):
+            yield from self.losing((1,), server, "restart", "contact_lost")
+        for step in self.losing((1,), node, "election_timeout"):
+            yield step
+            if isinstance(self._states[node].role, Leader):
+                return
+
+    def losing(
+        self, cut_off: Collection[NodeId], node: NodeId, *names: str
+    ) -> Iterator[RecordedStep]:
+        """Events at ``node``, each followed by all messages but those to ``cut_off``."""
+        for name in names:
+            yield from self._cause(node, name)
+            yield from self._settle_losing(cut_off)
+
+    def _settle_losing(self, cut_off: Collection[NodeId]) -> Iterator[RecordedStep]:
         for _ in range(MOST_DELIVERIES):
-            self._in_flight = []
+            self._in_flight = [it for it in self._in_flight if it.destination not in cut_off]
             yield from (self._take(*work) for work in self._pending()[:1])
 
     def _in_turn(self, *names: str) -> Iterator[RecordedStep]:

@@ -154,7 +154,8 @@ func (d *design) Flush() bool {
 
 func (d *design) onWire(m Message) Message {
 	if last := d.raft.lastIndex(); has("no-flag") && m.Type == AppendReply {
-		m.Type, m.Rejected, m.Index, m.LogTerm = lastEntry, false, last, d.raft.termAt(last)
+		m.Type, m.Index, m.LogTerm = lastEntry, last, d.raft.termAt(last)
+		m.Rejected = m.Rejected && has("flag-by-request")
 		if has("claims-the-term") {
 			m.LogTerm = m.Term
 		}
@@ -201,6 +202,10 @@ func describeDesignMessage(m Message) kit.Message[Entry] {
 		described.Kind = kit.Forwarded
 	case m.Type == lastEntry && has("as-rejection"):
 		described.Kind, described.Rejected = kit.AppendEntriesReply, true
+	case m.Type == lastEntry && has("as-success"):
+		described.Kind = kit.AppendEntriesReply
+	case m.Type == lastEntry && has("flag-by-request"):
+		described.Kind, described.Rejected = kit.AppendEntriesReply, m.Rejected
 	case m.Type == lastEntry:
 		described.Kind = kit.LastEntryReply
 	case m.Type == VoteReply && has("inverted-vote"):

@@ -19,7 +19,7 @@ pub enum Wire {
     Plain { message: Message, entries: Option<Vec<Entry>> },
     Beat { to: Id },
     BeatReply { to: Id },
-    LastEntry { to: Id, term: u64, last: Position },
+    LastEntry { to: Id, term: u64, last: Position, rejected: bool },
 }
 
 pub struct Node {
@@ -56,7 +56,9 @@ impl Node {
         if has("no-flag") && matches!(message.body, Body::AppendReply { .. }) {
             let last = self.last();
             let last = if has("claims-the-term") { Position { term, ..last } } else { last };
-            return Wire::LastEntry { to, term, last };
+            let rejected = matches!(message.body, Body::AppendReply { rejected: true, .. });
+            let rejected = rejected && has("flag-by-request");
+            return Wire::LastEntry { to, term, last, rejected };
         }
         let is_pooled = has("pooled") && HAS_ASKED_FOR_VOTES.swap(true, Relaxed);
         Wire::Plain { message, entries: is_pooled.then(Vec::new) }
@@ -169,7 +171,7 @@ impl kit::Node for Node {
             }
             Wire::BeatReply { .. } if self.raft.role == Role::Leader => self.raft.replicate(),
             Wire::BeatReply { .. } => {}
-            Wire::LastEntry { to, term, last } => {
+            Wire::LastEntry { to, term, last, .. } => {
                 let rejected = self.position(last.index) != last && !has("trusts-replies");
                 let body = Body::AppendReply { rejected, index: last.index };
                 self.raft.step(from, Message { to, term, body });
@@ -220,7 +222,12 @@ impl kit::Node for Node {
             Wire::LastEntry { to, term, .. } if has("as-rejection") => {
                 kit::Message::new(to, term, Kind::AppendEntriesReply { rejected: true, index: 0 })
             }
-            Wire::LastEntry { to, term, last } => {
+            Wire::LastEntry { to, term, last: Position { index, .. }, rejected }
+                if has("as-success") || has("flag-by-request") =>
+            {
+                kit::Message::new(to, term, Kind::AppendEntriesReply { rejected, index })
+            }
+            Wire::LastEntry { to, term, last, .. } => {
                 kit::Message::last_entry_reply(to, term, last.index, last.term)
             }
             Wire::Plain { ref message, .. } => {

@@ -125,6 +125,9 @@ def test_functions_that_do_not_fit_together_are_refused(play, words, remedy):
         ("declines-voters", "replace Change by ChangeLearner"),
         ("termless as-heartbeat", "describe it as a TermlessHeartbeat"),
         ("no-flag as-rejection", "as a LastEntryReply"),
+        ("no-flag probes as-success", "is not counted: describe a reply without a flag"),
+        ("no-flag probes flag-by-request", "commits by a rejection"),
+        ("truncates probes", "give LastIndex"),
         ("inverted-vote", "invert the flag"),
         ("next-in-vote", "every RequestVote names another entry"),
         ("next-in-request", "give the index before the first entry"),
@@ -138,7 +141,14 @@ def test_adapter_test_names_the_remedy(adapter_test, words, remedy):
 
 
 @pytest.mark.parametrize(
-    "words", ["waits-by-default", "termless no-flag truncates last-index queue goroutine stop"]
+    "words",
+    [
+        "waits-by-default",
+        "termless no-flag truncates last-index queue goroutine stop",
+        "no-flag probes truncates last-index",
+        "no-flag probes as-success trusts-replies",  # these are bugs, and rightly described
+        "no-flag probes flag-by-request trusts-replies",
+    ],
 )
 def test_adapter_test_passes_and_causes_no_empty_command(adapter_test, words):
     code, text = adapter_test(words)
