@@ -181,6 +181,7 @@ class ClientRedirection(HistoryProperty[NodeState, Event, Output, Redirections, 
     def remember(self, memory: Redirections, fact: Redirections) -> Redirections:
         led = memory.led | fact.led
         # The receiver of a heartbeat without a term cannot tell which term its sender has led.
+        # It may pass the name on to the other servers of its term, as in a FetchRefused.
         led |= {each for each in fact.heard if any(each[1] == leader for _, leader in led)}
         return Redirections(led, memory.named | (fact.named - led))
 
