@@ -14,7 +14,7 @@ from model_check.cli.output import usable
 from model_check.cli.progress import ShownProgress
 from model_check.cli.sinks import Sinks
 from model_check.conform.options import CheckOptions
-from model_check.conform.threads import replay_bug, replay_seed
+from model_check.conform.threads import ThreadedCheck
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.targets.target import Target
 
@@ -52,14 +52,13 @@ def replay_threads(target: Target, name: str, settings: Adapter, sinks: Sinks) -
         )
     _require_applicable(target)
     sinks.require_usable()
-    session, observer = build_session(), ShownProgress()
+    options = CheckOptions(settings=settings, seed=int(name) if is_seed else 0)
+    check = ThreadedCheck(target, options, build_session(), ShownProgress())
     if is_seed:
         refuse(given("baseline_path"), "does not apply to the replay of a seed")
-        options = CheckOptions(settings=settings, seed=int(name))
-        return sinks.write(replay_seed(target, options, session, observer))
+        return sinks.write(check.replay_seed())
     refuse(given("baseline_path", "adapter_options"), f"does not apply to a replay of {name}")
-    options = CheckOptions(settings=settings)
-    return sinks.write(replay_bug(target, bugs[name], options, session, observer))
+    return sinks.write(check.replay_bug(bugs[name]))
 
 
 def _require_applicable(target: Target) -> None:

@@ -48,9 +48,9 @@ def check(
     against = options.against
     base = None if against is None else target.base(against, options.settings, session)
     if target.has_threads:
-        from model_check.conform.threads import check_threads  # slow to load, and seldom needed
+        from model_check.conform.threads import ThreadedCheck  # slow to load, and seldom needed
 
-        return check_threads(target, base, options, session, observer)
+        return ThreadedCheck(target, options, session, observer).check(base)
     return _check_stepped(target, base, options, session, observer)
 
 

@@ -15,7 +15,6 @@ from pathlib import Path
 
 from msgspec import structs
 
-from model_check.conform.baseline import GivenBaseline
 from model_check.conform.known_bugs import BugNames
 from model_check.conform.locations import with_locations
 from model_check.conform.measurement import Measurement
@@ -30,7 +29,7 @@ from model_check.findings.known import unknown_first
 from model_check.findings.location import CauseLocation
 from model_check.findings.races import accepts
 from model_check.findings.settings import settings_phrase
-from model_check.findings.signature import Baseline, Signature
+from model_check.findings.signature import Signature
 from model_check.kernel.monitor import TOTALITY
 from model_check.recorded.runner.process import printed_text
 from model_check.recorded.threaded.against import ThreadedBase
@@ -44,7 +43,6 @@ from model_check.recorded.threaded.search import (
     findings_of_seed,
     search_runs,
 )
-from model_check.stepped.protocol.cluster import Adapter
 from model_check.targets.base import BuiltBase
 from model_check.targets.known_bugs import KnownBug, signatures_of
 from model_check.targets.session import BuildSession
@@ -76,102 +74,130 @@ class ThreadedOutcome(CheckOutcome[FindingGroup]):
         return ["raft-ref", "wire", str(run.files["wire"])]
 
 
-def check_threads(
-    target: Target,
-    base: BuiltBase | None,
-    options: CheckOptions,
-    session: BuildSession,
-    observer: CheckObserver,
-) -> ThreadedOutcome:
-    """Return the outcome of random runs of the harness; see `model_check.conform.check`."""
-    measurement = Measurement(target, options, base, session)
-    search = ThreadedSearch(
-        harness=Path(measurement.command[0]),
-        unusual=target.unusual_conditions,
-        runs=RUNS[options.plan.depth],
-        seed=options.seed,
-        workers=options.plan.local_workers,
-        stop_at_first=options.plan.stop_at_first,
-        baseline=options.baseline.entries,
-        known=signatures_of(target.known_bugs),
-        options=dict(options.settings.options),
-        base=_threaded_base(base, target, session) if base else None,
-        keep=options.recordings,
-    )
-    result = _named_result(search, target, options, session, observer)
-    result = _with_baseline_updated(result, options.baseline, observer)
-    outcome = _outcome(target, result, options.baseline.entries)
-    outcome = replace(outcome, reached_code=measurement.finish(fails=outcome.status == "failed"))
-    return with_locations(outcome, _crash_locations(outcome, options.settings, session))
+@dataclass(frozen=True)
+class ThreadedCheck:
+    """The ways to check ``target``. The fields are the arguments of `model_check.conform.check`."""
 
+    target: Target
+    options: CheckOptions
+    session: BuildSession
+    observer: CheckObserver
 
-def replay_seed(
-    target: Target, options: CheckOptions, session: BuildSession, observer: CheckObserver
-) -> ThreadedOutcome:
-    """Return the outcome of the one run that the seed and the settings of ``options`` choose."""
-    search = ThreadedSearch(
-        harness=Path(target.command(session)[0]),
-        unusual=target.unusual_conditions,
-        runs=1,
-        seed=options.seed,
-        options=dict(options.settings.options),
-    )
-    result = _named_result(search, target, options, session, observer)
-    return replace(_outcome(target, result), is_one_seed=True)
+    def check(self, base: BuiltBase | None) -> ThreadedOutcome:
+        """Return the outcome of random runs. A finding that ``base`` has too is no cause."""
+        options = self.options
+        measurement = Measurement(self.target, options, base, self.session)
+        search = replace(
+            self._search(RUNS[options.plan.depth]),
+            harness=Path(measurement.command[0]),
+            workers=options.plan.local_workers,
+            stop_at_first=options.plan.stop_at_first,
+            baseline=options.baseline.entries,
+            known=signatures_of(self.target.known_bugs),
+            keep=options.recordings,
+        )
+        if base:
+            harness = Path(base.command[0])
+            unshared = unshared_functions(self.target.package, self._harness, harness)
+            search = replace(search, base=ThreadedBase(base.name, harness, base.known, unshared))
+        outcome = self._outcome(self._with_baseline_updated(self._named_result(search)))
+        outcome = replace(outcome, reached_code=measurement.finish(fails=bool(outcome.causes)))
+        return with_locations(outcome, self._crash_locations(outcome))
 
+    def replay_seed(self) -> ThreadedOutcome:
+        """Return the outcome of the one run that the seed and the settings of `options` choose."""
+        return replace(self._outcome(self._named_result(self._search(1))), is_one_seed=True)
 
-def replay_bug(
-    target: Target,
-    bug: KnownBug,
-    options: CheckOptions,
-    session: BuildSession,
-    observer: CheckObserver,
-) -> ThreadedOutcome:
-    """Return the outcome of a search for ``bug`` alone, which is inconclusive if no run shows it.
+    def replay_bug(self, bug: KnownBug) -> ThreadedOutcome:
+        """Return the outcome of a search for ``bug`` alone; inconclusive if no run shows it.
 
-    The bug's recorded seed is tried first. An edit of the target changes the run of a seed, so
-    further runs follow if need be.
-    """
-    search = ThreadedSearch(
-        harness=Path(target.command(session)[0]),
-        unusual=target.unusual_conditions,
-        runs=RUNS["quick"],
-        seed=bug.seeds.get(target.version or "", bug.seeds.get("".join(bug.versions[:1]), 0)),
-        stop_at_first=True,
-        wanted=tuple(bug.signatures),
-    )
-    result = _named_result(search, target, options, session, observer)
-    if not result.causes:
-        unseen = f"{result.runs:,} runs do not show {bug.name}: it is fixed, or rare"
-        result = replace(result, inconclusive_reasons=[unseen, *result.inconclusive_reasons])
-    return _outcome(target, result)
+        The bug's recorded seed is tried first. An edit of the target changes the run of a seed, so
+        further runs follow if need be.
+        """
+        seed = bug.seeds.get(self.target.version or "", bug.seeds.get("".join(bug.versions[:1]), 0))
+        search = replace(self._search(RUNS["quick"]), seed=seed, options={}, stop_at_first=True)
+        result = self._named_result(replace(search, wanted=tuple(bug.signatures)))
+        if not result.causes:
+            unseen = f"{result.runs:,} runs do not show {bug.name}: it is fixed, or rare"
+            result = replace(result, inconclusive_reasons=[unseen, *result.inconclusive_reasons])
+        return self._outcome(result)
 
+    @property
+    def _harness(self) -> Path:
+        return Path(self.target.command(self.session)[0])
 
-def _threaded_base(base: BuiltBase, target: Target, session: BuildSession) -> ThreadedBase:
-    changed, harness = Path(target.command(session)[0]), Path(base.command[0])
-    unshared = unshared_functions(target.package, changed, harness)
-    return ThreadedBase(base.name, harness, base.known, unshared)
+    def _search(self, runs: int) -> ThreadedSearch:
+        return ThreadedSearch(
+            harness=self._harness,
+            unusual=self.target.unusual_conditions,
+            runs=runs,
+            seed=self.options.seed,
+            options=dict(self.options.settings.options),
+        )
 
+    def _named_result(self, search: ThreadedSearch) -> ThreadedResult:
+        """Return the result of ``search``, with the known bugs named and after the other causes. A
+        cause that is new against a base gets no name."""
+        deadline = self.options.deadline()
+        with self.observer.status("making the first runs") as update:
+            result = search_runs(search, deadline, update)
+        if search.base or not result.causes:
+            return result
+        names = BugNames(self.target, self.options.settings, self.session, deadline)
+        seen = frozenset(chain.from_iterable(result.run_counts))
+        causes = [_named(cause, names, seen) for cause in result.causes]
+        causes.sort(key=lambda cause: (unknown_first(cause.known), bool(cause.candidates)))
+        return replace(result, causes=numbered(causes))
 
-def _named_result(
-    search: ThreadedSearch,
-    target: Target,
-    options: CheckOptions,
-    session: BuildSession,
-    observer: CheckObserver,
-) -> ThreadedResult:
-    """Return the result of ``search``, with the known bugs named and after the other causes. A
-    cause that is new against a base gets no name."""
-    deadline = options.deadline()
-    with observer.status("making the first runs") as update:
-        result = search_runs(search, deadline, update)
-    if search.base or not result.causes:
-        return result
-    names = BugNames(target, options.settings, session, deadline)
-    seen = frozenset(chain.from_iterable(result.run_counts))
-    causes = [_named(cause, names, seen) for cause in result.causes]
-    causes.sort(key=lambda cause: (unknown_first(cause.known), bool(cause.candidates)))
-    return replace(result, causes=numbered(causes))
+    def _with_baseline_updated(self, result: ThreadedResult) -> ThreadedResult:
+        """If the user has asked for it, add the causes to the baseline, and return ``result`` with
+        them accepted. A baseline changes no run, so no run is made again."""
+        if (extend := self.options.baseline.extend) is None:
+            return result
+        search, groups = result.search, [cause.worst for cause in result.causes]
+        if search.keep is None:  # the answer names none of these recordings
+            for folder in {group.run.files["wire"].parent for group in groups}:
+                shutil.rmtree(folder)
+        added: list[NewEntry] = []
+        for group in groups:
+            entry = group.baseline_entry(result.run_counts)
+            is_covered = any(accepts(new.signature, entry, search.unusual) for new in added)
+            if group.exceeded or not is_covered:
+                added.append(NewEntry(entry, (f"For example: {group.finding.summary}.",)))
+        search = replace(search, baseline=extend(added))
+        if added:
+            self.observer.say(f"added {len(added)} to {self.options.baseline.path}")
+        return replace(result, causes=(), search=search)
+
+    def _outcome(self, result: ThreadedResult) -> ThreadedOutcome:
+        """Return the outcome for ``result``. A cause outweighs an incomplete search."""
+        search, before = result.search, self.options.baseline.entries
+        verdict: CheckVerdict = "inconclusive" if result.inconclusive_reasons else "conforms"
+        is_complete = result.runs == search.runs
+        return ThreadedOutcome(
+            search_verdict="violates" if result.causes else verdict,
+            causes=result.causes,
+            baseline=BaselineUse.of(before, search.baseline, result.seen, is_complete=is_complete),
+            against=BaseResult(search.base.name, result.old) if search.base else None,
+            availability_limits=tuple(self._with_run(limit, run) for limit, run in result.limits),
+            target=self.target,
+            result=result,
+        )
+
+    def _with_run(self, limit: AvailabilityLimit, run: HarnessRun) -> AvailabilityLimit:
+        """Return ``limit`` with the settings of its run, and the command that repeats that run."""
+        words = "conform", "replay", str(run.seed), *self.target.arguments, *_option_words(run)
+        replay = shlex.join(["raft-ref", *words])
+        return structs.replace(limit, settings=settings_phrase(run.settings), replay=replay)
+
+    def _crash_locations(self, outcome: ThreadedOutcome) -> Iterator[CauseLocation]:
+        """Yield the stack in the target's source for each cause that is a crash."""
+        for cause in outcome.causes if self.target.has_sources else ():
+            output = cause.worst.run.files.get("harness")
+            if cause.worst.finding.rule == TOTALITY and output:
+                build = self.target.probed(self.options.settings, self.session)
+                if build.table.sources:
+                    yield build.crash_location(cause.number, printed_text(output))
 
 
 def _named(
@@ -190,64 +216,6 @@ def _named(
 
     known, candidates = names.of_threaded_cause(found, run.settings, seen, is_shown_by)
     return replace(cause, known=known, candidates=candidates)
-
-
-def _with_baseline_updated(
-    result: ThreadedResult, baseline: GivenBaseline, observer: CheckObserver
-) -> ThreadedResult:
-    """If the user has asked for it, add the causes to the ``baseline``, and return ``result`` with
-    them accepted. A baseline changes no run, so no run is made again."""
-    if baseline.extend is None:
-        return result
-    search, groups = result.search, [cause.worst for cause in result.causes]
-    if search.keep is None:  # the answer names none of these recordings
-        for folder in {group.run.files["wire"].parent for group in groups}:
-            shutil.rmtree(folder)
-    added: list[NewEntry] = []
-    for group in groups:
-        entry = group.baseline_entry(result.run_counts)
-        if group.exceeded or not any(accepts(it.signature, entry, search.unusual) for it in added):
-            added.append(NewEntry(entry, (f"For example: {group.finding.summary}.",)))
-    entries = baseline.extend(added)
-    if added:
-        observer.say(f"added {len(added)} to {baseline.path}")
-    return replace(result, causes=(), search=replace(search, baseline=entries))
-
-
-def _outcome(target: Target, result: ThreadedResult, before: Baseline = ()) -> ThreadedOutcome:
-    """Return the outcome for ``result``, whose baseline had the entries ``before`` at the start.
-    A cause outweighs an incomplete search."""
-    search = result.search
-    verdict: CheckVerdict = "inconclusive" if result.inconclusive_reasons else "conforms"
-    is_complete = result.runs == search.runs
-    return ThreadedOutcome(
-        search_verdict="violates" if result.causes else verdict,
-        causes=result.causes,
-        baseline=BaselineUse.of(before, search.baseline, result.seen, is_complete=is_complete),
-        against=BaseResult(search.base.name, result.old) if search.base else None,
-        availability_limits=tuple(_with_run(limit, run, target) for limit, run in result.limits),
-        target=target,
-        result=result,
-    )
-
-
-def _with_run(limit: AvailabilityLimit, run: HarnessRun, target: Target) -> AvailabilityLimit:
-    """Return ``limit`` with the settings of its run, and the command that repeats that run."""
-    words = "raft-ref", "conform", "replay", str(run.seed), *target.arguments, *_option_words(run)
-    return structs.replace(limit, settings=settings_phrase(run.settings), replay=shlex.join(words))
-
-
-def _crash_locations(
-    outcome: ThreadedOutcome, settings: Adapter, session: BuildSession
-) -> Iterator[CauseLocation]:
-    """Yield the stack in the target's source for each cause that is a crash."""
-    for cause in outcome.causes if outcome.target.has_sources else ():
-        if cause.worst.finding.rule == TOTALITY and (
-            output := cause.worst.run.files.get("harness")
-        ):
-            build = outcome.target.probed(settings, session)
-            if build.table.sources:
-                yield build.crash_location(cause.number, printed_text(output))
 
 
 def _option_words(run: HarnessRun) -> list[str]:

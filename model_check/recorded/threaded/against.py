@@ -116,12 +116,8 @@ class FrequencyComparison:
     def __init__(
         self, changed: Path, base: ThreadedBase, unusual: frozenset[str], make_runs: MakeRuns
     ) -> None:
-        self._changed, self._base, self._unusual, self._make_runs = (
-            changed,
-            base,
-            unusual,
-            make_runs,
-        )
+        self._changed, self._base = changed, base
+        self._unusual, self._make_runs = unusual, make_runs
         self._seeds: list[int] = []
         self._kinds = defaultdict[_Kind, _KindRecord](_KindRecord)
         self._of_base: dict[int, frozenset[Signature] | None] = {}

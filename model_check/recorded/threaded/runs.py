@@ -22,11 +22,7 @@ from model_check.findings.stall import PROGRESS
 from model_check.linearizability.check import SearchBudget
 from model_check.linearizability.files import HistoryFile, read_history
 from model_check.linearizability.judging import JudgedHistory, judge_history, verdict_of
-from model_check.recorded.runner.process import (
-    ClusterProgram,
-    RunSpec,
-    run_once,
-)
+from model_check.recorded.runner.process import ClusterProgram, RunSpec, run_once
 from model_check.recorded.runner.series import event_counts
 from model_check.recorded.threaded.sources import (
     STALE_READ,
