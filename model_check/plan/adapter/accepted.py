@@ -8,18 +8,17 @@ from typing import Any
 
 from model_check.findings.promises import is_promise
 from model_check.findings.signature import covering
-from model_check.findings.stall import Stall
 from model_check.kernel.deadline import Deadline
 from model_check.plan.adapter.results import search_finding
 from model_check.plan.adapter.setups import setup_like
 from model_check.plan.results import SearchFinding
-from model_check.runs.healing.phase import with_phase_of
 from model_check.runs.run import Run
 from model_check.runs.shorten import shortened
 from model_check.stepped.confirming.finding import Finding
 from model_check.stepped.confirming.signatures import signatures_of
 from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.servers.against import ComparedFinding, compare_finding
+from model_check.stepped.servers.confirmation import repeated_on
 from model_check.stepped.setup import ForeignSetup
 from spec.monitor.checker import RuleChecker
 
@@ -63,17 +62,14 @@ def shortest_run_to_harm(
 
     Ordinary shortening rejects accepted runs, so it keeps a breach that only makes a run look new.
     """
-    found, name = finding.counterexample, finding.names[0]
-    if found.is_broken_rule or is_promise(name):
+    found = finding.counterexample
+    if found.is_broken_rule or is_promise(finding.names[0]):
         return None
-    stall = found.violation if isinstance(found.violation, Stall) else None
-    actions: list[Any] = [moment.action for moment in found.run.moments]
     with deadline.finishing():
         servers = AdapterServers(
             replace(setup_like(setup, found.run.initial), baseline=(), base=None)
         )
     with closing(servers):
         with deadline.finishing():
-            run = Run.of(servers, actions[: stall.begins if stall else None], name)
-            run = with_phase_of(stall, run)
-        return shortened(run, deadline) if run.violated == name else None
+            run = repeated_on(servers, found)
+        return shortened(run, deadline) if run else None

@@ -1,4 +1,4 @@
-"""Playing runs on the servers of one adapter process."""
+"""Plays runs on the servers of one adapter process."""
 
 from __future__ import annotations
 
@@ -79,7 +79,7 @@ class Played:
 
 
 class Player:
-    """Plays one run after the other on the servers of one adapter process.
+    """Plays runs, one after another, on the servers of one adapter process.
 
     Raises:
         AdapterFailed: here or later, if the adapter is at fault.
@@ -247,7 +247,7 @@ class Player:
             )
 
     def _completed(self, script: Script, driver: RecordingDriver) -> None:
-        """``script``, the work that is left, and a command for each non-leader."""
+        """Take ``script``, finish pending writes and applies, and send non-leaders a command."""
         script(driver)
         for node in driver.run.nodes:
             driver.complete_writes(node)
@@ -265,8 +265,8 @@ class Player:
         *,
         expires_leases: bool = False,
     ) -> Played:
-        """Take exactly these actions, as far as they are enabled, up to a violation. If it
-        ``expires_leases``, also those that bounded clock drift demands."""
+        """Take exactly these actions, as far as they are enabled, up to a violation. With
+        ``expires_leases``, leases also expire where bounded clock drift demands it."""
 
         def script(driver: RecordingDriver) -> None:
             for move in filter(None, map(driver.move_of, actions)):

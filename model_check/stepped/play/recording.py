@@ -1,4 +1,4 @@
-"""Driving a run behind an adapter, with the record that a report needs: outcomes and coverage."""
+"""Takes the moves of a run behind an adapter, and records their outcomes and coverage."""
 
 from __future__ import annotations
 
@@ -81,7 +81,7 @@ class RecordingDriver(GoalDriver[ForeignMessage]):
             yield from () if moment.outcome is None else moment.outcome.messages
 
     def sent_copy_of(self, message: ForeignMessage) -> SentMessage[ForeignMessage] | None:
-        """A sending of ``message`` that can still arrive."""
+        """Return a sent copy of ``message`` that can still arrive."""
         run = self.run
         if run.network == "fifo":
             return next((sent for sent in run.pending if sent.message == message), None)

@@ -1,4 +1,4 @@
-"""Which runs to play on an implementation.
+"""Selects the runs to play on an implementation, and groups them into jobs for workers.
 
 The kinds are: the runs that expose the mutants of the catalogue (`mutants`), runs of the
 core that together take each of its local steps (`cover`), random walks that prefer rare
@@ -110,7 +110,7 @@ def named_runs(selection: RunSelection, servers: int) -> Iterator[tuple[str, Sel
 
 
 def _exposing(selection: RunSelection, servers: int) -> dict[str, tuple[RaftAction, ...]]:
-    """The runs that expose the mutants with these members and no other features, by mutant."""
+    """Return the recorded run of each mutant that fits the servers, voters and features."""
     return {
         name: run
         for name, run in recorded_runs().items()

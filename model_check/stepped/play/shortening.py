@@ -1,4 +1,4 @@
-"""Shortening and confirming the run of a finding that a player has made."""
+"""Shortens and confirms the run in which a player has found a violation."""
 
 from __future__ import annotations
 
@@ -78,7 +78,7 @@ def _shortened(
 
 
 def minimal_finding(player: Player, finding: Finding, deadline: Deadline) -> Finding:
-    """``finding`` with a run of which no single action can be left out, all else being equal."""
+    """Return ``finding`` with a run that has other labels if any single action is left out."""
 
     def without(longer: Finding, places: Collection[int]) -> Finding | None:
         rest = omitting((moment.action for moment in longer.run.moments), places)

@@ -1,4 +1,4 @@
-"""Which message of an implementation is most similar to a message of the core."""
+"""Finds the message of an implementation that is most similar to a message of the core."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The actions on an implementation for each action of a run of the core.
+"""Translates each action of a run of the core into actions on an implementation.
 
 An implementation does not send the same messages as the core: it may batch entries, send heartbeats
 at other times, or begin a term with an entry of its own. So the delivery of a message becomes the
@@ -7,14 +7,13 @@ delivery is skipped.
 
 An implementation may also send messages of kinds that Figure 2 does not have, and send the wanted
 message only after these have arrived. With pre-votes, for example, a server asks for votes only
-after its question whether it would win has been answered. So messages of unknown kinds are
+after a majority has granted its pre-vote. So messages of unknown kinds are
 delivered first where the wanted message may depend on them:
 
-- If a message to be delivered is not in flight, those between its sender and its receiver, until it
-  is in flight.
-- After an election timeout, those between that server and all others, until it asks for votes.
-  Otherwise its term would not rise as it does in the run of the core.
-- After a command or read at a non-leader, the messages that it has caused: it may be forwarded.
+- If the wanted message is not in flight: the messages between its sender and its receiver.
+- After an election timeout: the messages between that server and all others, until it asks for
+  votes. Otherwise its term would not rise as it does in the run of the core.
+- After a command or read at a non-leader: the messages that it has caused, which may forward it.
 
 In a run of Figure 2, pre-votes count among these messages. And a server with a leader would ignore
 the candidates of such a run, so its timers end that contact first. A run of a core that has these
@@ -77,13 +76,12 @@ from raft_ref.tracing import kind_name
 from spec.extensions.disk.evidence import holds_base
 
 MOST_UNKNOWN = 4
-"""How many messages of unknown kinds are delivered at most to get the wanted one, times the number
-of servers: a request to every other server and its answer, twice."""
+"""The most messages of unknown kinds to deliver per server, to get the wanted message: a request
+and its reply, twice."""
 MOST_TURNS = 16
-"""How often a leader's messages are delivered at most, since it may never send a snapshot."""
+"""The most rounds of messages between a leader and a follower; the snapshot may never come."""
 MOST_REFUSALS = 8
-"""How many refusals by a follower a leader is made to answer at most, until the follower
-acknowledges its entries."""
+"""The most refusals to deliver to a leader, until the follower acknowledges its entries."""
 
 
 class Translation:
@@ -107,7 +105,7 @@ class Translation:
         self._take_renumbered(action)
 
     def _until_released(self, wanted: Message) -> None:
-        """Writes of the sender, until no better message than those in flight can wait for them."""
+        """Complete the sender's writes, while they may hold back a message more like ``wanted``."""
 
         def has_left(state: ObservedState) -> bool:
             found = self._most_similar(wanted)
@@ -153,7 +151,7 @@ class Translation:
                     self._driver.take(loss)
 
     def _occurrences(self, node: NodeId, event: EnvironmentEvent) -> None:
-        """The event with the numbers of the implementation, and what must follow it."""
+        """Cause ``event`` with the implementation's indexes, and deliver what must follow it."""
         start, before = self._driver.now, self._driver.state(node)
         if isinstance(event, Compact):
             event = Compact(event.index + self._first_index)
@@ -177,7 +175,7 @@ class Translation:
         return kind_name(type(wanted)) not in sent and not sent.keys() <= ADAPTER_TYPES.keys()
 
     def _snapshot(self, wanted: InstallSnapshot) -> None:
-        """Messages between the two servers, until the follower has the snapshot. The last answer
+        """Deliver messages between two servers, until the follower has the snapshot. The last reply
         stays in flight: the run of the core decides whether it arrives."""
         driver, leader, follower = self._driver, wanted.source, wanted.destination
         found, log = self._most_similar(wanted), driver.state(leader).log
@@ -217,7 +215,7 @@ class Translation:
         coverage.deliveries_gone += was_sent
 
     def _deliveries(self, wanted: Message) -> None:
-        """The delivery of the most similar message, after what may cause its sender to send it."""
+        """Deliver the most similar message. If there is none, first make its sender send it."""
         self._driver.coverage.deliveries += 1
         had_pulled = has_pulled(self._driver)
         self._until_released(wanted)
@@ -278,8 +276,7 @@ class Translation:
         self._on_link([message], message.source, node)
 
     def _until_acknowledged(self, wanted: AppendEntriesReply) -> None:
-        """The delivery of refusals and of the leader's next attempts, until entries are
-        acknowledged.
+        """Deliver refusals and the leader's next attempts, until entries are acknowledged.
 
         A leader that begins its term with an entry of its own is refused once more than the core's.
         """
@@ -306,8 +303,7 @@ class Translation:
             self._until_released(wanted)
 
     def _until_votes_requested(self, candidate: NodeId, start: int) -> None:
-        """The delivery of messages that an election timeout caused, until the server asks for
-        votes.
+        """Deliver the messages that an election timeout caused, until the server asks for votes.
 
         There are none if it asks for votes at once. ``start`` actions came before the timeout.
         """
@@ -332,7 +328,7 @@ class Translation:
     def _unknown_until(
         self, is_done: Callable[[], bool], is_wanted: Callable[[ForeignMessage, int], bool]
     ) -> None:
-        """The delivery of messages of unknown kinds that ``is_wanted`` selects, until ``is_done``.
+        """Deliver the messages of unknown kinds that ``is_wanted`` selects, until ``is_done``.
 
         The oldest comes first, and each is delivered at most once. ``is_wanted`` also gets the
         number of actions before the message was sent. Servers may answer each other for ever, so

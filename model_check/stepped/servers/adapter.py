@@ -156,7 +156,7 @@ class AdapterServers(Servers[ForeignMessage]):
 
     @property
     def waste(self) -> int:
-        """That of the runs of all ages."""
+        """The time lost to failed servers, in all runs of this process."""
         return self.process.waste
 
     def close(self) -> None:
@@ -435,7 +435,7 @@ class MemoizedServers(AdapterServers):
         actions: Iterable[Action[EnvironmentEvent, ForeignMessage]],
         states: Sequence[NodeState],
     ) -> None:
-        """Nothing happens until a step is new."""
+        """Do nothing: a server is restored only when it must take a new step."""
 
     def _step(
         self, node: NodeId, state: ObservedState, event: ForeignEvent

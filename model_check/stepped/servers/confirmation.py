@@ -5,10 +5,12 @@ from __future__ import annotations
 from collections.abc import Sequence
 from contextlib import closing
 from dataclasses import replace
-from typing import cast
+from typing import Any, cast
 
 from model_check.encoding.messages import ForeignMessage
 from model_check.findings.promises import is_promise
+from model_check.findings.stall import Stall
+from model_check.runs.healing.phase import with_phase_of
 from model_check.runs.run import Run
 from model_check.stepped.confirming.confirm import confirm
 from model_check.stepped.confirming.determinism import (
@@ -31,6 +33,7 @@ from model_check.stepped.protocol.observed import (
     ObservedState,
 )
 from model_check.stepped.protocol.reuse import start_or_reuse
+from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.setup import ForeignSetup
 from spec.monitor.run import rule_violations
 from spec.properties import PROPERTY_NAMES
@@ -42,7 +45,7 @@ def confirmed(setup: ForeignSetup, run: Run[ForeignMessage]) -> Finding:
     them on a new process.
 
     Raises:
-        AdapterFailed: if it does not.
+        AdapterFailed: if the violation does not recur.
     """
     name = run.violated or ""
     setup = setup.configured_like(run.servers.initial).aged(run.servers.setup.age)
@@ -72,6 +75,16 @@ def confirmed(setup: ForeignSetup, run: Run[ForeignMessage]) -> Finding:
         return finding
     checker = setup.checker(reader.hidden)
     return Finding(finding.run, first_rule_violation(finding.run, checker))
+
+
+def repeated_on(servers: AdapterServers, finding: Finding) -> Run[ForeignMessage] | None:
+    """Take the run of ``finding`` on ``servers``, and return it if the violation recurs."""
+    stall = finding.violation if isinstance(finding.violation, Stall) else None
+    name = finding.label if is_promise(finding.label) else finding.violation.property
+    moments = finding.run.moments[: stall.begins if stall else None]
+    actions: list[Any] = [moment.action for moment in moments]
+    run = with_phase_of(stall, Run.of(servers, actions, name))
+    return run if run.violated == name else None
 
 
 def _last_like(

@@ -1,8 +1,8 @@
-"""The shortest known way to each state of a foreign server.
+"""Remembers the shortest known sequence of events to each state of a server behind an adapter.
 
 A process cannot be put into a state; it must be reset and given events. More than half of the
-events of a run change nothing, and others undo each other. So a run is restored by other events
-than its own. That is right only if equal fingerprints mean equal states.
+events of a run change nothing, and others undo each other. So a run is restored by these shorter
+sequences. That is right only if equal fingerprints mean equal states.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ class _Way(NamedTuple):
 
 
 class Shortcuts:
-    """For servers that begin with these ``fingerprints``."""
+    """The shortest paths from the initial states, which have these ``fingerprints``."""
 
     def __init__(self, fingerprints: list[str]) -> None:
         self._ways = [{each: _Way(0)} for each in fingerprints]

@@ -8,19 +8,15 @@ from __future__ import annotations
 
 from contextlib import closing
 from dataclasses import replace
-from typing import Any, cast
 
-from model_check.findings.promises import is_promise
 from model_check.findings.settings import SettingValue, changed_settings
-from model_check.findings.stall import Stall
 from model_check.kernel.deadline import Deadline
-from model_check.runs.healing.phase import with_phase_of
-from model_check.runs.run import Run
 from model_check.runs.shorten import shortened_within
 from model_check.stepped.confirming.finding import Finding
 from model_check.stepped.protocol.observed import settings_of
 from model_check.stepped.protocol.settings import BASE, options_for
 from model_check.stepped.servers.adapter import AdapterServers
+from model_check.stepped.servers.confirmation import repeated_on
 from model_check.stepped.setup import ForeignSetup
 
 
@@ -39,14 +35,8 @@ def simplest_settings(
     declared = {setting.option for setting in own}
     others = tuple(option for option in options if option[0] not in declared)
     adapter = replace(setup.adapter, options=others, settings=options_for(own))
-    violation = finding.violation
-    stall = violation if isinstance(violation, Stall) else None
-    name = finding.label if is_promise(finding.label) else violation.property
-    actions = [moment.action for moment in finding.run.moments[: stall.begins if stall else None]]
     with closing(AdapterServers(replace(setup, adapter=adapter))) as servers:
-        run = Run.of(servers, cast("list[Any]", actions), name)
-        run = with_phase_of(stall, run)
-        if run.violated != name:
+        if (run := repeated_on(servers, finding)) is None:
             return ()
         simplest = shortened_within(run, deadline)[0].servers.settings
     return () if simplest == own else simplest
