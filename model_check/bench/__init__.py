@@ -6,7 +6,7 @@
 - `installations`: runs and times this installation, or another one;
 - `conform`: how fast ``raft-ref conform`` finds bugs;
 - `real_bugs`: how many of the libraries' historical bugs it finds;
-- `traces`: how fast ``raft-ref trace`` judges those of `recordings`;
+- `traces`: how fast ``raft-ref trace`` checks the traces that `recordings` generates;
 - `wires`: how fast ``raft-ref wire`` is, and in how much memory;
 - `histories`: how fast ``raft-ref linearizable`` is;
 - `cluster` and `catch_up`: a live cluster; they need the extra ``cluster``, and so have their own

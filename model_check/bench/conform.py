@@ -1,7 +1,8 @@
 """How fast ``raft-ref conform`` judges steps and finds bugs, beside another installation.
 
-Each installation is run as its user runs it, and on the same adapter: that of this installation's
-core. It also checks its own core in process, and perhaps a library. Only its reports are read.
+Each installation is run as a user would run it. Both check the same adapter, which wraps this
+installation's core. Each also checks its own core in process, and perhaps a library. The benchmark
+reads only their reports.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """``raft-ref bench conform LIBRARY``: runs the plans of ``conform`` under the benchmark's clock.
 
-It times two plans on each bug: with and without *simulation*, the random runs that an adapter takes
-by itself. A *trial* is one plan on one build and one seed.
+It times two plans on each bug, with and without simulated runs (`model_check.bench.searches`). A
+*trial* is one plan on one build and one seed.
 """
 
 from __future__ import annotations

@@ -3,8 +3,7 @@
 `Monitor` is the interface that engines use. `PropertyMonitor` implements it for properties of the
 forms of `spec.property_forms`; there should be no need for another implementation.
 
-A property of the history of a run needs memory. The monitor derives a *fact* from a step, adds it
-to its *memory*, and checks the memory. The memory is part of the global state.
+The monitor's memory, which history properties need, is part of the global state.
 """
 
 from __future__ import annotations

@@ -1,9 +1,8 @@
 """The closed system: a node, a network and a monitor, and the transitions between global states.
 
 The environment causes an event at a node, or the network delivers or loses a message: each such
-choice is an *action*. An action causes one step of at most one node, and the step is atomic. An
-event with several outcomes gives one action for each. Given the action, the next state is
-determined.
+choice is an *action*. An action causes one atomic step of at most one node. An event with several
+outcomes gives one action for each, so an action determines the next state.
 """
 
 from __future__ import annotations

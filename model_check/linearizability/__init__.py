@@ -11,11 +11,12 @@ sequential specifications. `search` looks for an order of the operations on one 
 of `timeline`. `check` does so for each key, and has `witness` verify the orders that were found.
 `model_check.linearizability.explanation` explains a negative result. These take any model.
 
-``raft-ref linearizable`` judges files (`judging`). `files` recognises their formats: that of
-`format`, which `native` reads with the help of `clocks`, and those of `jepsen`. `values` infers the
-model, and `stores` has a faster search for just these models. `initial_values` tries other
-starts of the store before a history is reported. Nothing here knows of Raft.
+``raft-ref linearizable`` judges files (`judging`). `files` recognises a file's format. `native`
+reads raft-ref's own `format`, with the help of `clocks`, and `jepsen` reads the formats of other
+tools. `values` infers the model, and `stores` has a faster search for just these models.
+`initial_values` tries other initial values of the store before a history is reported. Nothing here
+knows of Raft.
 
-`search` is the algorithm of Wing and Gong with Lowe's memoization. That of `stores` places every
-operation as late as possible (Lowe 2017), and skips needless choices.
+`search` is the algorithm of Wing and Gong with Lowe's memoization. The search in `stores` places
+every operation as late as possible (Lowe 2017), and skips needless choices.
 """

@@ -1,4 +1,4 @@
-"""The learnt steps of foreign servers on the timing network (`model_check.liveness`).
+"""Puts the servers behind an adapter on the `timing` network, by a table of their learnt steps.
 
 Each tick causes the timer events that the adapter offers. An adapter does not report when it resets
 an election timer, so that is taken from Figure 2.

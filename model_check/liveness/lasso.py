@@ -1,7 +1,7 @@
-"""Lassos: a run to a fair cycle, and the cycle.
+"""Builds the counterexample to liveness, a lasso: a run to a fair cycle, and that cycle.
 
-A path of a quotient is never shown as it is. It is taken again with true terms, `LAPS` times around
-the cycle, and each step must end in a state that the path's next state stands for.
+A path in the `quotient` graph has renumbered terms. So it is replayed with true terms, `LAPS` times
+around the cycle, and each step must end in a state that the path's next state stands for.
 """
 
 from __future__ import annotations

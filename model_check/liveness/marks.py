@@ -1,4 +1,4 @@
-"""The marks of steps, and fairness and failures as conditions on the marks of a cycle.
+"""Expresses fairness and liveness failures as conditions on *marks*: facts about a cycle's steps.
 
 The property is: from some point on, no leader is elected, and a leader would commit a request in
 every quiet state. `FAILURES` divides the cycles that violate it into kinds; it leaves none out.

@@ -1,4 +1,4 @@
-"""Finite graphs of clusters whose terms rise for ever.
+"""Makes the state graph of a cluster finite, although its terms rise for ever.
 
 A livelock never returns to a state, since each election has a new term. It becomes a cycle once
 states that differ only in the numbering of terms are identified.

@@ -4,6 +4,6 @@
 - `system`, `disk`, `monitored`, `most_general`: the kinds of servers, as systems to explore;
 - `setup`: what a check is about; `check`: one check from start to end; `vacuity`: what it could not
   have found;
-- `mutants`: the catalogue of known bugs; `own_core`: code of the user's in place of the core's;
+- `mutants`: the catalogue of planted bugs; `own_core`: a user's code in place of the core's;
 - `runs`: the stored run to each bug.
 """

@@ -1,7 +1,8 @@
 """Which variant of membership changes needs which rule (§6; dissertation §4).
 
 A variant changes voters one at a time or through a joint configuration, and lets a configuration
-take effect on append or on apply. Each rule is taken from the most general server of each variant.
+take effect on append or on apply. For each variant, the most general server is explored without
+each rule in turn.
 """
 
 from __future__ import annotations

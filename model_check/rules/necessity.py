@@ -8,8 +8,8 @@ them, for all scopes.
 Some rules show their purpose only with five servers, where one quorum can miss most of another. So
 no rule is called redundant before five servers and four terms were searched.
 
-The property that breaks must be one of several servers: those of Figure 3 except Leader
-Append-Only, which is itself a rule; or one of snapshots or reads. All searches use the network
+The violated property must relate several servers: a property of Figure 3 except Leader Append-Only,
+which is itself a rule; or a property of snapshots or reads. All searches use the network
 `replayable`, and are complete within their scope.
 """
 

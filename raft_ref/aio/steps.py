@@ -1,4 +1,4 @@
-"""Cuts what a server does into steps that the rules can check.
+"""Splits a server's work into steps that the rules can check.
 
 The rules compare the states before and after one event. But a handler that awaits a write acts in
 later events, and one event may release a lock and so run several handlers. So each step holds the

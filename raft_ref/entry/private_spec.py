@@ -1,7 +1,7 @@
 """Lets the checker run in the process of a project that has its own package ``spec``.
 
-The name stays the project's. Our package is loaded under another name, to which the import
-statements of our modules lead, and no others.
+The name ``spec`` stays the project's. Our package is loaded under another name, and only the import
+statements of our own modules are redirected to it.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""The one way in for the files that users bring; see ``docs/reference/input-files.md``.
+"""Reads all files that users supply; see ``docs/reference/input-files.md``.
 
 It knows nothing of Raft, and is not part of the core.
 
@@ -11,5 +11,5 @@ It knows nothing of Raft, and is not part of the core.
 - `documents`: files that are read whole, as text, JSON or TOML.
 - `landlock`: how a process gives up the right to change them. `refusals` reports an attempt.
 - `packages`: which source files belong to installed packages.
-- `text`: the way out, for what users have written.
+- `text`: makes text from these files safe to print.
 """

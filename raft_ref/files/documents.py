@@ -1,7 +1,7 @@
 """Reads a file whole: as text, as JSON or as TOML.
 
-All functions raise `InputError` if the file is not that or is past a limit, and `OSError` if it
-cannot be read.
+All functions raise `InputError` if the file has another format or exceeds a limit, and `OSError` if
+it cannot be read.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Opens a file, and gives its lines in UTF-8, in level memory.
+"""Opens a file, and gives its lines in UTF-8, without holding the whole file in memory.
 
 The contents decide how it is read, not the name, so standard input may be compressed, too.
 A file that switches midway from UTF-16 to UTF-8, or from text to gzip, is refused.

@@ -1,9 +1,9 @@
-"""Fallbacks: the built-in departures that a check takes up by itself, when a run needs one.
+"""Fallbacks: the built-in departures that a check enables automatically, when a run needs them.
 
 A check begins with the rules of the paper, or with the user's profile. If a run breaks a rule in a
 way that a built-in departure tolerates, the check adds that departure and begins again. None is
-taken from the start: it would hide bugs of other implementations, and a server that follows the
-paper need not keep its promises.
+enabled from the start: it would hide bugs of other implementations, and a server that follows the
+paper need not meet its side conditions.
 """
 
 from __future__ import annotations

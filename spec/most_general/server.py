@@ -1,9 +1,8 @@
 """The most general server: in each step it may do everything that the rules allow, and nothing
 else.
 
-Every server that obeys the rules is simulated by it. So whatever holds of clusters of most general
-servers holds of every cluster that obeys the rules (*sufficiency*); and whether a rule is needed
-shows when it is taken away (*necessity*).
+It simulates every server that obeys the rules. So whatever holds of its clusters holds of every
+cluster that obeys the rules, and exploring it without a rule shows whether that rule is needed.
 
 It does not implement Raft. It finds what is allowed by trying: each field of the state takes each
 value within a small `Scope`, in the order of `FIELDS`, and every rule is checked as soon as all

@@ -3,8 +3,8 @@
 Rules (`spec.rules`) are about one step of one server. For most of them, the states before and after
 it are enough. But whether a server *may* become leader depends on the votes that have arrived, and
 whether a follower may acknowledge an entry on the request that confirmed it. A server may keep such
-things wherever it likes, or not at all. So the monitor keeps its own record: made of the messages
-that arrived, and never of what the server says of itself.
+things wherever it likes, or not at all. So the monitor keeps its own record, which it derives from
+the messages that have arrived, and never from what the server reports about itself.
 
 Each field of `Evidence` is declared with the `Variable` that says how it begins, how it changes,
 when one value includes another, and how much a message may have changed it that the monitor could

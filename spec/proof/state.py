@@ -1,4 +1,4 @@
-"""The state of the cluster: all servers, the network, and *ghost variables*.
+"""The state of the cluster: all servers, the network, and ghost variables.
 
 Ghost (or history) variables record what the paper says about the past, such as "the leader of term
 T". No server has them, and no rule refers to them.

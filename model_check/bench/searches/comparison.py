@@ -3,8 +3,6 @@
 The gain matters most for *slow* bugs. But a bug that was merely unlucky on a seed would seem to
 gain from any other search (regression to the mean). So a seed counts towards that gain only if the
 bug is slow on the *other* seeds.
-
-*Simulation* means that a library's adapter takes random runs by itself, which is much faster.
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 Its bytes are not those that this version would write: the catalogue has grown, and runs and
 explanations have changed. So its contents are checked, as far as they concern the bugs and rules
-that it names. Only the explanations in its envelope are not.
+that it names. Only the explanations in its envelope are not checked.
 """
 
 from __future__ import annotations

@@ -1,8 +1,7 @@
 """Coordinates a search on Ray.
 
-In each round (a *superstep*), every worker expands a batch of its states, and sends each successor
-to the worker that stores it. Workers are Ray actors. This module runs in the *driver*, the process
-of the command, which also sends them the new table entries.
+This module runs in the process of the command. It starts each superstep on the actors, and sends
+them the new table entries; see `model_check.kernel.distributed`.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
-"""The bug catalogue: known bugs of Raft as mutants of the core, and harmless changes as controls.
+"""The catalogue: typical bugs of Raft as mutants of the core, and harmless changes as controls.
 
-A checker that says "holds" is worth what it would have said had there been a bug. `MUTANTS` has
-every bug of the basic protocol that we know of, each with its mechanism, where it was seen, the
+The mutants test the checker: its "holds" means little unless it would have found a bug. `MUTANTS`
+has every bug of the basic protocol that we know of, each with its mechanism, where it was seen, the
 smallest bounds that show it, and the property that it breaks.
 
 To add a mutant, write the changed function in this package, with ``@mutant``, or ``@control`` if it

@@ -1,7 +1,8 @@
 """Bugs in how a server uses an asynchronous disk (`raft_ref.disk`), as mutants.
 
-Each lets a promise leave before it is durable, or stores something that the server never was. The
-mutants of `persistence` show what the same bugs look like where writes are not observed.
+Each sends a message before the state that it promises is durable, or stores a state that the server
+never had. The mutants of `persistence` show what the same bugs look like where writes are not
+observed.
 """
 
 from __future__ import annotations

@@ -1,8 +1,8 @@
-"""The reference core on the actions of a mutant, or of servers that may break a rule.
+"""Replays a run on the reference core, to compare it with a mutant or a server that breaks a rule.
 
 Once the two differ, they send different messages: where the mutant grants a vote, the core refuses
-it. So the core is given the message that it has sent in place of the other. If there is none, or an
-event cannot happen to it, it leaves the action out.
+it. So each delivery takes the message that the core has sent instead. An action is skipped if there
+is no such message, or if its event is impossible for the core.
 """
 
 from __future__ import annotations

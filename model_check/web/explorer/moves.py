@@ -1,4 +1,4 @@
-"""The actions of a run, as an address writes them.
+"""Encodes the actions of a run as short *moves*, for the address (URL) of a page.
 
 A move is an event at a server, such as ``timeout-1``, ``request-1-v1`` or ``transfer-1-2``, or the
 fate of a message, such as ``deliver-3``. Messages are numbered in the order in which they are first

@@ -1,4 +1,4 @@
-"""A trace as a run to step through.
+"""Converts a trace into a run that the explorer can step through.
 
 Each field of a server is as the trace last showed it. The verdict is that of ``raft-ref trace``,
 which knows what a trace may leave out; nothing is judged from the states that are shown.

@@ -1,4 +1,4 @@
-"""A wire as a run to step through.
+"""Converts a wire, a recording of messages, into a run that the explorer can step through.
 
 A wire has no states. The role, term and vote of a server are those that its messages have last
 shown, and its log is not shown. The verdict is that of ``raft-ref wire``.

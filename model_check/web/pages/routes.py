@@ -1,4 +1,4 @@
-"""The ways of arrows in a space-time diagram.
+"""Routes the arrows of a space-time diagram around its boxes.
 
 Each box has a row to itself, and between two columns is a gutter without boxes. An arrow leaves in
 the row of its sender, goes down the gutter beside its receiver, and arrives in the receiver's row.

@@ -1,4 +1,4 @@
-"""A server's knowledge of the others, from their handshakes, and the decisions that follow.
+"""Decides from handshakes whether a peer has lost data, and when the cluster is upgraded.
 
 **Lost data.** Raft is safe only if a server never forgets a vote or an entry. A server that starts
 with an empty directory, or with an older copy of its own, cannot know that it has. But the others

@@ -1,4 +1,4 @@
-"""The replicated facts about servers that Raft's configurations lack: addresses, and the past.
+"""Replicates what Raft's configurations lack: the servers' addresses, and which were removed.
 
 A configuration entry names servers only by number. So the leader appends an `Announcement` directly
 before the entry that adds a server. Whoever has that entry has the address, too, even before either

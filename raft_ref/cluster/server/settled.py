@@ -1,4 +1,4 @@
-"""Spares a leader the work for changes of the members while none is going on.
+"""A fast path for a leader's steps while no membership change is in progress.
 
 With `single_server_changes`, each step of a leader also looks for all that a new configuration may
 call for (`raft_ref.reconfiguration.follow_up`). That is a third of its time. Suppose that the log

@@ -1,4 +1,4 @@
-"""Runs to begin with. Each begins with empty servers, and the core takes every step of it.
+"""The explorer's prepared runs. Each starts with empty servers, and the core takes all its steps.
 
 To add one, write a function with the decorator `scenario`: the explorer and the site then list it.
 """
