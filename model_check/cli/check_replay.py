@@ -1,4 +1,4 @@
-"""``raft-ref check replay``: take the counterexample of a report again."""
+"""``raft-ref check replay``: replay the counterexample of a JSON report."""
 
 from __future__ import annotations
 

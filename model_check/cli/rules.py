@@ -1,4 +1,4 @@
-"""``raft-ref rules``: what one server owes in one step."""
+"""``raft-ref rules``: the rules that each step of a single server must obey."""
 
 from __future__ import annotations
 

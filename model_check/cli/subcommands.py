@@ -1,4 +1,4 @@
-"""Commands that do something themselves, and have subcommands that do something else."""
+"""Commands that run by themselves and also have subcommands, such as ``raft-ref prove``."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Ids that d06e224 had, each with the present one."""
+"""Maps the ids that release d06e224 used to their present names."""
 
 RENAMED_MUTANTS = {
     "candidate-takes-its-votes-along": "candidate-keeps-votes-in-new-term",

@@ -1,4 +1,4 @@
-"""Reads a file in the format of raft-ref, and mends what a logger has done to its lines."""
+"""Reads a file in the format of raft-ref, and repairs the lines that a logger has altered."""
 
 from __future__ import annotations
 

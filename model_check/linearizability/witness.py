@@ -1,4 +1,4 @@
-"""An order of operations, done again: does it explain a history? Knows nothing of the search."""
+"""Verifies that an order of operations explains a history, independently of the search."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The steps of single servers over numbers, each computed once for all topologies."""
+"""A table of the steps of single servers on numbered states, which all topologies share."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Explore a mutant: does the checker find its bug?"""
+"""Explores a mutant, to test whether the checker finds its bug."""
 
 from __future__ import annotations
 

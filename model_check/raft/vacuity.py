@@ -1,4 +1,4 @@
-"""Which properties and rules a search could not have found broken."""
+"""Determines the properties and rules whose violation a search could not have found."""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""How an adapter reports what it has stopped, once no request is left that could fail."""
+"""The line on standard error by which an adapter reports an operation that it has blocked.
+
+It is needed once no request is left that could fail.
+"""
 
 from __future__ import annotations
 

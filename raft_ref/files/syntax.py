@@ -1,4 +1,4 @@
-"""Parses JSON within a text, and says in plain words why something is no JSON."""
+"""Parses JSON within a text, and says in plain words why a text is not valid JSON."""
 
 from __future__ import annotations
 

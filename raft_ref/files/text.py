@@ -1,4 +1,4 @@
-"""Shows what users have written, so that it stays text and stays short."""
+"""Escapes and shortens text from users' files, so that it is safe to print."""
 
 from __future__ import annotations
 

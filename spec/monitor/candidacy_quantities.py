@@ -1,4 +1,4 @@
-"""The quantities about a server that stands again in its current term."""
+"""The quantities about a server that campaigns again in its current term."""
 
 from __future__ import annotations
 

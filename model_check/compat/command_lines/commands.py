@@ -1,4 +1,4 @@
-"""Today's commands, with their old forms in front."""
+"""Wraps today's commands, so that they also accept the command lines of earlier releases."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Executes an order of operations again, by their definitions. Knows nothing of the search."""
+"""Replays an order of operations by their definitions, independently of the search."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""An address as a page: everything that the templates show."""
+"""Computes everything that the templates show for the page at an address."""
 
 from __future__ import annotations
 

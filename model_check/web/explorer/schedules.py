@@ -1,4 +1,7 @@
-"""A schedule as a run to step through. One that is text describes its messages, so it is played."""
+"""Converts a schedule into a run that the explorer can step through.
+
+A text schedule only describes its messages, so it must be played first.
+"""
 
 from __future__ import annotations
 

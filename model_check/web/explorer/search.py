@@ -1,4 +1,4 @@
-"""The nearest moment at which something happens, searched for from a position of a run on."""
+"""Searches from a position of a run for the nearest step that reaches a given goal."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The means to write a scenario: a run, with captions and exercises at some of its positions."""
+"""Helpers for writing a scenario: a run, with captions and exercises at some of its positions."""
 
 from __future__ import annotations
 
