@@ -6,7 +6,8 @@ library, from a user's project file or from a command line, and nothing else ask
 A target builds four things, each within the `session` of a command: its adapter; its `base`, the
 target as it was before a change; the releases that have its `known_bugs`; and a `probed` build,
 whose `probes` record the code that runs. By the probes, `locating` names the functions behind a
-finding. `measuring` tells the `coverage` of the `protocol_code`, and its unreached changes.
+finding. `measuring` records the `coverage` of the `protocol_code`, and the changed lines that no
+run has reached.
 
 The other modules do the loaders' work. For a library, `catalogue` reads the manifests of
 `model_check.adapters.libraries`, and `build` compiles an adapter with the `toolchain` of its

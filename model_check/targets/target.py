@@ -39,7 +39,7 @@ class Target(ABC):
     description: str
     """The words that tell the user which program was started."""
     library_part: LibraryPart | None = None
-    """The value of ``library`` in reports and baselines."""
+    """The value of ``library`` in reports and baselines. It decides nothing about a check."""
     version: str | None = None
     """Its release; None if it is built from the user's files."""
     package: str = ""
@@ -74,8 +74,9 @@ class Target(ABC):
 
     # --- its known bugs ---
     known_bugs_file: Path | None = None
+    """The file that names them, in the form of a library's ``known.toml``."""
     tested_versions: tuple[str, ...] = ()
-    """The releases whose bugs that file lists in full, the newest first."""
+    """The releases whose bugs that file lists in full, the default first."""
 
     @property
     def is_tested(self) -> bool:
