@@ -58,7 +58,7 @@ def located(
     def locations() -> Iterator[CauseLocation]:
         if target.builds_to_probe:
             observer.before_slow_locating(outcome)
-        locator = SourceLocator(target.probed(setup.adapter, session), setup, base)
+        locator = SourceLocator(target.probed_for_locating(setup.adapter, session), setup, base)
         with observer.status("locating the findings in the source"):
             runs = {
                 cause.number: (cause.worst.run, outcome.blamed(cause.worst).breach)

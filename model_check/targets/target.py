@@ -161,6 +161,10 @@ class Target(ABC):
     def probed(self, settings: Adapter, session: BuildSession) -> ProbedBuild:
         """Return its build with probes, which is made at most once."""
 
+    def probed_for_locating(self, settings: Adapter, session: BuildSession) -> ProbedBuild:
+        """Return `probed` for the few runs after a search. It may build faster, and run slower."""
+        return self.probed(settings, session)
+
     def probed_if_changed(
         self, base: BuiltBase, settings: Adapter, session: BuildSession, *, may_build: bool
     ) -> ProbedBuild | None:

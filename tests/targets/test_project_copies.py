@@ -7,6 +7,7 @@ import fcntl
 import json
 import os
 import time
+import tomllib
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from zlib import crc32
@@ -42,11 +43,12 @@ def home(tmp_path, monkeypatch):
     return tmp_path / "cargo"
 
 
-def built(changes=(), build="true", **flags):
+def built(changes=(), build="true"):
     """Return the root of the copy with these changes of `FILES`. None deletes a file."""
-    tree = {name: TreeFile(it.encode()) for name, it in (FILES | dict(changes)).items() if it}
+    files = {name: it for name, it in (FILES | dict(changes)).items() if it}
+    tree = {name: TreeFile(it.encode()) if type(it) is str else it for name, it in files.items()}
     project = Project(Path.cwd() / "raft-ref.toml", ConformTable(build=build, adapter="true"))
-    return copies.built_copy(project, tree, "base", print, **flags).root
+    return copies.built_copy(project, tree, "base", print).root
 
 
 @pytest.fixture
@@ -206,6 +208,28 @@ def test_an_output_folder_outside_the_project_is_read_but_not_used(home, monkeyp
     assert units_in(copy / "target/debug") == {"log"}
 
 
+def test_nothing_is_written_through_a_link_of_the_copy(repository, tmp_path):
+    add_build(repository / "target/debug")
+    write({(own := tmp_path / "elsewhere/debug/own"): ""})
+    built({"target": TreeFile(bytes(tmp_path / "elsewhere"), "link")})
+    assert [*own.parent.iterdir()] == [own]
+
+
+def test_caches_inside_the_project_are_not_taken_for_its_own_files(repository, monkeypatch):
+    monkeypatch.setattr(cache, "user_cache", lambda: repository / "cache")
+    add_build(profile := repository / "target/debug")
+    add_unit(profile, "log", [f"{repository}/.cargo/registry/src/log.rs"])
+    add_build(built().joinpath("target/debug"))
+    assert [it.name for it in built().glob("**/.fingerprint/*")] == [f"log-{crc32(b'log'):x}"]
+
+
+def test_only_the_projects_own_packages_get_settings():
+    others = {"template/Cargo.toml": '[package]\nname = "{{name}}"', "broken/Cargo.toml": "["}
+    others |= {"v/log/Cargo.toml": '[package]\nname = "log"', "v/log/.cargo-checksum.json": "{}"}
+    settings = tomllib.loads(built(others).with_name(".cargo").joinpath("config.toml").read_text())
+    assert settings == {"profile": {"release": {"package": {"mine": {"incremental": True}}}}}
+
+
 def test_nothing_is_copied_while_cargo_builds(repository):
     add_build(profile := repository / "target/debug")
     with (profile / ".cargo-lock").open() as lock:
@@ -222,7 +246,7 @@ def test_an_unknown_format_is_left_to_cargo(repository, record):
 
 def test_a_build_that_fails_on_copied_outputs_is_repeated_without_them(repository):
     add_build(repository / "target/debug")
-    assert units_in(built(build="test ! -e target")) == set()
+    assert units_in(built(build="test ! -e target; test -e ../python/sitecustomize.py")) == set()
 
 
 @pytest.mark.usefixtures("_in_turns")

@@ -99,13 +99,20 @@ class _ProjectTarget(Target):
 
         return ChosenBase(base.name, build)
 
-    def probed(self, settings: Adapter, session: BuildSession) -> ProbedBuild:
+    def probed(
+        self, settings: Adapter, session: BuildSession, *, is_for_search: bool = True
+    ) -> ProbedBuild:
         adapter = replace(settings, command=self.command(session))
 
         def build() -> ProbedBuild:
-            return probed_project(self.project, adapter, session.scratch(), session.say)
+            return probed_project(
+                self.project, adapter, session.scratch(), session.say, is_for_search=is_for_search
+            )
 
         return session.once((self, "probes"), "the adapter with probes", build)
+
+    def probed_for_locating(self, settings: Adapter, session: BuildSession) -> ProbedBuild:
+        return self.probed(settings, session, is_for_search=False)
 
     def probed_if_changed(
         self, base: BuiltBase, settings: Adapter, session: BuildSession, *, may_build: bool

@@ -6,6 +6,7 @@ import json
 import os
 import re
 import tomllib
+from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import cached_property
@@ -47,13 +48,15 @@ class CargoCopy:
 
     @cached_property
     def _packages(self) -> dict[Path, str]:
-        """The name of the project's own package in each folder."""
+        """The names of the project's own packages, by folder. A template has no valid name."""
         vendored = vendored_crates(self.tree)
         return {
             Path(name).parent: package
             for name, file in self.tree.items()
             if Path(name).name == "Cargo.toml" and not name.startswith(vendored)
-            if (package := _setting(file.content, "package", "name"))
+            if re.fullmatch(
+                r"(?a)[A-Za-z_][\w-]*", package := _setting(file.content, "package", "name")
+            )
         }
 
     @cached_property
@@ -106,11 +109,11 @@ class CargoCopy:
             files[name] = files[name]._replace(content=os.fsencode(text))
         return files
 
-    def configure(self, *, has_line_numbers: bool) -> None:
+    def configure(self, settings: Sequence[str]) -> None:
         """Write a configuration into the folder above the copy. It names the project's own
         packages, since a setting for the whole profile would compile all dependencies again."""
-        table = "incremental = true" + ", debug = 1, strip = false" * has_line_numbers
-        names = (json.dumps(it, ensure_ascii=False) for it in sorted({*self._packages.values()}))
+        table = ", ".join(["incremental = true", *settings])
+        names = sorted({*self._packages.values()})
         text = "[profile.release.package]\n" + "".join(f"{it} = {{{table}}}\n" for it in names)
         (folder := self.move.copy.parent / ".cargo").mkdir(exist_ok=True)
         (folder / "config.toml").write_text(text, "utf-8")

@@ -20,7 +20,7 @@ from pathlib import Path
 from typing import TypeAlias
 
 from model_check.adapters.kits import KITS
-from model_check.targets.cache import flock
+from model_check.targets.cache import cache_directory, flock
 from model_check.targets.checkout import is_tool_output, write_tree
 
 Units: TypeAlias = dict[Path, list[Path]]
@@ -28,17 +28,21 @@ Units: TypeAlias = dict[Path, list[Path]]
 
 LOCK = ".cargo-lock"
 _OUTPUTS = "deps", "build", "examples"
+_UNMOVED = re.compile(rf"/(?:{KITS}|registry/src|git/checkouts)/")
+"""Matches the path of a source that a copy reads in place, even if it lies in the project."""
 _NEWEST_PROGRAMS = 3
 """The number of builds of the adapter whose units are copied. Tests may build it differently."""
 
 
 def profile_folders(root: Path) -> Iterator[Path]:
     """Yield the folders below ``root`` that have the outputs of a profile, as target/debug does."""
+    own_cache = cache_directory()  # a CI job may keep it in the project
     for folder, children, names in os.walk(root, followlinks=True):
         children[:] = [
             it.name
             for it in (Path(folder, name) for name in children if LOCK not in names)
             if it.name not in (".git", "node_modules")
+            and it != own_cache
             and (not it.is_symlink() or is_tool_output(it))
         ]
         if LOCK in names:
@@ -48,6 +52,10 @@ def profile_folders(root: Path) -> Iterator[Path]:
 def copy_dependencies(source: Path, target: Path, packages: Collection[str], project: Path) -> bool:
     """Copy the `_shared_units` below ``source`` to the same paths below ``target``, unless all are
     there already. Return whether they were copied."""
+
+    def moved(path: Path) -> Path:
+        return target / path.relative_to(source)
+
     units = Units()
     # Cargo compiles whatever is missing, so an unknown format or a race is no error.
     with (
@@ -58,8 +66,10 @@ def copy_dependencies(source: Path, target: Path, packages: Collection[str], pro
             lock = locks.enter_context((profile / LOCK).open())
             if flock(lock.fileno(), "LOCK_SH", waits=False):  # else Cargo is writing there
                 units |= _shared_units(profile, packages, project)
-        if not all((target / unit.relative_to(source)).exists() for unit in units):
-            _copy_units(units, lambda path: target / path.relative_to(source))
+        places = [moved(unit) for unit in units]
+        # A link in the copy may lead to a folder of the user's.
+        if not all(map(Path.exists, places)) and all(it.resolve() == it for it in places):
+            _copy_units(units, moved)
             return True
     return False
 
@@ -111,7 +121,7 @@ def _is_movable(unit: Path, outputs: list[Path], project: Path, *, has_inputs: b
     target, printed = str(unit.parents[2]), unit.parents[1] / "build" / unit.name / "output"
 
     def is_neutral(text: str) -> bool:
-        return f"{project}/" not in f"{text}/".replace(target, "") or f"/{KITS}/" in text
+        return f"{project}/" not in f"{text}/".replace(target, "") or bool(_UNMOVED.search(text))
 
     if any(map(Path.is_symlink, outputs)):
         return False

@@ -10,7 +10,7 @@ import os
 import re
 import shutil
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
@@ -68,12 +68,11 @@ def built_copy(
     tree: Tree,
     purpose: str,
     say: Callable[[str], None],
-    *,
-    has_line_numbers: bool = False,
+    cargo_settings: Sequence[str] = (),
 ) -> Project:
     """Return ``project`` as built from the files of ``tree``. The copy is valid until this process
-    ends, and is kept for the next one with the same ``purpose``. A Rust program that
-    ``has_line_numbers`` prints them in the stack of a panic.
+    ends, and is kept for the next one with the same ``purpose``. The ``cargo_settings``, such as
+    ``debug = 1``, apply to the project's own crates in a release build.
 
     Raises:
         TargetError: if it cannot be built.
@@ -98,6 +97,8 @@ def built_copy(
         files = (cargo := CargoCopy(tree, move)).files()
         old, new = _Stamp.taken(stamp), _Stamp.of(files, project.table.build)
         if old.contents != new.contents:
+            for folder in (move.python_folder, move.install_folder):
+                write_tree({}, folder)
             kept = cargo.intermediates() if old.vendored == new.vendored else set()
             # A source that the build has overwritten would, once restored, pass for its output.
             is_intact = old.layout == new.layout and old == _Stamp.of(
@@ -106,7 +107,7 @@ def built_copy(
             _write_copy(files, move, kept, keeps_times=is_intact)
         stamp.write_text(new.vendored, "utf-8")  # the rest holds only once the build has succeeded
         (move.python_folder / "sitecustomize.py").write_text(move.sitecustomize(), "utf-8")
-        cargo.configure(has_line_numbers=has_line_numbers)
+        cargo.configure(cargo_settings)
         environment = redirected_installs(move, tree, move.environment() | cargo.environment)
         copy = _moved(project, move, environment)
         confinement = Confinement(place, {Path(name).name for name in tree}, project.root)
@@ -133,8 +134,8 @@ def _moved(project: Project, move: Relocation, environment: Mapping[str, str]) -
 def _write_copy(tree: Tree, move: Relocation, kept: set[Path], *, keeps_times: bool) -> None:
     """Write ``tree``, with the original's dependencies that Git does not have, and remove all else
     but the ``kept`` paths. Unless it ``keeps_times``, all files become new."""
-    for folder in (move.python_folder, move.install_folder, *[move.copy] * (not keeps_times)):
-        write_tree({}, folder, kept)
+    if not keeps_times:
+        write_tree({}, move.copy, kept)
     write_tree(tree, move.copy, kept)
     yesterday = time.time() - 86_400
     for name, file in () if keeps_times else tree.items():

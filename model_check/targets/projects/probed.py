@@ -53,6 +53,8 @@ _TOOLS = {
     "rust": r"\bcargo\b|\btarget/(?:debug|release)",
     "java": r"\b(?:javac?|mvnw?|gradlew?)\b",
 }
+WITH_LINE_NUMBERS = "debug = 1", "strip = false"
+"""The settings with which a Rust program prints line numbers in the stack of a panic."""
 _ALIGNMENT = 32
 """The probes of each file are padded to a multiple of this number. Otherwise an edit that adds a
 block would renumber the probes of all later files, which would then be compiled again."""
@@ -74,9 +76,17 @@ def probed_script(adapter: Adapter, scratch: Path) -> ProbedProject:
 
 
 def probed_project(
-    project: Project, adapter: Adapter, scratch: Path, say: Callable[[str], None]
+    project: Project,
+    adapter: Adapter,
+    scratch: Path,
+    say: Callable[[str], None],
+    *,
+    is_for_search: bool,
 ) -> ProbedProject:
     """Return the ``adapter`` of ``project`` with probes. ``scratch`` must outlast its use.
+
+    Unless it ``is_for_search``, Rust is not optimised: that would take longer than the few runs
+    that locate a finding.
 
     Raises:
         TargetError: if its language has no probes, or it does not build or start with them.
@@ -90,13 +100,14 @@ def probed_project(
         purpose = "with probes, which record the code that runs"
         say(f"building a copy of the project {purpose}{omissions.note}")
         edited, table = _with_probes(tree, sources, language, scratch)
+        name, settings = "probes", [*WITH_LINE_NUMBERS]
+        if language == "rust" and not is_for_search:
+            name, settings = "locations", [*settings, "opt-level = 0"]
 
         def attempt(ignored: IgnoredDependencies, say: Callable[[str], None]) -> ProbedProject:
-            place = "probes-with-ignored" if ignored.files else "probes"
+            place = f"{name}-with-ignored" if ignored.files else name
             try:
-                copy = built_copy(
-                    project, ignored.files | edited, place, say, has_line_numbers=True
-                )
+                copy = built_copy(project, ignored.files | edited, place, say, settings)
             except TargetError as error:
                 raise type(error)(f"a copy with probes does not build: {error}") from None
             built = ProbedProject(

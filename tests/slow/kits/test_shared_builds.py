@@ -12,6 +12,7 @@ from model_check.targets.projects.adapter_files import project_tree
 from model_check.targets.projects.base import built_base, choose_project_base
 from model_check.targets.projects.build import build_project
 from model_check.targets.projects.file import find_project
+from model_check.targets.projects.probed import WITH_LINE_NUMBERS
 from tests.integration.kits.conftest import set_up
 from tests.support import projects
 from tests.support.projects import commit, project_file, write
@@ -70,7 +71,7 @@ def outcome(copy):
 
 def of_work_tree():
     project = find_project(Path())
-    return copies.built_copy(project, project_tree(project), "probes", print, has_line_numbers=True)
+    return copies.built_copy(project, project_tree(project), "probes", print, WITH_LINE_NUMBERS)
 
 
 def edit(name, old, new):
