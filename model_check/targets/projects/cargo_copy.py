@@ -20,8 +20,8 @@ from model_check.targets.projects.cargo_units import (
     copy_dependencies,
     profile_folders,
 )
-from model_check.targets.projects.protocol_code import is_adapter
 from model_check.targets.projects.relocation import Relocation
+from model_check.targets.protocol_code import is_adapter
 
 _INTERMEDIATES = LOCK, ".fingerprint", "build", "deps", "incremental"
 """The contents of a profile's folder, without its finished programs."""
