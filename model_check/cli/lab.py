@@ -10,17 +10,17 @@ import click
 from model_check.cli.answers import show_lines
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.budget import deadline_of, max_seconds_option
-from model_check.cli.options.common import jobs_option, json_option
+from model_check.cli.options.common import html_option, jobs_option, json_option
 from model_check.cli.options.usage import given, refuse
 from model_check.cli.options.values import CountOption
-from model_check.cli.output import live_status, readable, require_writable, usable, write_json
+from model_check.cli.output import live_status, require_writable, usable, write_json
 from model_check.cli.verbose import verbose_option
+from model_check.cli.wire import corrections_in, fields_option
 from model_check.kernel.deadline import enforced
 from model_check.recorded.lab.answer import lab_answer
 from model_check.recorded.lab.check import check_lab
 from model_check.recorded.lab.runs import STEERED_RUNS, TEST_RUNS, LabOptions
 from model_check.recorded.lab.text import lab_lines
-from model_check.recorded.wire.corrections import read_corrections
 from raft_ref.entry.systems import require
 
 
@@ -56,12 +56,7 @@ from raft_ref.entry.systems import require
     is_flag=True,
     help="Deliver some requests twice. Raft allows that, but the lab's network never does it.",
 )
-@click.option(
-    "--fields",
-    "fields_path",
-    type=click.Path(exists=True, dir_okay=False, path_type=Path),
-    help="A TOML file that corrects how methods, fields and indexes are read.",
-)
+@fields_option
 @click.option(
     "--keep",
     type=click.Path(file_okay=False, writable=True, path_type=Path),
@@ -72,12 +67,7 @@ from raft_ref.entry.systems import require
 @max_seconds_option
 @verbose_option
 @json_option
-@click.option(
-    "--html",
-    "html_path",
-    type=click.Path(dir_okay=False, path_type=Path),
-    help="Write an HTML page to this file: each finding with its messages and their places.",
-)
+@html_option("each finding with its messages and their places")
 def lab_command(
     *,
     directory: Path,
@@ -110,10 +100,7 @@ def lab_command(
     if keep is not None:
         with usable(keep):
             keep.mkdir(parents=True, exist_ok=True)
-    corrections, deadline = None, deadline_of(max_seconds)
-    if fields_path is not None:
-        with readable(fields_path):
-            corrections = read_corrections(fields_path)
+    deadline = deadline_of(max_seconds)
     options = LabOptions(
         seed=seed,
         runs=runs,
@@ -122,7 +109,7 @@ def lab_command(
         has_restarts=not no_restarts,
         has_snapshots=not no_snapshots,
         has_duplicates=duplicates,
-        corrections=corrections,
+        corrections=corrections_in(fields_path),
         keep=keep,
         jobs=jobs,
     )

@@ -11,7 +11,7 @@ import click
 from model_check.cli.answers import show_lines
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.budget import deadline_of, max_seconds_option
-from model_check.cli.options.common import json_option, note_hidden
+from model_check.cli.options.common import html_option, json_option, note_hidden
 from model_check.cli.output import live_status, require_writable, usable, write_json
 from model_check.cli.verbose import verbose_option
 from model_check.kernel.deadline import Deadline, enforced
@@ -72,13 +72,7 @@ def _initial(_context: object, _option: object, text: str | None) -> str | None:
 )
 @verbose_option
 @json_option
-@click.option(
-    "--html",
-    "html_path",
-    type=click.Path(dir_okay=False, path_type=Path),
-    help="Write an HTML page to this file: the verdict, and the timeline around an operation that "
-    "cannot be placed.",
-)
+@html_option("the verdict, and the timeline around an operation that cannot be placed")
 def linearizable_command(
     *,
     paths: tuple[Path, ...],

@@ -11,7 +11,7 @@ import click
 from model_check.cli.answers import show_lines
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.budget import deadline_of, max_seconds_option
-from model_check.cli.options.common import json_option
+from model_check.cli.options.common import html_option, json_option
 from model_check.cli.options.values import CountOption, DurationOption
 from model_check.cli.output import live_status, require_writable, usable, write_json
 from model_check.cli.verbose import verbose_option
@@ -70,13 +70,7 @@ from raft_ref.entry.systems import require
 @max_seconds_option
 @verbose_option
 @json_option
-@click.option(
-    "--html",
-    "html_path",
-    type=click.Path(dir_okay=False, path_type=Path),
-    help="Write an HTML page to this file: each finding with the messages or the operations that "
-    "prove it.",
-)
+@html_option("each finding with the messages or the operations that prove it")
 def maelstrom_command(
     *,
     command: tuple[str, ...],

@@ -11,7 +11,7 @@ import click
 from model_check.cli.answers import show_lines
 from model_check.cli.exit_codes import EXIT_CODES
 from model_check.cli.options.budget import deadline_of, max_seconds_option
-from model_check.cli.options.common import files_argument, json_option
+from model_check.cli.options.common import files_argument, html_option, json_option
 from model_check.cli.output import live_status, readable, require_writable, usable, write_json
 from model_check.cli.verbose import verbose_option
 from model_check.kernel.deadline import enforced
@@ -43,12 +43,7 @@ def corrections_in(path: Path | None) -> FieldCorrections:
 @max_seconds_option
 @verbose_option
 @json_option
-@click.option(
-    "--html",
-    "html_path",
-    type=click.Path(dir_okay=False, path_type=Path),
-    help="Write an HTML page to this file: each finding with the messages that prove it.",
-)
+@html_option("each finding with the messages that prove it")
 def wire_command(
     *,
     paths: tuple[Path, ...],

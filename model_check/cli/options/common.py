@@ -104,6 +104,17 @@ json_option = click.option(
 """The option ``--json``, as the parameter ``json_path``."""
 
 
+def html_option(contents: str) -> Callable[[_F], _F]:
+    """Give a command the option ``--html``, as the parameter ``html_path``, for one page with these
+    ``contents``."""
+    return click.option(
+        "--html",
+        "html_path",
+        type=click.Path(dir_okay=False, path_type=Path),
+        help=f"Write an HTML page to this file: {contents}.",
+    )
+
+
 show_option = click.option(
     "--show",
     type=click.Choice(["table", "mermaid", "pytest"]),
