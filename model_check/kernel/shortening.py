@@ -7,7 +7,7 @@ actions are left out. For example, if the violation needs a 3 and a 7:
 >>> def without(run, places):
 ...     rest = omitting(run, places)
 ...     return rest if {3, 7} <= set(rest) else None
->>> shorten(tuple(range(10)), without, by_halves, length=len)
+>>> shorten(tuple(range(10)), without, one_by_one, length=len)
 (3, 7)
 """
 
@@ -101,19 +101,3 @@ def in_sweeps(shortening: Shortening[R]) -> None:
         place = before = shortening.length
         while (place := min(place, shortening.length) - 1) >= 0:
             shortening.leave_out((place,))
-
-
-def by_halves(shortening: Shortening[R]) -> None:
-    """Try to remove each half of the run, then each quarter, and so on, from the front. This suits
-    long runs that are costly to replay.
-
-    Single actions are left out until each is needed. A run of one action stays as it is.
-    """
-    size = shortening.length // 2
-    while size:
-        start, before = 0, shortening.length
-        while start < shortening.length:
-            if not shortening.leave_out(range(start, start + size)):
-                start += size
-        if size > 1 or shortening.length == before:
-            size //= 2

@@ -18,9 +18,9 @@ from itertools import product
 from time import monotonic
 from typing import get_args
 
+from model_check.proof.replay import action_named
 from model_check.proof.solvers import model
 from raft_ref import RoleName
-from spec.proof.actions import ACTIONS
 from spec.proof.actions.action import SERVER, ProofAction
 from spec.proof.finite_domains import FiniteDomains
 from spec.proof.induction import Obligation
@@ -74,7 +74,7 @@ class CounterexampleToInduction:
             return f"All invariants hold, but {about} does not"
         if self._is_of_step:
             return f"The action '{action}' breaks {about}, in a step that obeys all other rules"
-        does = f"{_name(self.values['acts'])} {_action(action).does}"
+        does = f"{_name(self.values['acts'])} {action_named(action).does}"
         return f"{does}; then {about} does not hold"
 
     def _server(self, moment: str, number: int) -> str | None:
@@ -146,10 +146,6 @@ def is_possible(action: ProofAction, milliseconds: int = 60_000) -> bool:
     return any(model(each.script(formulas, {}), milliseconds) is not None for each in DOMAINS)
 
 
-def _action(name: str) -> ProofAction:
-    return next(each for each in ACTIONS if each.name == name)
-
-
 def _servers(
     obligation: Obligation, domains: FiniteDomains
 ) -> Mapping[str, tuple[SymbolicServer, ...]]:
@@ -160,7 +156,7 @@ def _servers(
     before = {"before": tuple(map(PRE.server, nodes))}
     if not obligation.action:
         return before
-    return {**before, "after": tuple(map(_action(obligation.action).post.server, nodes))}
+    return {**before, "after": tuple(map(action_named(obligation.action).post.server, nodes))}
 
 
 def _shown(obligation: Obligation, domains: FiniteDomains) -> dict[str, Expr]:

@@ -78,10 +78,6 @@ class RunLinks(Generic[MessageT]):
         """Whether a message is in flight."""
         return sent in self._pending_ranks
 
-    def is_delayed(self, sent: SentMessage[MessageT]) -> bool:
-        """Whether a message is held back."""
-        return sent in self._delayed_ranks
-
     def ahead_of(self, sent: SentMessage[MessageT]) -> SentMessage[MessageT] | None:
         """The first of the messages that must leave the link before ``sent`` can arrive."""
         if self._network != "fifo" or sent not in self._pending_ranks:

@@ -7,10 +7,10 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from model_check.kernel.deadline import INTERRUPT, Deadline
-from model_check.kernel.shortening import by_halves, omitting, one_by_one, shorten
+from model_check.kernel.shortening import in_sweeps, omitting, one_by_one, shorten
 from tests.support.deadlines import out_of_time_when
 
-ORDERS = pytest.mark.parametrize("order", [one_by_one, by_halves])
+ORDERS = pytest.mark.parametrize("order", [one_by_one, in_sweeps])
 
 
 def keeping(is_violating):
@@ -41,7 +41,7 @@ def test_each_remaining_action_is_needed(order, run):
     ("order", "tried"),
     [
         (one_by_one, ["abc", "abd", "acd", "bcd"]),
-        (by_halves, ["cd", "ab", "bcd", "acd", "abd", "abc"]),
+        (in_sweeps, ["abc", "abd", "acd", "bcd"]),
     ],
 )
 def test_the_order_of_removal(order, tried):

@@ -31,7 +31,7 @@ from model_check.runs.guided.search import GuidedSearch
 from model_check.runs.healing import exemptions
 from model_check.runs.healing.healer import PhaseHealer
 from model_check.runs.healing.limits import PERIODS
-from model_check.runs.healing.phase import heal, lacking, stalled
+from model_check.runs.healing.phase import heal, lacking
 from model_check.runs.healing.replay import replay_healed
 from model_check.runs.run import Run, RunMove
 from model_check.runs.shorten import shortened
@@ -184,7 +184,7 @@ def test_a_new_leader_must_leave_a_joint_configuration(mutant, is_stuck):
 
 
 def test_a_cycle_of_a_core_is_certain_and_other_findings_are_bounded():
-    run = stalled(led((), *LOST_ENTRY, mutant=NO_RETRY))
+    run = heal(led((), *LOST_ENTRY, mutant=NO_RETRY)).run
     assert (run.stall.is_exact, run.stall.timeouts < 4) == (True, True)
     assert run.stall.explanation.endswith(
         f"to {len(run.moves)} repeat for ever, in the same states"

@@ -13,7 +13,7 @@ from pathlib import Path
 
 import raft_ref
 from model_check.proof.core.calls import valuation_of
-from model_check.proof.core.cases import case_of, interpreted
+from model_check.proof.core.cases import ProofCase, interpreted
 from model_check.proof.core.contracts import CONTRACTS
 from model_check.proof.core.goals import CaseGoals, CoreGoal
 from model_check.proof.core.models import StepInputs
@@ -26,7 +26,7 @@ from model_check.proof.core.subject import ProofSubject
 from model_check.proof.interpreter.concrete import ConcreteValues
 from model_check.proof.interpreter.machine import SourceLine
 from model_check.proof.interpreter.terms import ZERO
-from raft_ref import ApplyTurn, MalformedEvent, Restart, Send, Transition, disk
+from raft_ref import ApplyTurn, MalformedEvent, Receive, Restart, Send, Transition, disk
 from tests.support.compiled_terms import CompiledTerms
 from tests.support.core_steps import ALL_FEATURES, random_steps
 
@@ -311,3 +311,9 @@ class StepComparison:
 
 FIXED_CASES = [*cases_of(FIXED)]
 CASES_WITH_CHANGES = [*cases_with_changes(ALL_FEATURES), *map(_contract, CONTRACTS)]
+
+
+def case_of(features, state, event):
+    """The case to which a concrete step belongs."""
+    kind = type(event.message if isinstance(event, Receive) else event)
+    return ProofCase(kind, type(state.role), features)

@@ -29,7 +29,6 @@ Count = Annotated[int, Meta(ge=0)]
 Positive = Annotated[int, Meta(ge=1)]
 Duration = Annotated[float, Meta(ge=0)]
 """A length of time in seconds."""
-PositiveDuration = Annotated[float, Meta(gt=0)]
 Names: TypeAlias = Mapping[str, Sequence[str]]
 """A list of milestones, fields or kinds of messages for each property or rule, by its name."""
 

@@ -41,7 +41,6 @@ from spec.extensions.reads.rules import REPLIED_REQUEST
 from spec.monitor.run import RuleViolation
 from spec.rules import RULES_BY_ID
 
-_STALE_READ = "LinearizableReads"
 _READ_GOALS: tuple[GoalKey, ...] = (
     "read-pending",
     "new-read-pending",

@@ -100,12 +100,6 @@ class InterpretedCase:
         return self.config.value, self.before.value, self.event
 
 
-def case_of(features: frozenset[str], state: NodeState, event: Event) -> ProofCase:
-    """The case to which a concrete step belongs."""
-    kind = type(event.message if isinstance(event, Receive) else event)
-    return ProofCase(kind, type(state.role), features)
-
-
 class AnyConfig(NamedTuple):
     """An arbitrary configuration."""
 

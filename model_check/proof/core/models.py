@@ -92,10 +92,6 @@ class ModelSearch:
         for most in (1_000, 9, 3):
             yield from (each <= most for each in numbers if not each.args or most < 1_000)
 
-    def exclude(self, formula: Sym) -> None:
-        """Find no more inputs for which a formula holds."""
-        self._writer.assert_all([~formula])
-
     def solve(self, needed: Sequence[Sym], wishes: Iterable[Sym]) -> bool:
         """Return whether a model satisfies all that is ``needed``, and as many ``wishes`` as it
         can. If wishes contradict each other, the last of them is given up."""

@@ -21,6 +21,7 @@ import msgspec
 
 from model_check.recorded.maelstrom.protocol import NodeFailed, NodeGroup, NodeMessage
 from model_check.stepped.protocol.process import STDERR_LINES, cannot_start
+from model_check.targets.processes import kill_group
 from raft_ref.files.limits import MAX_LINE, MAX_NESTING, is_too_deep, size
 from raft_ref.files.text import shortened
 
@@ -68,7 +69,7 @@ def started(command: Sequence[str], names: Sequence[str], directory: Path) -> It
                 except OSError as error:
                     raise NodeFailed(name, cannot_start(command, error)) from None
             stack.enter_context(process)
-            stack.callback(_kill, process)
+            stack.callback(kill_group, process)  # the command is often a script
             assert process.stdin and process.stdout  # noqa: PT018
             os.set_blocking(process.stdin.fileno(), False)
             nodes.append(_NodeProcess(name, process, process.stdin.fileno()))
@@ -87,13 +88,6 @@ def last_errors(node: str, directory: Path) -> list[str]:
 
 def _stderr_of(node: str, directory: Path) -> Path:
     return directory / f"{node}.log"
-
-
-def _kill(process: subprocess.Popen[bytes]) -> None:
-    """Kill a process with its group, since a command is often a script that starts the node."""
-    # macOS raises PermissionError if only zombies are left.
-    with suppress(ProcessLookupError, PermissionError):
-        os.killpg(process.pid, signal.SIGKILL)
 
 
 class _NodeProcesses:

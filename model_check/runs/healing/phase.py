@@ -122,9 +122,3 @@ def with_phase_of(
     return heal(
         run, stall.down, workload=stall.workload, fault=stall.fault, before_each=before_each
     ).run
-
-
-def stalled(run: Run[MessageT]) -> Run[MessageT] | None:
-    """Return ``run`` with a healing phase if progress stops in it; otherwise None. See `heal`."""
-    healing = heal(run)
-    return healing.run if healing.stall else None

@@ -130,17 +130,11 @@ def play_once(setup: ForeignSetup, schedule: TextSchedule) -> PlayedSchedule:
         return play_on(player, setup, schedule)
 
 
-def play_on(
-    player: Player,
-    setup: ForeignSetup,
-    schedule: TextSchedule,
-    before_each: Callable[[], None] = lambda: None,
-) -> PlayedSchedule:
-    """Like `play_once`, on a running process. ``before_each`` is called before each action, and may
-    raise an exception."""
+def play_on(player: Player, setup: ForeignSetup, schedule: TextSchedule) -> PlayedSchedule:
+    """Like `play_once`, on a running process."""
     setup = setup.declaring(player.reader.init.features)
     interpreter = _Interpreter(schedule, player.reader, setup)
-    played = player.drive(interpreter.play_all, before_each, passes_rules=True)
+    played = player.drive(interpreter.play_all, passes_rules=True)
     run, verdict = (
         replace(played.run, violation=played.run.violation or interpreter.stall),
         interpreter.verdict,
