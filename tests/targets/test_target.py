@@ -79,7 +79,9 @@ def test_any_target_with_threads_is_not_stepped_and_is_measured_by_a_script(sess
     with pytest.raises(TargetError, match=r"raft-ref\.toml owns its threads.*raft-ref conform$"):
         target.adapter(SETTINGS, session)
     build = ProbedProject(language="go", command=("harness",), table=table, root=Path())
-    monkeypatch.setattr("model_check.targets.loaders.project.probed_project", lambda *_: build)
+    monkeypatch.setattr(
+        "model_check.targets.loaders.project.probed_project", lambda *_, **__: build
+    )
     (script,) = CoverageRecorder(target, SETTINGS, Path("cover.out"), session).command
     assert Path(script).read_text().endswith('_KEPT=1 harness "$@"\n')
 
