@@ -57,7 +57,7 @@ class BaselineUse:
 
 
 class BaseResult(NamedTuple):
-    """The comparison with the *base*, the build from before the user's change."""
+    """The comparison with the base of ``--against``."""
 
     name: str
     old: OldViolations

@@ -1,5 +1,8 @@
 """Findings: how a violation is identified, how severe it is, and whether it is new.
 
+A *violation* is a broken rule or property, a crash, a *stall* (no progress although all faults have
+ended), or a broken *promise* of a library's documentation.
+
 **Identity.** Another seed changes a run's servers, terms and indexes, an edit changes line numbers,
 and a new release may reword messages. So the `signature` of a violation has none of these. It has
 the violated rule or property, a stable *key* for the way in which it is violated, and `conditions`:

@@ -1,8 +1,6 @@
 """The result of comparing violations with a *base*: the build from before the user's change.
 
-A violation that the base shows too is *old*, and does not fail a check with ``--against``. Its
-`Signature` identifies a violation across runs: by the rule, a *key* for the part of the rule that
-is broken, and *conditions* of the run, such as a restart.
+A violation that the base shows too is *old*, and does not fail a check with ``--against``.
 """
 
 from __future__ import annotations

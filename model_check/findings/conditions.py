@@ -2,14 +2,14 @@
 
 Conditions tell apart two bugs that break the same rule. For example, one stale read may need a
 ``duplicate ReadIndex``, and another a ``leader without a vote``. This module derives the conditions
-from a run's steps, and guesses which of them a bug really needs. Even a *shortened* (minimized) run
-has some by chance, so there are three filters:
+from a run's steps, and guesses which of them a bug really needs. Even a shortened run has some by
+chance, so there are three filters:
 
 - `without_variations` widens the record of a finding that only one search has seen.
 - `without_background` widens the record of a finding that a rare condition identifies.
-- `essential` keeps the conditions by which findings are grouped into *causes*, or presumed bugs.
+- `essential` keeps the conditions by which findings are grouped into causes.
 
-A baseline, the user's file of accepted findings, stores the names below, so they never change.
+Baselines store the names below, so they never change.
 """
 
 from __future__ import annotations

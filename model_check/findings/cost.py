@@ -1,13 +1,12 @@
 """The consequences that a bug can have, in a user's words, and ranked from the worst.
 
-A broken *rule*, a condition on one step of one server, says little about how bad a bug is. So for
-each *cause*, a group of findings with one presumed bug, the checker searches for a run in which
-that cause violates a property, crashes a server (`Totality`) or stops the cluster (`Progress`). The
-result of that search is the cause's `Cost`. It orders the causes in a report, and decides with
-``--fail-on`` whether the command fails.
+A broken rule says little about how bad a bug is. So for each cause, the checker searches for a run
+in which that cause violates a property, crashes a server (`Totality`) or stops the cluster
+(`Progress`). The result of that search is the cause's `Cost`. It orders the causes in a report, and
+decides with ``--fail-on`` whether the command fails.
 
-A *promise* is a guarantee in a library's own documentation. Breaking it violates one of three
-properties, by its consequence: `SAFETY_PROMISE`, `PROGRESS_PROMISE` or `MINOR_PROMISE`.
+A broken promise violates one of three properties, by its consequence: `SAFETY_PROMISE`,
+`PROGRESS_PROMISE` or `MINOR_PROMISE`.
 """
 
 from __future__ import annotations

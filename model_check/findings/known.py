@@ -1,4 +1,4 @@
-"""The match between a *cause*, a group of findings with one presumed bug, and a known bug."""
+"""The match between a cause and a known bug."""
 
 from __future__ import annotations
 

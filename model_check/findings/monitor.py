@@ -1,12 +1,9 @@
 """Tells accepted and old violations from new violations while a run goes on.
 
 A search asks this monitor about each violation, and continues the run if the user's baseline lists
-its `Signature`, or if the *base*, the build from before a change, shows it too. The violation is
-then called *accepted*, or *old*.
+its `Signature`, or if the base shows it too.
 
-A violation is a *breach* of a rule (a condition on one step of one server), a violated property of
-the cluster, a failed server (`TOTALITY`), a `Stall` (`PROGRESS`), or a broken *promise*: a
-guarantee in the library's own documentation. Each has an ``of_`` method that returns its signature.
+Each kind of violation has an ``of_`` method that returns its signature.
 """
 
 from __future__ import annotations

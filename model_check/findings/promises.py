@@ -1,9 +1,9 @@
 """A library's own promises: what its documentation guarantees beyond Raft, such as a limit.
 
-The adapter or harness, the program that wraps the library for tests, declares and checks them. A
-promise's ``harm`` is the consequence that any breach is sure to have, not the worst that might
-follow. It selects which of three properties a breach violates. A finding's *label*, which
-identifies it, is that property followed by the promise's name.
+The adapter or harness declares and checks them. A promise's ``harm`` is the consequence that any
+breach is sure to have, not the worst that might follow. It selects which of three properties a
+breach violates. A finding's *label*, which identifies it, is that property followed by the
+promise's name.
 
 >>> limit = LibraryPromise(name="window", text="Two at most.", source="Config", harm="minor")
 >>> limit.label, promise_label_in("MinorPromise: window: S1: three are in flight")

@@ -1,15 +1,13 @@
 """The signature of a violation, by which the same bug is recognized in another run.
 
-A signature has no term, index or server. It has the violated rule, a stable key, the *conditions*
-that the run had met (such as ``restart``), and the kind of the violating step. A *baseline* is the
-user's list of the signatures of accepted findings; each is an *entry*.
+`model_check.findings` describes its parts. Each *entry* of a baseline is a signature.
 
 `Signature.generalized` makes an entry from one finding. An entry that is too narrow reports the
 same bug again on another seed, and an entry that is too wide hides a new bug. So it compares the
 finding with the other violations that searches have seen, and first chooses the conditions to keep,
 and then the fields of the step. The `unusual` conditions are those that few bugs need, and the
 `essential` conditions are those that tell bugs apart. `TOTALITY` names a crash, and `PROGRESS` a
-*stall*: a lack of progress.
+stall.
 """
 
 from __future__ import annotations

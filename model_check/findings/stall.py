@@ -1,8 +1,7 @@
 """A stall: the finding that a cluster makes no progress although all faults have ended.
 
-Some runs end with a *healing phase*, in which no fault occurs and the cluster must reach a list of
-goals, such as electing a leader (`model_check.runs.healing`). This module has the record of a
-phase that misses a goal, for reports, saved schedules and baselines.
+This module has the record of a healing phase (`model_check.runs.healing`) that misses a goal, for
+reports, saved schedules and baselines.
 """
 
 from __future__ import annotations

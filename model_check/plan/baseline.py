@@ -1,7 +1,7 @@
-"""Turns the findings of a check into entries for a *baseline*, the user's file of known bugs.
+"""Turns the findings of a check into entries for a baseline.
 
-A later check does not fail on a violation that an entry covers. An entry is a *signature*, the name
-of a violation with the conditions of its run (such as a restart), and comments for the reader.
+A later check does not fail on a violation that an entry covers. An entry is a signature, with
+comments for the reader.
 """
 
 from __future__ import annotations

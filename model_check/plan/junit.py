@@ -113,8 +113,7 @@ def causes_as_junit(
 
 
 def _add_base(suite: Element, against: AgainstPart | None) -> None:
-    """Add a passing test case that lists the violations which the *base*, the build from before the
-    user's change (``--against``), has too."""
+    """Add a passing test case that lists the violations which the base has too."""
     if against is not None:
         case = SubElement(suite, "testcase", classname="raft-ref", name="against")
         SubElement(case, "system-out").text = "\n".join(as_rows(against_rows(against)))

@@ -1,7 +1,7 @@
 """Finds gaps in the coverage of a check, by comparing it with a short search on the reference Raft.
 
-If the reference easily reaches a situation (a class of steps) that the subject never did, the
-report lists that situation as untested.
+If the reference easily reaches a situation that the subject never did, the report lists that
+situation as untested.
 """
 
 from __future__ import annotations

@@ -4,7 +4,7 @@ The checker does not choose its steps, as it does for `model_check.stepped`. The
 record:
 
 - `traces` are the steps and states that servers write to a file: ``raft-ref trace``.
-- `wire` has only the messages between servers: ``raft-ref wire``.
+- A *wire* has only the messages between servers (`wire`): ``raft-ref wire``.
 
 These packages run a program, and record its messages:
 

@@ -1,9 +1,21 @@
 """Executes and checks single runs of a simulated Raft cluster, and searches among such runs.
 
-A *run* is a sequence of *moves*: events at servers, and deliveries or losses of messages. The same
-code drives a *core* (a pure step function such as `raft_ref.step`) and another implementation
-behind an *adapter* (a process that takes one step at a time). A server's reaction to a move is a
-*step*. A *rule* is a condition on one step, and a *property* is a condition on the whole cluster.
+The modules below this package use these terms, and those of `model_check.findings`:
+
+- A *run* is a sequence of *moves*: events at servers, and deliveries or losses of messages. A
+  server's reaction to a move is a *step*. Code that chooses moves yields them, and its caller takes
+  each move before it asks for the next.
+- The same code drives a *core* (a pure step function such as `raft_ref.step`) and another
+  implementation behind an adapter.
+- A *rule* is a condition on one step, and a *property* is a condition on the whole cluster. A
+  *breach* is a step that breaks a rule. A violation's *label* is the name of its rule or property,
+  with the kind of a crash or the symptom of a stall.
+- A step's *situation* is its class, such as "RequestVote of a later term at a leader"
+  (`model_check.raft.situations`). Its `details` make finer distinctions.
+- A cluster's *age* is the term and log index at which it starts (`ages`). A *burst* is a part of a
+  run in which a few moves repeat many times (`bursts`).
+
+The modules for a single run:
 
 - `run` holds the state of a run, `links` its network, and `servers` the interface to the
   implementation; `core` implements that interface for a core.

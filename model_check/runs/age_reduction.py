@@ -1,13 +1,13 @@
 """Simplifies a counterexample by replaying it from a lower starting term and log index.
 
-To find overflows, many runs start in an *old* cluster, whose *age* (term and snapshot index) is
-just below a *boundary* such as 2**32. Most bugs found there do not need that. So the run is
-replayed in a *new* cluster, which starts at zero, then at lower boundaries, and then closer to its
-boundary. A reported run has large numbers only if the bug needs them.
+To find overflows, many runs start just below a boundary such as 2**32; see `ages`. Most bugs found
+there do not need that. So the run is replayed in a new cluster, which starts at zero, then at lower
+boundaries, and then closer to its boundary. A reported run has large numbers only if the bug needs
+them.
 
-The moves (events and deliveries) stay, and their terms and indexes shift with the start. A bug may
-need just any snapshot or any earlier term, so a new cluster is also tried after a *prelude* of
-ordinary moves that gives it these.
+The moves stay, and their terms and indexes shift with the start. A bug may need just any snapshot
+or any earlier term, so a new cluster is also tried after a *prelude* of ordinary moves that gives
+it these.
 """
 
 from __future__ import annotations

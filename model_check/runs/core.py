@@ -1,9 +1,8 @@
-"""Lets simulated runs drive a *core*: a pure Raft step function, such as `raft_ref.step`.
+"""Lets simulated runs drive a core: a pure Raft step function, such as `raft_ref.step`.
 
 This is swarm testing: each run turns on a random subset of the features (pre-vote, snapshots, and
-so on), since one feature can hide the bugs of another. Runs also draw batch sizes, and an *age*:
-the term and log index at which the cluster starts. A `Bounds` value, here also called a *shape*,
-holds the cluster's sizes and features.
+so on), since one feature can hide the bugs of another. Runs also draw batch sizes and an age. A
+`Bounds` value, here also called a *shape*, holds the cluster's sizes and features.
 """
 
 from __future__ import annotations

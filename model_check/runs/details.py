@@ -1,8 +1,7 @@
 """Coverage features that tell a random search whether a step is of a new kind.
 
-A step is first classified by its *situation* (`model_check.raft.situations`), such as
-"AppendEntries of the same term at a follower". The *details* here make finer distinctions. The
-search counts them and prefers steps with rare details; they are never checked or reported.
+The *details* of a step make finer distinctions than its situation. The search counts them and
+prefers steps with rare details; they are never checked or reported.
 
 A detail is a small tuple that begins with its name, and holds no term or index. For example,
 ``("tail", 2, False, True)`` says that a server has two or more uncommitted entries, has committed

@@ -4,9 +4,8 @@ A search goes on after a failure. These limits keep it from reporting endless va
 failure, and from spending its time on restarts and timeouts. Time is counted in ordinary steps, so
 that results do not depend on the machine.
 
-A finding is named by a *label*: the violated property or rule, or for a failure `TOTALITY` (the
-property that every step has a result), optionally with a colon and the kind of failure. A
-stall has `PROGRESS`, a colon and its symptom.
+The label of a failure is `TOTALITY`, optionally with a colon and the kind of failure. The label of
+a stall is `PROGRESS`, a colon and its symptom.
 """
 
 from __future__ import annotations

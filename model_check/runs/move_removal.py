@@ -9,8 +9,7 @@ not by its contents. If that move is gone, the newest message of the same kind o
 place; on a FIFO link, the next message of any kind. A *literal* attempt adapts nothing, and skips
 the moves that have become impossible.
 
-A run may end in a *stall*: a lack of progress in a final fault-free (*healing*) phase. That phase
-is not replayed, but run anew.
+If a run ends in a stall, its healing phase is not replayed, but run anew.
 
 `MoveRemoval` records its last successful replay, with *checkpoints*: copies of the run. The next
 attempt resumes at the last checkpoint before the first move that it leaves out.
@@ -36,7 +35,7 @@ CHECKPOINTED_TAIL = 100
 SPREAD_CHECKPOINTS = 50
 """The approximate number of checkpoints that are spread evenly over a long run."""
 LONG_BURST = 100
-"""The length above which a *burst*, a block of repeated moves, is too costly to replay in vain."""
+"""The length above which a burst is too costly to replay in vain."""
 MOST_MISSED = 4
 """The number of moves that may lose their effect before a *hasty* attempt is given up."""
 

@@ -1,8 +1,6 @@
 """Counts the kinds of steps that a random search has taken, so that it can prefer rare kinds.
 
-A step is classified by its *situation*, such as "RequestVote of a later term at a leader", and by
-several finer *details*, such as "the sender is a learner". See `model_check.raft.situations` and
-`model_check.runs.details`.
+A step is counted by its situation, and by each of its `details`.
 """
 
 from __future__ import annotations

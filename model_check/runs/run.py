@@ -1,9 +1,8 @@
 """One execution of a simulated cluster: the servers' states, the messages, and the moves so far.
 
-A *move* is an event at a server, or the delivery or loss of a message. A search asks
-`Run.moves_for` and `Run.deliverable` what is possible, and executes its choice with `Run.take`. The
-server's reaction, a *step*, is checked against the properties and the rules. A run can be copied,
-to try several continuations.
+A search asks `Run.moves_for` and `Run.deliverable` what is possible, and executes its choice with
+`Run.take`. Each step is checked against the properties and the rules. A run can be copied, to try
+several continuations.
 """
 
 from __future__ import annotations

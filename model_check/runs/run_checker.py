@@ -1,7 +1,7 @@
 """Checks one simulated run, step by step, against all properties and rules.
 
 A broken rule is not reported if the baseline accepts it. An adapter checks its library's documented
-*promises* itself, and reports a breach among the outputs of a step.
+promises itself, and reports a breach among the outputs of a step.
 """
 
 from __future__ import annotations

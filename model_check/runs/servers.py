@@ -1,9 +1,8 @@
 """The interface through which simulated runs drive a Raft implementation, one step at a time.
 
-`Servers` is implemented for a *core* (a pure step function such as `raft_ref.step`), and for an
-*adapter* (a process that wraps another implementation). A run keeps the states and the network
+`Servers` is implemented for a core and for an adapter. A run keeps the states and the network
 itself. Searches also ask for variants of the cluster: with other features, larger batches, or
-another *age*, which is the term and log index at which it starts.
+another age.
 """
 
 from __future__ import annotations

@@ -2,13 +2,13 @@
 
 This module decides which moves to try leaving out, from large pieces to single moves. `MoveRemoval`
 replays each attempt, which succeeds if the same violation remains. Features are turned off too, and
-`AgeReduction` lowers the run's *age*, its starting term and index. `SettingsReduction` returns a
-library's settings to their defaults.
+`AgeReduction` lowers the run's age. `SettingsReduction` returns a library's settings to their
+defaults.
 
 The result is *1-minimal*: without any one move the violation is gone, whether the later moves are
-replayed literally or adapted to the gap (a delivery then takes the most similar message). A
-*burst*, a block of moves that repeats many times, counts as one move, and its number of repetitions
-is bisected. Only a *hasty* shortening of a long run may stop before that (`HASTY_BUDGET`).
+replayed literally or adapted to the gap (a delivery then takes the most similar message). A burst
+counts as one move, and its number of repetitions is bisected. Only a *hasty* shortening of a long
+run may stop before that (`HASTY_BUDGET`).
 
 The functions nest in this order: `shortened_within` simplifies settings, `_with_same_settings`
 lowers the age, and `_with_fewest_moves` removes moves. For speed, attempts first *trust

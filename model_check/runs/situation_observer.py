@@ -1,9 +1,7 @@
 """Classifies the possible moves of a run, so that a random search can prefer rare kinds of steps.
 
-A move (an event or a delivery) is classified by its *situation*, such as "RequestVote of a later
-term at a leader", and by finer *details*, such as "the sender is a learner".
-`model_check.raft.situations` and `model_check.runs.details` define both. A search compares many
-moves before each step, so this module caches the results until a step invalidates them.
+Each move gets its situation and its `details`. A search compares many moves before each step, so
+this module caches the results until a step invalidates them.
 """
 
 from __future__ import annotations

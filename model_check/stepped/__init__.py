@@ -10,8 +10,8 @@ steps: state and event, then new state and messages sent. `exploring` fills such
 the adapter for each step once. The engine then combines the steps with a model of the network, as
 it does with our own core. A cluster with millions of global states often has only some thousand
 local steps, so a slow implementation can be explored exhaustively. Two assumptions are needed: a
-server is deterministic, and the adapter's fingerprint identifies its state. Both are checked
-whenever a step is repeated.
+server is deterministic, and its *fingerprint*, the adapter's digest of its state, identifies that
+state. Both are checked whenever a step is repeated.
 
 **A run is confirmed on a new process.** A run that was found on the table has never happened.
 Before it or any other finding counts, a new adapter process takes the whole run, and every step

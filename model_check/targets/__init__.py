@@ -1,13 +1,15 @@
 """Loads, builds and measures the *target* of a check: the Raft that is checked.
 
+An *adapter* is a small program that links a Raft, and lets the checker feed its servers one event
+at a time. *Probes* are statements added to a build, which record the blocks of code that run.
+
 `target` has the one type that the rest of the checker sees. The `loaders` make it from a shipped
 library, from a user's project file or from a command line, and nothing else asks which it was.
 
 A target builds four things, each within the `session` of a command: its adapter; its `base`, the
-target as it was before a change; the releases that have its `known_bugs`; and a `probed` build,
-whose `probes` record the code that runs. By the probes, `locating` names the functions behind a
-finding. `measuring` records the `coverage` of the `protocol_code`, and the changed lines that no
-run has reached.
+target as it was before a change; the releases that have its `known_bugs`; and a `probed` build. By
+its `probes`, `locating` names the functions behind a finding. `measuring` records the `coverage` of
+the `protocol_code`, and the changed lines that no run has reached.
 
 The other modules do the loaders' work. For a library, `catalogue` reads the manifests of
 `model_check.adapters.libraries`, and `build` compiles an adapter with the `toolchain` of its

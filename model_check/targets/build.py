@@ -1,12 +1,11 @@
 """Builds the adapter for a Raft library, unless the cache has a build of the same sources.
 
-An adapter is a small program that links a Raft library, and lets the checker feed its servers one
-event at a time. It is compiled against a release of the library, or against the user's checkout. If
-the library's API differs between versions, the adapter has a variant for each API, and the first
-that compiles is used: that of the declared version, or else the newest.
+The adapter is compiled against a release of the library, or against the user's checkout. If the
+library's API differs between versions, the adapter has a variant for each API, and the first that
+compiles is used: that of the declared version, or else the newest.
 
-By default the library is compiled with *probes*: added statements that record which blocks of code
-run, so that a finding can be located in the source. If they do not compile, they are left out.
+By default the library is compiled with probes, so that a finding can be located in the source. If
+they do not compile, they are left out.
 """
 
 from __future__ import annotations

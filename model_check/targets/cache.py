@@ -1,4 +1,4 @@
-"""The on-disk cache of compiled adapters: the programs that connect Raft libraries to the checker.
+"""The on-disk cache of compiled adapters.
 
 Several raft-ref processes can share the cache. Each copy of a project has a directory, which one
 process at a time reserves. Each library has one directory ``work``, in which one process at a time

@@ -1,8 +1,7 @@
 """Builds the adapter for a Raft library in Rust, with Cargo.
 
-An adapter is a small program that links a Raft library, and lets the checker feed its servers one
-event at a time. Its ``Cargo.toml`` is rewritten to depend on the chosen release, or on a copy of
-the user's checkout. A checkout becomes a path dependency: Cargo would ignore a ``[patch]`` whose
+The adapter's ``Cargo.toml`` is rewritten to depend on the chosen release, or on a copy of the
+user's checkout. A checkout becomes a path dependency: Cargo would ignore a ``[patch]`` whose
 version differs, and build the release instead.
 """
 

@@ -1,11 +1,9 @@
 """Finds the installed Go, and builds programs with it.
 
 `GoInstallation` has the settings for every Go build of raft-ref, including that of a student's Raft
-by ``raft-ref lab``. `Go` uses them to build an adapter: a small program that links a Raft library,
-and lets the checker drive its servers through the shared ``protocol.go``. The adapter's ``go.mod``
-requires the chosen release, or gets a ``replace`` directive for a copy of the user's checkout. A
-library with its own threads is built to run in virtual time, where the clock jumps whenever all
-goroutines sleep. That build uses Go's ``faketime`` tag, and patches randomness out of the runtime.
+by ``raft-ref lab``. `Go` uses them to build an adapter, with the shared ``protocol.go``. The
+adapter's ``go.mod`` requires the chosen release, or gets a ``replace`` directive for a copy of the
+user's checkout. A library with its own threads is built to run in virtual time; see `go_runtime`.
 """
 
 from __future__ import annotations

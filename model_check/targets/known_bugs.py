@@ -4,7 +4,7 @@ Each library's folder declares them in ``findings/known.toml``, with one ``[[bug
 `KnownBug`. A schedule is a text file with the steps of one run. ``raft-ref conform replay NAME
 --library LIBRARY`` plays the file ``findings/NAME.txt``. A project names its own such file.
 
-A finding is recognized by its *signatures*: each is a violation with the conditions of its run
+A finding is recognized by its signatures: each is a violation with the conditions of its run
 (``needs``), such as a restart. An entry of a bug matches if the run has at least its conditions.
 """
 

@@ -1,8 +1,7 @@
 """Builds the adapter for a Raft library in Java. Maven fetches the jars, and javac compiles.
 
-An adapter is a small program that links a Raft library, and lets the checker feed its servers one
-event at a time. The library's sources are compiled in place of its jar. So a checkout may use Maven
-or Gradle, and nothing is installed into the user's local repository.
+The library's sources are compiled in place of its jar. So a checkout may use Maven or Gradle, and
+nothing is installed into the user's local repository.
 """
 
 from __future__ import annotations

@@ -16,8 +16,8 @@ from model_check.targets.toolchain import Toolchain
 
 @contextmanager
 def temporary_project(choice: LibraryChoice) -> Iterator[Toolchain]:
-    """Yield the library's tools in a temporary copy of the project of its *adapter*, the program
-    that connects it to the checker. That project has the library as a dependency."""
+    """Yield the library's tools in a temporary copy of the project of its adapter. That project has
+    the library as a dependency."""
     with TemporaryDirectory() as directory, TemporaryFile() as lock:
         work = Path(directory)
         mirror(adapter_variants(choice.library, choice.version)[0], work / "adapter")

@@ -1,9 +1,8 @@
 """The base class of the toolchains, which build adapters in Go, Rust and Java.
 
-An adapter is a small program that links a Raft library, and lets the checker feed its servers one
-event at a time. A subclass knows how to compile its language. This module has the common parts: it
-finds the library in a user's checkout, runs a tool, and turns the output of a failed tool into an
-error that says what to do.
+A subclass knows how to compile its language. This module has the common parts: it finds the library
+in a user's checkout, runs a tool, and turns the output of a failed tool into an error that says
+what to do.
 """
 
 from __future__ import annotations

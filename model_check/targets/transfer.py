@@ -1,8 +1,7 @@
 """Copies a built adapter to the other machines of a Ray cluster.
 
-An *adapter* is the program that connects a Raft library to the checker. A machine gets the compiled
-files, so it needs no compiler, registry or checkout, and all workers check the same program. It
-keeps them in its own cache of builds.
+A machine gets the compiled files, so it needs no compiler, registry or checkout, and all workers
+check the same program. It keeps them in its own cache of builds.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""The part of a JSON report on the *base* of ``--against``: the build from before a change."""
+"""The part of a JSON report that describes the base of ``--against``."""
 
 from __future__ import annotations
 

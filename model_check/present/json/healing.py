@@ -1,7 +1,6 @@
 """The part of a JSON report of ``check`` or ``conform`` that describes a lack of progress.
 
-Some runs end with a fault-free (*healing*) phase, in which the cluster must elect a leader, commit
-and catch up. If it does not, the run is a *stall*, which violates the property Progress.
+A stall in a healing phase (`model_check.runs.healing`) violates the property Progress.
 """
 
 from __future__ import annotations

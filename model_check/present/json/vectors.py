@@ -1,9 +1,8 @@
 """The JSON report of ``raft-ref vectors`` and ``raft-ref vectors check``.
 
-A test vector (*case*) gives the inputs of a server and the reference Raft's (*core's*) answers, for
-use in the tests of other implementations. The first command writes a *suite* of vector files. The
-second checks that the core agrees with a suite, or with a *file of paths*: vectors that ``raft-ref
-prove paths`` derives from the paths through the core's source.
+`model_check.stepped.vectors` describes the vectors, or *cases*. The first command writes a *suite*
+of vector files. The second checks that the core agrees with a suite, or with a *file of paths*:
+vectors that ``raft-ref prove paths`` derives from the paths through the core's source.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
-"""Says how a check compares with the *base* of ``--against``: the build before a change.
+"""Says how a check compares with the base of ``--against``.
 
-A violation that the base shows too is *old*, and does not fail the check. To save time, some
-occurrences are only *presumed* old, since they resemble an old one.
+An old violation does not fail the check. To save time, some occurrences are only *presumed* old,
+since they resemble an old one.
 """
 
 from __future__ import annotations

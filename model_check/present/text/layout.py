@@ -1,8 +1,8 @@
 """Lays out the default output of a checking command (a `ShortAnswer`) so that it fits one screen.
 
-From the top: the headline; the worst *cause* (defect) with its steps and the command to replay it;
-a summary of each further cause; what was checked; the *caveats*, which weaken the verdict; advice;
-and the path of a file with all details.
+From the top: the headline; the worst cause with its steps and the command to replay it; a summary
+of each further cause; what was checked; the caveats; advice; and the path of a file with all
+details.
 
 An answer that is too long is shortened step by step until it fits: it drops minor steps, takes
 briefer wordings, and only counts its least severe causes. Text is cut out only as a last resort.

@@ -1,6 +1,5 @@
 """The tables that ``raft-ref mutants`` and ``raft-ref mutants list`` print.
 
-A *mutant* is the reference Raft with one deliberate change: a known bug, or a harmless variation.
 The command explores each mutant to show that the checker catches (*kills*) the bugs, and only them.
 """
 

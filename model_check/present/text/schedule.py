@@ -1,8 +1,4 @@
-"""The result of ``raft-ref schedule`` as text.
-
-A schedule is a file that scripts one run of a Raft implementation: each line is an event, a
-delivery, or an expectation on the state of a server.
-"""
+"""The result of ``raft-ref schedule`` as text."""
 
 from __future__ import annotations
 

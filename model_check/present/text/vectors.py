@@ -1,8 +1,7 @@
 """The output of ``raft-ref vectors`` and ``raft-ref vectors check``.
 
-A test vector (*case*) gives the inputs of a server and the reference Raft's (*core's*) answers, for
-use in the tests of other implementations. The first command writes a suite of vector files; the
-second checks that the core still agrees with a suite.
+The first command writes a suite of vector files; the second checks that the core still agrees with
+a suite.
 """
 
 from __future__ import annotations
@@ -45,5 +44,5 @@ def suite_lines(report: VectorsReport) -> Iterator[str]:
 
 def _describe_file(file: FilePart) -> str:
     """Return the size of a file. *Covering* cases exercise the steps within the suite's bounds; the
-    other cases come from runs that expose known bugs."""
+    other cases come from runs that expose the mutants."""
     return f"{file.cases:,} cases, {file.covering:,} of them covering; {file.bytes:,} bytes"

@@ -1,4 +1,4 @@
-"""Runs `raft_ref.step` symbolically for one *case*: a role and a kind of event.
+"""Runs `raft_ref.step` symbolically for one case: a role and a kind of event.
 
 The configuration, the rest of the state, and the event's fields are arbitrary.
 """

@@ -1,9 +1,10 @@
 """Checks a student's solution of the Raft lab of MIT's 6.5840 (once 6.824): ``raft-ref lab``.
 
-It copies the solution, and builds the copy with a *hook*: a Go package that records all messages
-and injects faults. It then checks the recording of each run against the rules of Raft. It relies on
-the lab's interface alone: ``Make``, ``Start``, ``Kill``, the snapshot calls, the persister,
-``ClientEnd.Call`` and ``MakeService``.
+It copies the solution, and builds the copy with a *hook*: a Go package that injects faults, records
+all messages as a wire, and writes *notes* about problems that it sees. It then checks each run's
+wire against the rules of Raft. It relies on the lab's interface alone: ``Make``, ``Start``,
+``Kill``, the snapshot calls, the persister, ``ClientEnd.Call`` and ``MakeService``. The *harness*
+is the course's own test code.
 
 - `check`: the entry point, which chooses between virtual and real time.
 - `checkout`: finds the Raft, the packages that it imports, and what the course's tests demand.

@@ -1,8 +1,8 @@
 """Builds the short answer that ``raft-ref lab`` prints by default, from its full report.
 
-The answer has the verdict, the *causes*, the limits of the check, advice, and a command that shows
-the problem again. A cause is a rule that the recorded messages (the *wire*) break, or a failure
-such as a panic. A seed can repeat its run only in *virtual* time, on a simulated clock.
+The answer has the verdict, the causes, the limits of the check, advice, and a command that shows
+the problem again. A cause is a rule that the wire breaks, or a failure such as a panic. A seed can
+repeat its run only in virtual time.
 """
 
 from __future__ import annotations

@@ -1,9 +1,9 @@
 """Carries out ``raft-ref lab``: builds a student's Raft, chooses a clock, and has the runs checked.
 
-The Raft is a solution of the lab of MIT's course 6.5840, in Go. *Virtual time* is tried first: its
-clock jumps whenever all goroutines sleep, so runs are fast, and a seed repeats its run. If that
-cannot work, if the clock gets stuck (a watchdog sees it stand still, as in a busy loop), or if no
-leader is elected, the Raft is built and run in real time. `LabRuns` makes the runs of each attempt.
+Virtual time (`model_check.recorded.runner`) is tried first, since runs are then fast, and a seed
+repeats its run. If that cannot work, if the clock gets stuck (a watchdog sees it stand still, as in
+a busy loop), or if no leader is elected, the Raft is built and run in real time. `LabRuns` makes
+the runs of each attempt.
 """
 
 from __future__ import annotations

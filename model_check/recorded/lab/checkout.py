@@ -1,7 +1,7 @@
 """Finds the Raft in a student's checkout, the packages that it imports, and what its tests demand.
 
-Besides the student's solution, a checkout has the *harness*: the course's own test code, which
-differs from year to year. Both are recognised by patterns in their Go source.
+The harness differs from year to year. Both it and the student's solution are recognised by patterns
+in their Go source.
 
 Checkouts have been laid out for GOPATH, with relative imports, and as modules of any name, and
 students move them. So an import is resolved by looking for its directory.

@@ -1,12 +1,10 @@
 """Instruments the copy of a student's Go source, so that its runs can be recorded and disturbed.
 
-The edits make the copy call the *hook*, our Go package in ``hook/``, which records messages and
-injects faults.
-
-The lab's interface is wrapped by renaming a declaration, whatever its body is: ``Call`` becomes
-``raftrefCall``, and a new ``Call`` goes through the hook. The other calls of the hook only observe
-or delay a goroutine, or stand in for the clock and other sources of randomness. No edit moves a
-line, so Go's messages name the student's own lines.
+The edits make the copy call the hook, in ``hook/``. The lab's interface is wrapped by renaming a
+declaration, whatever its body is: ``Call`` becomes ``raftrefCall``, and a new ``Call`` goes through
+the hook. The other calls of the hook only observe or delay a goroutine, or stand in for the clock
+and other sources of randomness. No edit moves a line, so Go's messages name the student's own
+lines.
 """
 
 from __future__ import annotations

@@ -1,12 +1,8 @@
 """Explains why a run of a student's Raft failed: a panic, a deadlock, a test, or a wrong apply.
 
-``raft-ref lab`` compiles a *hook* into the student's code. The hook records all messages in a file
-(the *wire*), and writes *notes* about problems that it sees. The hook also plays the *service*, the
-state machine that reads the apply channel. This module turns the notes and Go's tracebacks into a
-failure that names the student's own lines.
-
-The *harness* is the course's own test code. The field ``e`` of a record is its type, and a *life*
-numbers a server's time between two restarts.
+This module turns the hook's notes and Go's tracebacks into a failure that names the student's own
+lines. The hook also plays the *service*, the state machine that reads the apply channel. Records
+are those of `model_check.recorded.wire.format`.
 """
 
 from __future__ import annotations

@@ -1,8 +1,7 @@
 """Searches and edits a Go source file with regular expressions, without a parser.
 
-``raft-ref lab`` uses this to instrument a copy of a student's Raft. Patterns are matched against
-the text with its comments and literals blanked out, in which all positions are unchanged. No edit
-moves a line, so Go's messages name the student's own lines.
+Patterns are matched against the text with its comments and literals blanked out, in which all
+positions are unchanged. No edit moves a line, so Go's messages name the student's own lines.
 """
 
 from __future__ import annotations

@@ -1,9 +1,9 @@
 """Copies a student's Raft into a Go module of its own, instruments the copy, and builds it.
 
 The copy has the Raft's package and all local packages that it imports, whatever the checkout's
-layout. The *hook* is added: our Go package that records messages and injects faults. The result is
-either the binary of the course's tests (the *harness*, which newer labs keep in a package
-``tester``), or a program in which the hook drives the Raft. The checkout itself is never changed.
+layout, and also the hook. The result is either the binary of the harness (which newer labs keep in
+a package ``tester``), or a program in which the hook drives the Raft. The checkout itself is never
+changed.
 """
 
 from __future__ import annotations

@@ -1,8 +1,6 @@
 """The result of ``raft-ref lab``, as classes that are also the schema of its JSON report.
 
-The command runs a student's Raft many times under faults, records the messages of each run in a
-file (a *wire*), and checks them against the rules of Raft. The report has the verdict, totals over
-all runs, and the run that decided it.
+The report has the verdict, totals over all runs, and the run that decided it.
 """
 
 from __future__ import annotations

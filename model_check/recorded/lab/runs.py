@@ -1,17 +1,15 @@
 """Makes all runs of a student's built Raft, and decides the verdict.
 
-A *hook* that is compiled into the Raft records each run's messages (the *wire*), and writes
-*notes*: ``stall`` if the servers reach no agreement, ``forgetful`` if they persist nothing, ``cut``
-if the recording ends early. A run is one of the course's tests, or is *steered*: the hook injects
-random faults.
+The hook's notes include ``stall`` if the servers reach no agreement, ``forgetful`` if they persist
+nothing, and ``cut`` if the recording ends early. A run is one of the course's tests, or is
+*steered*: the hook injects random faults.
 
 Before steered runs comes a *calm* run, without faults. It shows whether the Raft works at all, and
 whether its messages are understood. The runs end at the first run that fails, cannot be judged, or
 breaks a rule in a way that may have a consequence.
 
 The verdict on a wire has ``findings`` (broken rules), ``reasons`` why it could not be checked in
-full, and a ``reading`` of the recognised messages. *Virtual* time is a simulated clock, on which a
-seed can repeat its run.
+full, and a ``reading`` of the recognised messages.
 """
 
 from __future__ import annotations

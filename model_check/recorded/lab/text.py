@@ -1,8 +1,7 @@
 """Formats the full report of ``raft-ref lab`` as text, which ``--verbose`` prints.
 
-A *finding* is a rule of Raft that the recorded messages (the *wire*) break. A *failure* is another
-bad end of a run, such as a panic. The *reading* says which of the student's RPC fields were taken
-for which of Raft's.
+A finding is a rule that the wire breaks. A *failure* is another bad end of a run, such as a panic.
+The *reading* says which of the student's RPC fields were taken for which of Raft's.
 """
 
 from __future__ import annotations

@@ -1,8 +1,7 @@
 """Builds the short answer that ``raft-ref maelstrom`` prints by default.
 
-That command runs Raft nodes under network faults, and checks their recorded messages (the *wire*)
-and the clients' history. The answer has a headline, the *causes* (violations with their evidence),
-the *caveats* (whatever weakens the verdict), advice, and a command that repeats the check.
+It has a headline, the causes with their evidence, the caveats, advice, and a command that repeats
+the check.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Converts the message log of a Maelstrom run into a *wire*, the recording that the checker reads.
+"""Converts the message log of a Maelstrom run into a wire.
 
 The log has separate messages, but a wire has calls: a request's ``send`` and ``deliver``, and its
 reply's ``handled`` and ``return``. So each reply must be paired with the request that it answers.
@@ -8,8 +8,7 @@ kind: one that was recently delivered, and is not yet answered.
 If several are open, the reply is marked ``uncertain``, and paired with the request that reaches the
 highest index, for each kind and term. For example, requests up to index 5 and up to 7 are open, and
 one success comes back. The leader may then count index 7, but the follower is not required to hold
-it, so neither gets a false positive. Nodes never restart here, so each has one *life*, the number
-of its run in the wire.
+it, so neither gets a false positive. Nodes never restart here, so each has one life.
 """
 
 from __future__ import annotations

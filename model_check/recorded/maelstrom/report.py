@@ -1,9 +1,6 @@
 """The result of ``raft-ref maelstrom``, which it also writes as JSON.
 
-That command runs several clusters of Raft nodes under network faults. A node is a program that
-speaks the protocol of Jepsen's Maelstrom: JSON lines on standard input and output. Each run gets
-two checks: its recorded messages (the *wire*) against Raft's rules, and its clients' history for
-linearizability. The docstrings are also the descriptions in the JSON schema.
+The docstrings are also the descriptions in the JSON schema.
 """
 
 from __future__ import annotations

@@ -1,9 +1,7 @@
 """Runs clusters of Maelstrom nodes under network faults, and decides the verdict.
 
-Each run starts a new cluster, and saves its files in a directory of its own. Its recorded Raft
-messages (the *wire*) are checked against Raft's rules, and its clients' history for
-linearizability. A run that shows too little, for example because no write succeeds, is inconclusive
-rather than a pass.
+Each run starts a new cluster, and saves its files in a directory of its own. A run that shows too
+little, for example because no write succeeds, is inconclusive rather than a pass.
 
 A *fault* delays, holds or loses messages to bring about a situation, such as two rival candidates.
 It counts only if that situation arises. If no fault counts in any run, the verdict is inconclusive.

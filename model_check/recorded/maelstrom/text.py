@@ -1,8 +1,7 @@
 """Formats the full report of ``raft-ref maelstrom`` as text, which ``--verbose`` prints.
 
-That command runs Raft nodes under network faults, and checks their recorded messages (the *wire*)
-and the clients' history. Totals cover all runs. Details are those of the *shown* run, which decides
-the verdict. The *reading* says which of the nodes' fields were taken for which of Raft's.
+Totals cover all runs. Details are those of the *shown* run, which decides the verdict. The
+*reading* says which of the nodes' fields were taken for which of Raft's.
 """
 
 from __future__ import annotations

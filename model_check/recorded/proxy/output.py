@@ -1,8 +1,8 @@
-"""Writes the file in which the proxy records etcd's Raft messages (a *wire*).
+"""Writes the proxy's wire to a file.
 
 The file has no buffer, so killing the proxy loses no message that was passed on. If the disk fills
-up, the file ends with a *gap* record, which tells the checker that later messages are missing. The
-verdict is then ``inconclusive``, unless the recorded part proves a violation.
+up, the file ends with a gap. The verdict is then ``inconclusive``, unless the recorded part proves
+a violation.
 """
 
 from __future__ import annotations

@@ -1,8 +1,7 @@
-"""Writes the etcd messages that pass the proxy as a *wire*, which ``raft-ref wire`` checks.
+"""Turns the etcd messages that pass the proxy into the records of a wire.
 
 Each member ID is one server of the recording. So a member that is removed, and added again with an
-empty directory, is a new server, and is not reported for losing its log. A *life* numbers one run
-of a server's process. A *gap* record says that messages may be missing from there on. See
+empty directory, is a new server, and is not reported for losing its log. See
 ``spec/formats/wire_format.md``.
 
 Users' data is replaced by keyed digests. The key is random and never stored, so that nobody can

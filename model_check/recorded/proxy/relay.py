@@ -1,9 +1,7 @@
 """The TCP proxy that records the Raft messages between the members of an etcd cluster.
 
 It listens on one port for each member, and copies each connection's bytes to and from that member.
-Messages are decoded and written to the file before their last bytes are passed on. A connection
-that cannot be decoded is still relayed, and the recording gets a *gap*: a record that says that
-messages may be missing.
+A connection that cannot be decoded is still relayed, and the wire gets a gap.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """The output of ``raft-ref record etcd``, a proxy that records etcd's Raft messages.
 
 At the start it prints the flags that route the members' traffic through the proxy, and at the end a
-summary. A *spare* is a member that joins later. A *gap* means that some traffic was not recorded.
+summary. A *spare* is a member that joins later.
 """
 
 from __future__ import annotations

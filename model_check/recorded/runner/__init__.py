@@ -4,6 +4,8 @@ Such a program is a student's instrumented Raft (`model_check.recorded.lab`), or
 library that owns its threads (`model_check.recorded.threaded`). Each run is one process, and its
 seed decides its faults. Those two packages check the recordings.
 
+Most programs run in *virtual time*: the clock jumps ahead whenever all goroutines sleep.
+
 - `process`: makes one run, and kills it if it hangs.
 - `series`: makes many runs in parallel, counts them, and gives the reported runs' files a place.
 """

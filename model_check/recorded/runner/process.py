@@ -1,12 +1,11 @@
 """Makes one run of a Go program that simulates a Raft cluster, and kills it if it hangs.
 
-The program is a student's instrumented Raft, or the test harness of a library. It gets its seed and
-settings by environment variables, and writes two files. The *wire* has a line of JSON for each
-event of a message or a server. The *notes* have a line ``KIND<tab>TEXT`` for each observation of
-the program itself, such as ``deadlock``, or ``done`` at the regular end.
+The program gets its seed and settings by environment variables, and writes two files. The wire has
+a line of JSON for each event of a message or a server. The *notes* have a line ``KIND<tab>TEXT``
+for each observation of the program itself, such as ``deadlock``, or ``done`` at the regular end.
 
-Most programs run in *virtual time*: the clock jumps ahead whenever all goroutines sleep. A
-goroutine that never sleeps stops that clock, so a watchdog checks that these files keep growing.
+A goroutine that never sleeps stops the virtual clock, so a watchdog checks that these files keep
+growing.
 """
 
 from __future__ import annotations

@@ -8,9 +8,8 @@ A request leaves on a thread of its own, some time after it was made. So a reque
 the rules if any earlier state of its sender allows it. A leader's requests may name entries that
 its observed log has discarded, and are left to the checks of the wire and of the harness.
 
-Each step is translated into the reference's states and events. `observe` adds the *evidence*, the
-history that the rules need, such as the votes received. The checker's *profile* lists the safe
-deviations from the paper that the library is allowed.
+Each step is translated into the reference's states and events. `observe` adds the evidence, the
+history that the rules need, such as the votes received.
 """
 
 from __future__ import annotations

@@ -1,7 +1,6 @@
 """Checks a trace, and enables the fallbacks that it needs.
 
-A *fallback* is a deviation from a rule that is allowed automatically if it removes a violation; see
-`spec.monitor.fallbacks`.
+`spec.monitor.fallbacks` has these deviations. Each is allowed only if it removes a violation.
 """
 
 from __future__ import annotations

@@ -1,8 +1,7 @@
 """The JSON report of ``raft-ref trace``.
 
-A trace's first line names the servers, and may make *claims*, for example that no line is missing.
-Without claims, a step that seems to break a rule is usually only a *potential violation*. The
-report also accounts for all input that was skipped or not understood.
+`claims` explains claims and potential violations. The report also accounts for all input that was
+skipped or not understood.
 """
 
 from __future__ import annotations

@@ -1,8 +1,7 @@
 """The default and the verbose output of ``raft-ref trace``.
 
-The first line of a trace may make *claims*, for example that no line is missing. Without the claim,
-a step that seems to break a rule is only a *potential violation*, and the verdict is inconclusive;
-a rule that needs a missing claim is *unjudged*.
+A potential violation (see `claims`) makes the verdict inconclusive. A rule that needs a missing
+claim is *unjudged*.
 """
 
 from __future__ import annotations

@@ -1,9 +1,23 @@
 """Checks an unmodified Raft implementation from a recording of its messages: ``raft-ref wire``.
 
-Such a recording is called a *wire*. It shows no server's state, so the checks look for messages
-that contradict each other. For example, a follower acknowledges entry 7, and with no other leader
-in between asks for votes with a log that ends at entry 5: it has lost entries. A *life* numbers one
-run of a server, from a start to a crash. The entry point is `verdict.check_wire`.
+Such a wire shows no server's state, so the checks look for messages that contradict each other. For
+example, a follower acknowledges entry 7, and with no other leader in between asks for votes with a
+log that ends at entry 5: it has lost entries. The entry point is `verdict.check_wire`.
+
+The modules of this package use these terms:
+
+- A *life* numbers one run of a server, from a start to a crash. A *line* is a line number in the
+  wire.
+- Most protocols have calls with replies. In a *one-way* protocol such as etcd's, a response is a
+  message of its own, and does not name its request.
+- A field's *role* is its meaning in Figure 2, such as prevLogIndex. The *reading* says which of the
+  implementation's fields were taken for which roles.
+- The *origin* of an index field is its value for an empty log, such as 0 or -1; ``origins.empty``
+  is that of prevLogIndex. A request's ``runs`` are its entries, as ranges of their stored numbers.
+- The *tree* (`logs.EntryTree`) has the leaders' logs, as far as their requests show them.
+- ``late_start`` is set if the cluster may be older than the wire.
+- A check *withholds* a violation that it cannot prove, which makes the verdict inconclusive. A
+  *hint* is a guess, such as why nothing commits, and never affects the verdict.
 
 The first pass, `recording`, translates the implementation's messages into those of Figure 2:
 

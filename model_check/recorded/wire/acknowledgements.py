@@ -9,12 +9,9 @@ One rule is checked here, FOLLOWER-PREV-MATCH. Each delivery records which entri
 its receiver. A follower breaks the rule if, say, it accepts entries after entry 6 of term 2,
 although it was offered that term only up to index 4.
 
-A leader's request has the entries ``runs``, which follow ``index`` and reach up to ``end``. The
-*tree* has the leaders' logs as their requests show them. A request is from an *unknown log* if the
-tree has no log of its sender for that term. ``origins.empty`` is the index at which an empty log
-ends, and ``late_start`` is set if the cluster may be older than the recording. In a *one-way*
-protocol such as etcd's, a response does not name its request. A *life* numbers one run of a server,
-from a start to a crash. A line number of 0 means that there is no such line in the recording.
+A leader's request has the entries ``runs``, which follow ``index`` and reach up to ``end``. A
+request is from an *unknown log* if the tree has no log of its sender for that term. A line number
+of 0 means that there is no such line in the recording.
 """
 
 from __future__ import annotations

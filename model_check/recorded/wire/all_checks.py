@@ -5,8 +5,6 @@ the imported modules. A recording has one of two styles:
 
 - Calls: a request is sent, delivered and handled, and its reply returns to the sender.
 - One-way messages, as in etcd: a response is sent and delivered like a request.
-
-A recording has a *late start* if the cluster may have exchanged messages before it began.
 """
 
 from __future__ import annotations

@@ -1,9 +1,8 @@
 """Builds the short answer that ``raft-ref wire`` prints by default.
 
-An answer has a headline, the *causes* (violated rules with their evidence), the *caveats* (whatever
-weakens the verdict), advice, and a command that repeats the check. A caveat is a label and a text,
-followed by ever briefer wordings for when space is short. ``lab`` and ``maelstrom`` share some of
-this code.
+An answer has a headline, the violated rules with their evidence, the caveats, advice, and a command
+that repeats the check. A caveat is a label and a text, followed by ever briefer wordings for when
+space is short. ``lab`` and ``maelstrom`` share some of this code.
 """
 
 from __future__ import annotations

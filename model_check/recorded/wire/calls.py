@@ -4,9 +4,8 @@ Implementations name their fields differently. The reader of a recording transla
 into one of these *tapped* types, and the checks see nothing else. Terms and indexes keep the
 implementation's own numbering.
 
-A *call* is one delivery of a request. In a *one-way* protocol such as etcd's, calls have no
-replies: a response is a message of its own. Throughout, ``line`` is a line number in the recording,
-``time`` is in milliseconds, and ``life`` numbers one run of a server, from a start to a crash.
+A *call* is one delivery of a request; in a one-way protocol, it has no reply. ``time`` is in
+milliseconds.
 """
 
 from __future__ import annotations

@@ -1,8 +1,6 @@
 """Explains the rules that are checked on a recording of Raft messages, and collects violations.
 
-Such a recording is called a *wire*. The checks are in other modules, and all report to one
-`WireFindings`. A check that sees a possible violation, but lacks the evidence to prove it,
-*withholds* it, which makes the verdict inconclusive.
+The checks are in other modules, and all report to one `WireFindings`.
 """
 
 from __future__ import annotations

@@ -10,8 +10,8 @@ is the highest index at which it can know its own entry to be committed. ``justi
 highest index that acknowledgements have allowed it to commit as leader. Any server may also know of
 commits up to ``known_to_all``, which rises only if the cluster uses ReadIndex requests.
 
-A commit needs a ``share`` of the voters: a majority, or half if they never change. The *tree* has
-the leaders' logs; its ``term_at`` returns an entry's term and a line that shows it.
+A commit needs a ``share`` of the voters: a majority, or half if they never change. The tree's
+``term_at`` returns an entry's term and a line that shows it.
 
 Nothing is reported if the missing evidence may predate the recording (`LateStart`), or if the
 voters are uncertain (`Membership`). Fields may number entries differently; adding

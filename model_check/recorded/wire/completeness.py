@@ -2,8 +2,8 @@
 
 For example, the leader of term 2 sends leaderCommit=5, and its entry 5 has term 2. The leader of
 term 3 violates Leader Completeness if its requests show another term at index 5, or if it was
-elected with lastLogIndex=4. The leaders' logs, as far as their requests show them, come from
-`EntryTree`. Its ``term_at`` returns an entry's term and a line of the recording that shows it.
+elected with lastLogIndex=4. `EntryTree.term_at` returns an entry's term and a line of the recording
+that shows it.
 """
 
 from __future__ import annotations

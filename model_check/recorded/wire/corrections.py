@@ -1,7 +1,7 @@
 """Reads and writes the TOML file of ``--fields``, which corrects how recorded messages are parsed.
 
 The checker recognises the methods and fields of a Raft implementation by their names. Where that
-fails, the user states the *kind* of a method, or the field that has a *role* of Figure 2::
+fails, the user states the *kind* of a method, or the field that has a role of Figure 2::
 
     [methods]
     Push = "append"

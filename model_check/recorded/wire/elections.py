@@ -1,4 +1,4 @@
-"""Checks each server's terms and votes (§5.1, §5.2) on a recording of messages (a *wire*).
+"""Checks each server's terms and votes (§5.1, §5.2) on a wire.
 
 It reports a server that votes twice in a term, accepts a request of a past term, or returns to an
 earlier term after a restart. It passes each new leader to `VoteTally`, which checks its quorum.
@@ -7,10 +7,9 @@ A server's term is known only as its messages have *shown* it. With threads, a r
 its sender once was in a term, not that it still is. A handler takes effect at some moment of its
 call, so it is compared with the terms shown before the call began.
 
-In a *one-way* protocol such as etcd's, a response does not name its request. A request is *timely*
-if it arrives before its receiver has shown a later term, and otherwise *stale*. ``late_start`` is
-set if the cluster may be older than the recording. A term's requests to a server may then be
-missing, unless the server ``was_seen_below`` that term.
+In a one-way protocol, a request is *timely* if it arrives before its receiver has shown a later
+term, and otherwise *stale*. After a late start, a term's requests to a server may be missing,
+unless the server ``was_seen_below`` that term.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Reads a recording of Raft messages (a *wire*) from a file, and checks it.
+"""Reads a wire from a file, and checks it.
 
 Each record is a JSON object whose field ``e`` names an event. Other lines, such as an application's
 log output, are skipped; but an object with neither ``e`` nor a logger's field makes the verdict

@@ -1,14 +1,13 @@
-"""The record types of a *wire*: the recording of Raft messages that ``raft-ref wire`` checks.
+"""The record types of a wire: the recording of Raft messages that ``raft-ref wire`` checks.
 
 Each line of the file is a JSON object whose field ``e`` names its type. A remote call has up to
 four records: ``send``, ``deliver``, ``handled`` and ``return``. A one-way message has the first
-two. A *life* numbers one run of a server, from its ``up`` to its ``down``, so that messages from
-before and after a restart can be told apart.
+two. A life lasts from a server's ``up`` to its ``down``; its number tells the messages from before
+and after a restart apart.
 
 A request may list its entries as ranges of ``item`` numbers: ``[[3, 5], [9, 9]]`` is items 3, 4, 5
 and 9. The flags of ``up`` are the recorder's statements about the implementation, which the checks
-trust. *Hints* are the report's guesses, such as why nothing commits; they never affect the verdict.
-See ``spec/formats/wire_format.md``.
+trust. See ``spec/formats/wire_format.md``.
 """
 
 from __future__ import annotations

@@ -4,7 +4,7 @@ A rejection or an election is always safe, so these patterns are hints and never
 example, if followers start elections just after they have answered their leader, AppendEntries
 probably does not reset the election timer. Line numbers in the recording serve as its clock.
 
-The *tree* has each leader's log as *runs*: for each term, the range of indexes up to ``high``.
+The tree has each leader's log as runs: for each term, the range of indexes up to ``high``.
 ``knowledge.highest`` is the highest committed index, first shown in ``highest_line``.
 
 Two hints are given even without a stall: a follower accepts a heartbeat that does not match its

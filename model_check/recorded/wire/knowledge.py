@@ -7,9 +7,7 @@ It has been *told* of commit 6, but only its entries up to 4 are *confirmed*. A 
 
 The bounds favour the server. A request counts from its delivery, while its call is still *open*,
 since its effect may show before its reply. A reply counts from its arrival. Adding
-``origins.FIELD.most`` converts an index to the highest prevLogIndex that it can mean. In a
-*one-way* protocol such as etcd's, responses are separate messages that do not name their requests.
-``late_start`` is set if the cluster may be older than the recording.
+``origins.FIELD.most`` converts an index to the highest prevLogIndex that it can mean.
 
 Code that runs for every line compares with ``if``, since `max` and `min` took a tenth of the time.
 """

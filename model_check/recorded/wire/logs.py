@@ -8,8 +8,6 @@ are also reported here.
 
 A leader's log only grows, so the order of its requests does not matter. The tree is built from the
 whole recording, and the other checks then query it. Where it has a gap, nothing is concluded.
-``origins.empty`` is the index at which an empty log ends, and a *life* numbers one run of a
-server's process.
 """
 
 from __future__ import annotations

@@ -11,8 +11,7 @@ entry that it must have. A request of a newer leader lowers that to the prefix w
 are known to share, since the rest may rightly be overwritten.
 
 A ``position`` is an entry's index and term. A *citation* is a line of the recording with a remark;
-``citations[-1][0]`` is the line from which an entry is required. ``origins.empty`` is the index at
-which an empty log ends.
+``citations[-1][0]`` is the line from which an entry is required.
 """
 
 from __future__ import annotations

@@ -10,10 +10,9 @@ apply, a and b suffice, since the leader may not have applied entry 5 yet; `repl
 whether it has. If the voters cannot be determined, a missing quorum makes the verdict inconclusive,
 and is no violation.
 
-The *tree* has the leaders' logs, as far as their requests show them. A change either lists all
-``voters``, or has ``steps`` that each give one server a new status. ``incoming`` are a
-configuration's voters, and ``outgoing`` the old voters of a joint one. ``matches`` are match
-indexes by server.
+A change either lists all ``voters``, or has ``steps`` that each give one server a new status.
+``incoming`` are a configuration's voters, and ``outgoing`` the old voters of a joint one.
+``matches`` are match indexes by server.
 """
 
 from __future__ import annotations

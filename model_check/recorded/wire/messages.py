@@ -1,9 +1,9 @@
 """Translates an implementation's recorded messages into the requests and replies of Figure 2.
 
 For example, ``Raft.AppendEntries`` with ``{"Term": 2, "PrevIdx": 4, ...}`` becomes a
-`TappedRequest` of the kind `append`. A message's *shape* says which of its fields has which *role*,
-such as prevLogIndex. The *one-way* messages of etcd raft and raft-rs have fixed fields, and their
-responses are read like requests.
+`TappedRequest` of the kind `append`. A message's *shape* says which of its fields has which role.
+The one-way messages of etcd raft and raft-rs have fixed fields, and their responses are read like
+requests.
 """
 
 from __future__ import annotations

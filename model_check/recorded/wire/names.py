@@ -1,7 +1,7 @@
 """Patterns for the names that implementations give to the methods and fields of Figures 2 and 13.
 
-They let `shapes` parse recorded messages without configuration. A *role* is the meaning of a field:
-``PrevLogIndex``, ``prev_idx`` and ``prefixLen`` all have the role ``prev_log_index``.
+They let `shapes` parse recorded messages without configuration. For example, ``PrevLogIndex``,
+``prev_idx`` and ``prefixLen`` all have the role ``prev_log_index``.
 
 Names are compared in lower case and without separators. The patterns of a role match whole names,
 and are tried in order, from the strictest. If a pattern fits two fields, the message is not

@@ -1,9 +1,9 @@
 """Parses recorded messages of etcd raft and raft-rs, which all have the same fields.
 
-These libraries send *one-way* messages instead of calls with replies. A response does not name its
-request, and need not: ``MsgAppResp`` with Term=2 and Index=7 says by itself that its sender matches
-the leader of term 2 up to index 7. Here it gets the kind `ack`, or `rejection` if Reject is set.
-Names are compared in their `plain` form: in lower case, and without separators.
+A one-way response need not name its request: ``MsgAppResp`` with Term=2 and Index=7 says by itself
+that its sender matches the leader of term 2 up to index 7. Here it gets the kind `ack`, or
+`rejection` if Reject is set. Names are compared in their `plain` form: in lower case, and without
+separators.
 """
 
 from __future__ import annotations

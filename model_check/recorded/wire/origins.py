@@ -1,8 +1,8 @@
 """Infers where an implementation's terms and indexes begin, from its recorded messages.
 
-The *origin* of an index field is its value for an empty log: 0 in the paper, and -1 if the first
-entry has index 0. Some logs also begin with a *placeholder*, a dummy entry whose term is below any
-real term. The checks convert all indexes to the numbering of ``prevLogIndex``.
+The origin of an index field is 0 in the paper, and -1 if the first entry has index 0. Some logs
+also begin with a *placeholder*, a dummy entry whose term is below any real term. The checks convert
+all indexes to the numbering of ``prevLogIndex``.
 
 Each field has its own origin. For example, the first AppendEntries has prevLogIndex=-1 and
 leaderCommit=0. Then leaderCommit may count entries, or may be an index that merely starts at 0. The

@@ -11,11 +11,10 @@ Messages do not show timeouts, so a grant from an earlier attempt at the same te
 verdict inconclusive.
 
 A server in term 4 asks for pre-votes with term 5, or in some implementations with term 4. The check
-accepts both until a quorum of grants shows the first convention. Recordings in etcd's format, with
-*one-way* messages in place of calls and replies, are known to use the first.
+accepts both until a quorum of grants shows the first convention. Recordings in etcd's format are
+known to use the first.
 
-A *line* is a position in the recording. ``late_start`` is set if the recording may have begun after
-the servers did. Grants may then be missing, so that a lack of them is only inconclusive.
+After a late start, grants may be missing, so a lack of them is only inconclusive.
 """
 
 from __future__ import annotations

@@ -1,13 +1,11 @@
-"""Parses a recording of Raft messages (a *wire*) into the events that the checks replay.
+"""Parses a wire into the events that the checks replay.
 
 This first pass validates the records, links the ``send``, ``deliver``, ``handled`` and ``return``
 of each call, and translates the implementation's fields into those of Figure 2. It checks no rule
 of Raft. Everything that grows with the recording is kept in collections that spill to a file;
 ``table[number >> BLOCK_BITS]`` is the block of such a table that has ``number``.
 
-A *life* numbers one run of a server, from a start to a crash. The *origins* say where the
-implementation's indexes begin. A *placeholder* is the dummy entry with which some logs begin. A
-request's ``runs`` are its entries, as ranges of the numbers under which they are stored.
+A *placeholder* is the dummy entry with which some logs begin; see `origins`.
 """
 
 from __future__ import annotations

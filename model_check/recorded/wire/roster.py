@@ -1,7 +1,7 @@
 """Tracks the servers in a recording of Raft messages: their starts, ids and declared membership.
 
-A *life* numbers one run of a server, from a start (an ``up`` record) to a crash. Records name their
-sender by its life. The optional ``cluster`` record declares the first voters.
+An ``up`` record begins a life, and other records name their sender by its life. The optional
+``cluster`` record declares the first voters.
 """
 
 from __future__ import annotations

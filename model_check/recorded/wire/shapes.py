@@ -1,11 +1,10 @@
 """Recognises which field of a recorded Raft message has which meaning, from the names and types.
 
-A *value* is a request, a reply, a log entry or an applied command. A *role* is a meaning, such as
-``prev_log_index`` for a field ``PrevIdx``. A *shape* maps roles to fields, and is computed once for
-all values with the same field names and types. The user's corrections come first, and then the
-patterns of `names`. An ambiguous value is `NotUnderstood`, since a wrong guess could cause a false
-positive. Fields without a role are classified too, since they may restrict an acknowledgement or
-mark a pre-vote. A *wire* is one recording, and a `plain` name is in lower case, without separators.
+A *value* is a request, a reply, a log entry or an applied command. A *shape* maps roles to fields,
+and is computed once for all values with the same field names and types. The user's corrections come
+first, and then the patterns of `names`. An ambiguous value is `NotUnderstood`, since a wrong guess
+could cause a false positive. Fields without a role are classified too, since they may restrict an
+acknowledgement or mark a pre-vote. A `plain` name is in lower case, without separators.
 """
 
 from __future__ import annotations

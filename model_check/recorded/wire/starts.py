@@ -1,8 +1,7 @@
 """Reorders a recording of Raft messages so that each server's start precedes its other records.
 
 A server may send from its constructor, before the recorder has written the ``up`` record of that
-*life* (one run of a server, from a start to a crash). So ``send, deliver, up`` becomes ``up, send,
-deliver``. Records keep their line numbers.
+life. So ``send, deliver, up`` becomes ``up, send, deliver``. Records keep their line numbers.
 """
 
 from __future__ import annotations

@@ -4,9 +4,8 @@ The votes must reach a leader before its first request of a term. For example, o
 that sends AppendEntries with its own vote and one other breaks ELECT-QUORUM. If it has not even
 asked for votes in that term, it breaks APPEND-LEADER.
 
-``late_start`` is set if the cluster may be older than the recording. Votes may then be missing,
-except those of a server that ``was_seen_below`` their term, that is, recorded in an earlier term.
-To *withhold* a violation that cannot be proved makes the verdict inconclusive.
+After a late start, votes may be missing, except those of a server that ``was_seen_below`` their
+term, that is, recorded in an earlier term.
 """
 
 from __future__ import annotations

@@ -1,7 +1,6 @@
 """Formats the full report of ``raft-ref wire`` as text, which ``--verbose`` prints.
 
-A *finding* is a violated rule, with the quoted messages that prove it. The *reading* says which of
-the implementation's fields were taken for which of Raft's.
+Each violated rule is shown with the quoted messages that prove it.
 """
 
 from __future__ import annotations

@@ -1,15 +1,10 @@
-"""Checks a recording of Raft messages (a *wire*), and builds the verdict.
+"""Checks a wire, and builds the verdict.
 
 `WireRecording` parses the records, and `AllChecks` finds violations. This module keeps the
 violations that are proved, and quotes their evidence. If messages were not understood or are
 missing, most rules prove nothing: a leader that seems to lack a vote may have received it in such a
 message. Two leaders of one term remain a violation. Without such a violation, the verdict is then
 ``inconclusive``.
-
-A possible violation is *withheld* if a check lacks the evidence to prove it, which is inconclusive
-too. The *origin* of an index field is its value for an empty log, such as 0 or -1. The *reading*
-says which fields were taken for which of Raft's. *Hints* are guesses, such as why nothing commits;
-they never affect the verdict.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Searches on the *base* for a crash in a step that sends or applies a batch of entries.
+"""Searches on the base for a crash in a step that sends or applies a batch of entries.
 
 A change of batch sizes may move a batch's end onto an old bug. A step that crashes shows no batch,
 so the builds' sizes cannot be compared. Instead, the base's batch in that step is made to end

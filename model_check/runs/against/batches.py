@@ -1,4 +1,4 @@
-"""Makes the *base*, the build before a change, end its batches where the changed build does.
+"""Makes the base end its batches where the changed build does.
 
 A *batch* is the entries of one AppendEntries, or those that one step applies. An old bug may depend
 on where a batch ends. After a change of batch sizes, no other timing of its run shows that bug on

@@ -1,8 +1,8 @@
-"""Decides for each violation in a search whether the *base*, the build before a change, shows it.
+"""Decides for each violation in a search whether the base shows it.
 
-A violation that the base shows too is *old*. Its *signature* consists of its *kind* (the rule, and
-the part of it that is broken) and the *conditions* of its run, such as a restart. Two bugs can have
-one signature, so each single *occurrence* is tried on the base, by the cheapest means:
+A violation's *kind* is its rule, and the part of that rule which is broken. Its signature adds the
+conditions of its run. Two bugs can have one signature, so each single *occurrence* is tried on the
+base, by the cheapest means:
 
 1. For a broken rule or a crash (`TOTALITY`), one server of the base gets the same `inputs`.
 2. The whole run is replayed. The replay is *literal* if the base can take exactly the same moves.

@@ -1,4 +1,4 @@
-"""Gives one server of the *base*, the build before a change, its inputs in the changed build's run.
+"""Gives one server of the base the inputs that it had in the changed build's run.
 
 A broken rule or a crash depends on these alone, however the builds differ in timing.
 """

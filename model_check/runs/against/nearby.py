@@ -1,4 +1,4 @@
-"""Searches for a violation on the *base*, the build before a change, near a run of the changed one.
+"""Searches for a violation on the base, in runs close to a run of the changed build.
 
 A change of timing or batching opens other ways to an old bug: the base may need one more round
 trip, heartbeat or write to get as far. So each try takes the run's moves, and inserts such moves

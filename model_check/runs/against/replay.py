@@ -1,10 +1,8 @@
-"""Takes a run of one build of a Raft implementation on another build, the *base*.
+"""Replays a run of the changed build on the base, to learn whether it has the same violation.
 
 The builds may batch or time their messages differently. So a delivery takes the most similar
 message that the base has sent, and a move that is impossible there is left out. A replay that
-needed neither is *literal*. The purpose is to learn whether the base has the run's violation too: a
-broken rule or property of Raft, a broken *promise* of the library's documentation, a crash
-(`TOTALITY`) or a lack of progress (`PROGRESS`).
+needed neither is *literal*. A crash is named `TOTALITY`, and a stall `PROGRESS`.
 """
 
 from __future__ import annotations
@@ -31,8 +29,7 @@ from spec.properties import PROPERTY_NAMES
 @dataclass(frozen=True)
 class Occurrence:
     """One instance of a violation, with the moves that lead to it. Either the last move violates
-    something, or the cluster *stalls*: it makes no progress in a fault-free phase after the
-    moves."""
+    something, or the cluster stalls after the moves."""
 
     servers: Servers[Any]
     moves: Sequence[RunMove[Any]]

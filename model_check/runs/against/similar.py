@@ -1,4 +1,4 @@
-"""Searches for a violation in other runs of the *base*, after a replay there has not shown it.
+"""Searches for a violation in other runs of the base, after a replay there has not shown it.
 
 A few runs `nearby` are tried. Then the run is shortened, and many runs near the result are tried,
 and other sizes of its `batches`.

@@ -1,9 +1,9 @@
 """Searches for the lasting faults under which a cluster stalls.
 
-A stall is a violation if progress is owed (see `why_owed`), or if the *base*, the build before a
-change, makes progress. A harmless change may alter who wins a race between timers, so the builds
-are compared under many seeds. Any other stall is a limit of availability. If promised progress
-can be neither shown nor refuted, the search is inconclusive.
+A stall is a violation if progress is owed (see `why_owed`), or if the base makes progress. A
+harmless change may alter who wins a race between timers, so the builds are compared under many
+seeds. Any other stall is a limit of availability. If promised progress can be neither shown nor
+refuted, the search is inconclusive.
 
 With default settings, etcd raft and raft-rs have the limits ``leader-without-quorum``,
 ``disruptive-server`` and ``refused-candidate-resets-timer``, and openraft 0.9 the first two. In

@@ -1,8 +1,7 @@
-"""Generates *bursts* in random runs: one event, repeated many times in a row at one server.
+"""Generates bursts in random runs: one event, repeated many times in a row at one server.
 
 For example, a leader that has just accepted a command gets 64 more. That fills queues and batches,
-in the midst of whatever faults and features the run has. The functions yield *moves* (events at
-servers); the caller takes each before it asks for the next.
+in the midst of whatever faults and features the run has.
 """
 
 from __future__ import annotations

@@ -1,13 +1,13 @@
 """Plays the network, clients, timers and faults of a simulated Raft cluster, at random.
 
-`Environment` yields *moves*: events at servers, and deliveries or losses of messages. By default it
-delivers messages, and elects a leader whenever there is none, so that the run makes progress. The
-`Rates` say how often it does something else. Two heuristics make bugs likelier:
+By default, `Environment` delivers messages, and elects a leader whenever there is none, so that the
+run makes progress. The `Rates` say how often it does something else. Two heuristics make bugs
+likelier:
 
 - Faults are aimed at critical *moments*. For example, a server restarts right after it has granted
   a vote, which shows whether the vote was durable.
-- Rare steps are preferred. The search counts steps by *situation*, such as "InstallSnapshot of an
-  earlier term at a candidate". Of several drawn moves, that with the lowest count is chosen.
+- Rare steps are preferred. Of several drawn moves, the move whose situation the search has seen
+  least is chosen.
 """
 
 from __future__ import annotations

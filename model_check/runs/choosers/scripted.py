@@ -1,8 +1,7 @@
 """Performs a script of actions on a simulated cluster, and then continues at random.
 
-An action, such as "elect this server", expands into *moves*: single events and message deliveries.
-This module only yields the moves. The caller must take each before it asks for the next, since the
-next depends on the servers' new states. `model_check.runs.choosers.actions` defines the actions.
+An action, such as "elect this server", expands into single moves, each of which depends on the
+servers' states after the move before. `actions` defines the actions.
 """
 
 from __future__ import annotations

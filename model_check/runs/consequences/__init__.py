@@ -1,9 +1,8 @@
 """Finds the consequences of a bug: from a broken rule to a run that violates a safety property.
 
-A *rule* is a condition on one step of one server, such as "vote only for an up-to-date log". A
-*property* is a condition on the cluster, such as Leader Completeness. The shortest run that breaks
-a rule rarely violates a property: mostly an entry must be committed before the faulty step, and the
-right server must be elected after it. `search` looks for such a run on the same servers:
+The shortest run that breaks a rule rarely violates a property: mostly an entry must be committed
+before the faulty step, and the right server must be elected after it. `search` looks for such a run
+on the same servers:
 
 - It works with goals (`model_check.runs.goals`), such as "S2 is elected" or "this entry is
   committed". It reaches them with as few as possible of the messages that the servers send.
@@ -17,7 +16,7 @@ right server must be elected after it. `search` looks for such a run on the same
 
 `monitor` checks a run that continues after a broken rule. `dependence` tests which broken rules a
 run's violation needs, by repeating it with each repaired (`repaired_run`, `corrections`). `causes`
-and `cause_names` decide which findings have the same *cause*, that is, probably come from one bug.
+and `cause_names` decide which findings have the same cause.
 
 The search uses up to five servers. It avoids the rules of other causes, so that a harmless fault is
 not blamed for another bug. A cause gets 10,000 steps at the depth ``quick``, 30,000 at ``standard``

@@ -1,4 +1,4 @@
-"""Names the presumed bugs (*causes*) behind findings, where the broken rule is not enough.
+"""Names the causes of findings, where the broken rule is not enough.
 
 Two bugs may break the same rule, and one bug may break several rules. Both cases are recognized by
 the `Signature` of a finding: the rule that it ``violates``, and the conditions that its shortened

@@ -1,13 +1,13 @@
 """Groups the findings that one bug causes, by the rules that each finding is blamed on.
 
-A *finding* is a run that ends in a broken rule, a violated safety property, a crash (`TOTALITY`) or
-a stall (a lack of progress). A *breach* is a step that breaks a rule. A *liveness rule* is a rule
-that safety does not need. The ``action`` of a breach is the number of its step in the run, from 1.
+A finding ends in a broken rule, a violated safety property, a crash (`TOTALITY`) or a stall. A
+*liveness rule* is a rule that safety does not need. The ``action`` of a breach is the number of its
+step in the run, from 1.
 
 One bug often gives several findings: it breaks several rules at the same server, often in the same
-step, and later violates a property. `model_check.runs.consequences.dependence` tests which
-breaches one run needs. `rules_to_blame` clears those that other runs have avoided. `all_causes`
-then groups findings with common rules into *causes*, so that a report lists each bug once.
+step, and later violates a property. `model_check.runs.consequences.dependence` tests which breaches
+one run needs. `rules_to_blame` clears those that other runs have avoided. `all_causes` then groups
+findings with common rules into causes, so that a report lists each bug once.
 
 A rule that the servers break even in a fault-free run is called *routine*. No run can avoid it, so
 it is blamed only if the run needs no other.

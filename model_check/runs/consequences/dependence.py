@@ -1,4 +1,4 @@
-"""Decides which *breaches*, the steps that break a rule, the violation at the end of a run needs.
+"""Decides which of a run's breaches are needed for the violation at its end.
 
 The breaches of one rule by one server count as one *fault*. A fault is tested by repeating the run
 with it repaired (`RepairedRun`):

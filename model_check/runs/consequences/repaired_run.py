@@ -1,4 +1,4 @@
-"""Repeats a recorded run as it would have gone without some of its *breaches* of the rules.
+"""Repeats a recorded run as it would have gone without some of its breaches of the rules.
 
 The state of another implementation cannot be edited, so no server takes part. The rules stand in
 for the servers. Each step is taken as it was recorded, unless that now breaks a rule. Then the

@@ -1,9 +1,8 @@
 """Strategies that try to make a buggy Raft cluster violate a safety property.
 
-A *strategy* is a short, randomized sequence of timeouts, deliveries and restarts. The strategies
-here try to lose a committed entry, to elect two leaders in one term, or to get a stale read. They
-use only faults that Raft must tolerate, so they fail on correct servers. The search for the
-consequences of a bug plays them to show what the bug can lead to.
+While `strategies` prepares states, these strategies try to lose a committed entry, to elect two
+leaders in one term, or to get a stale read. They use only faults that Raft must tolerate, so they
+fail on correct servers.
 
 They act through a `GoalDriver`, which silently gives up a goal that is out of reach. The base class
 has the helpers: ``_estimator`` says who lacks a commit or could win an election, ``_weight`` is

@@ -5,9 +5,8 @@ and prefer steps that they have seldom taken:
 
 - Each run draws its own features and rates of events and faults, and leaves some out altogether.
   This is *swarm testing*.
-- Each step has a class, its *situation* (`model_check.raft.situations`), such as "a leader gets a
-  vote request of a later term". Of several possible steps, the step whose situation is rarest is
-  taken. A run that reaches a new situation, or a new pair of them, is kept and extended (`search`).
+- Of several possible steps, the step whose situation is rarest is taken. A run that reaches a new
+  situation, or a new pair of them, is kept and extended (`search`).
 
 `continuing` has the search that goes on after a violation. It records which rules were broken
 before each violation (`earlier_violations`), and other ways to break the same rule (`variants`).
@@ -19,8 +18,8 @@ fault rates of each run follow TigerBeetle's simulator
 (https://github.com/tigerbeetle/tigerbeetle/blob/main/docs/about/vopr.md). Further:
 
 - Timers and requests also arrive where they should have no effect.
-- In an external implementation, which is driven through an *adapter*, the disk or the apply thread
-  sometimes pauses (`model_check.runs.choosers.backlogs`).
+- Behind an adapter, the disk or the apply thread sometimes pauses
+  (`model_check.runs.choosers.backlogs`).
 - Each command is new, except that one in ten equals the last command in the log.
 - After the first 6,000 steps of a search, a run also draws a size, on a logarithmic scale. At most
   one run in four then repeats a command, read, restart or heartbeat that often: up to 150 times at

@@ -4,11 +4,7 @@
 records each violation and lets the run go on. So a run with a second vote and then two leaders
 shows both VOTE-ONCE and ElectionSafety.
 
-A violation is a broken rule, a violated safety property, a broken *promise* of the library's
-documentation, a crash, or a *stall*: a lack of progress in a fault-free phase at the end of a run.
-Its *label* is its name, with the kind of a crash. Its *signature* adds the conditions of the run,
-such as a restart. The user's *baseline* lists the signatures of accepted findings, which are not
-reported. Nor are the violations that the *base*, an earlier build, shows too.
+A violation is not reported if the baseline accepts it, or if the base shows it too.
 
 A bug shows in many runs. For each label, the search keeps as *witness* the run that is easiest to
 explain and to shorten. It also keeps runs with other signatures (`variants`), since a second bug

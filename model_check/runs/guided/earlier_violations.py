@@ -1,10 +1,9 @@
 """Records which rules the runs of a random search had broken before each violation.
 
-A *violation* is a broken rule, a violated property of the cluster or a crash, and its *label* is
-its name. The record helps to group violations by bug: if every run that violates B has broken rule
-A before, B is probably a result of A. If some run violates B with nothing broken before, B is
-probably a bug of its own. `model_check.runs.consequences.causes.rules_to_blame` decides, given what
-the reported run needs.
+The record helps to group violations by bug: if every run that violates B has broken rule A before,
+B is probably a result of A. If some run violates B with nothing broken before, B is probably a bug
+of its own. `model_check.runs.consequences.causes.rules_to_blame` decides, given what the reported
+run needs.
 """
 
 from __future__ import annotations

@@ -1,9 +1,8 @@
 """Plans large runs, which look for bugs at size limits such as 1,024 entries in one message.
 
-A *load* repeats a few actions so that some quantity grows: for example, an isolated leader appends
-one entry after the other. Its *size* is the number of repetitions. A *continuation* is a script
-that then makes the servers use what has grown, such as "reconnect and commit". The load is costly,
-so it runs once, and all continuations start from copies of the run taken at various sizes.
+`model_check.runs.choosers.loads` defines the loads, with their sizes and continuations. A load is
+costly, so it runs once, and all its continuations start from copies of the run taken at various
+sizes.
 
 The important sizes are tried with every seed: each continuation runs at the largest size, and the
 first also at each *round* size, a power of two or ten. The remaining steps go to random sizes.

@@ -1,12 +1,11 @@
 """A coverage-guided random search for violations in a Raft cluster, in the manner of a fuzzer.
 
-Coverage is counted in *situations*: classes of steps, such as "a leader gets a vote request of a
-later term". An `Environment` chooses the timeouts, faults and deliveries of a run, and prefers
-moves whose situation is rare. A run that reaches something new is kept. Most later runs extend a
-kept run; the others start fresh. Every step is checked against Raft's rules and properties.
+Coverage is counted in situations. An `Environment` chooses the timeouts, faults and deliveries of a
+run, and prefers moves whose situation is rare. A run that reaches something new is kept. Most later
+runs extend a kept run; the others start fresh. Every step is checked against Raft's rules and
+properties.
 
-Some runs have a *burst*, in which one event is repeated many times. Some end with a fault-free
-*healing* phase, in which the cluster must make progress again, or else has *stalled*.
+Some runs have a burst, and some end with a healing phase.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """The running servers of a cluster, with their leader and their quorums.
 
-A *healing phase* is the fault-free end of a test run, in which the cluster must make progress even
-though some servers stay down. This module says who leads then, and whether enough servers run.
+The cluster must make progress even though some servers stay down. This module says who leads then,
+and whether enough servers run.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Decides whose election timer a leader has reset during one election timeout, a *period*.
+"""Decides whose election timer a leader has reset during one period.
 
 A timer that was reset must not fire: the election would repair a leader that never resends, which
 no real cluster would see. A timer that still runs must fire, or a correct Raft looks stuck. An

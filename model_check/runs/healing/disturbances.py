@@ -1,17 +1,16 @@
 """Short random faults for a cluster that has just recovered, of the kinds that leave it stuck.
 
-A *healing phase* is the fault-free end of a test run, in which the cluster must make progress. Most
-runs of a search end in an election, and a new leader forgets much of what may block an old leader.
-So a recovered cluster is disturbed in one of these ways, and then healed again:
+Most runs of a search end in an election, and a new leader forgets much of what may block an old
+leader. So a recovered cluster is disturbed in one of these ways, and then healed again:
 
 - Requests overlap, and a server may restart.
 - A membership change takes effect while the messages of later requests are lost.
 - A server is cut off while the others change its membership, write, and compact their logs.
 - The leader fails, and leaves survivors with unequal logs, terms and roles.
 
-The methods yield moves; take each before asking for the next. An *exchange* delivers messages and
-completes writes among some servers until they are quiet. If followers pull entries, as in Kafka, it
-also fires the `RequestTimeout` by which a server repeats a lost request.
+An *exchange* delivers messages and completes writes among some servers until they are quiet. If
+followers pull entries, as in Kafka, it also fires the `RequestTimeout` by which a server repeats a
+lost request.
 """
 
 from __future__ import annotations

@@ -4,9 +4,9 @@ Each reason exempts only the goals that it explains. In the `NOT_OWED` cases, Ra
 no progress. In the cases of `REMEDIES`, the cluster has stalled and the checker cannot tell whose
 fault that is, so the check is inconclusive.
 
-An *adapter* wraps a library and plays its application, so a stall may be the adapter's fault. That
-cannot be so for a pure step function (``is_white_box``). An adapter can rule out some reasons by
-declaring a capability, such as ``resends_snapshots``.
+An adapter plays its library's application, so a stall may be the adapter's fault. That cannot be so
+for a pure step function (``is_white_box``). An adapter can rule out some reasons by declaring a
+capability, such as ``resends_snapshots``.
 """
 
 from __future__ import annotations

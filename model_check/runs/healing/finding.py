@@ -1,7 +1,7 @@
 """Turns a failed healing phase into a finding: truncates the run, and explains the stall.
 
-Time passes in *periods* of one election timeout. A *stalled* cluster, which misses a goal, mostly
-repeats itself, so the finding shows the run only up to the end of the first repetition.
+A stalled cluster mostly repeats itself, so the finding shows the run only up to the end of the
+first repetition.
 
 The servers in ``stall.down`` stay disconnected throughout the phase, since the others must recover
 without them.

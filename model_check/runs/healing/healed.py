@@ -1,7 +1,7 @@
 """Chooses which runs of a random search end with a fault-free phase, and which servers stay down.
 
-A cluster that recovers may be disturbed, and then gets another phase. A cluster that misses a goal
-has *stalled*. Each phase draws a *workload*: the requests that the recovered cluster must serve.
+A cluster that recovers may be disturbed, and then gets another phase. Each phase draws a
+*workload*: the requests that the recovered cluster must serve.
 
 Healing has its own random generator and budget, so it does not change the runs of the search.
 """

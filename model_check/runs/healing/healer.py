@@ -1,10 +1,7 @@
-"""Takes the moves of one healing phase, the fault-free end of a test run.
+"""Takes the moves of one healing phase, until the cluster has reached its goals or has stalled.
 
-Time passes in *periods*, each of which stands for an election timeout, until the cluster has
-reached its goals or has *stalled*. The module `phase` describes the order of events in a period.
-
-A *goal* is something that a correct Raft must achieve, such as an elected leader. Before
-`PhaseHealer.result` reports a stall, it rules out bad timing:
+`phase` describes the order of events in a period. Before `PhaseHealer.result` reports a stall, it
+rules out bad timing:
 
 1. If terms or logs still change, requests time out more often.
 2. If there is no leader, each server times out several times in a row.
@@ -12,8 +9,7 @@ A *goal* is something that a correct Raft must achieve, such as an elected leade
 
 The time limit is a number of periods. In a cluster with long logs, long queues or distant terms, it
 starts again at each *progress*, such as a server that stores or commits one more of the old
-entries. Other clusters get enough periods from the start. An *exemption* is a reason why a correct
-Raft may be stuck too, such as a missing quorum; the phase is then *undecided* instead of stalled.
+entries. Other clusters get enough periods from the start.
 """
 
 from __future__ import annotations

@@ -1,7 +1,5 @@
 """The time and the number of steps that a cluster gets to recover, before it counts as stalled.
 
-In a healing phase, time passes in *periods*, each of which stands for one election timeout.
-
 A correct leader may go back and then forward by one entry for each heartbeat, and a candidate may
 have to reach the term of a silent voter by itself. A small cluster gets enough periods for all of
 that. With a log of 5,000 entries, each stall would then take thousands of periods to show. So a

@@ -1,23 +1,21 @@
-"""Runs a healing phase: the fault-free end of a test run, in which the cluster must recover.
+"""Runs a healing phase, in which the cluster must recover.
 
 Messages that are still in flight are lost, unless links keep their order. From then on, messages
-arrive and writes are completed before any timer fires (§5.6). Time passes in *periods*, each of
-which stands for an election timeout:
+arrive and writes are completed before any timer fires (§5.6). In each period:
 
 1. Leaders send three heartbeats, abandon transfers, and check their quorum. Leases expire.
    Requests time out.
 2. The servers that have heard from no leader lose contact, and one of them times out; see
    `timers`.
 
-A library is seen only through its *adapter*, which does not report timers. So before a stall is
-reported, `healer` tries other plausible timeouts. And if messages of unknown kinds may be fetches,
-the phase is repeated on the assumption that followers pull their entries; the stall must recur.
+An adapter does not report timers. So before a stall is reported, `healer` tries other plausible
+timeouts. And if messages of unknown kinds may be fetches, the phase is repeated on the assumption
+that followers pull their entries; the stall must recur.
 
 This is a lucky order of timeouts, and an operator stops servers that were removed. So plain Raft is
-not reported for the livelocks that `model_check.liveness` finds. The phase ends once its `goals`,
-such as an elected leader and equal logs, are reached; or at its `limits`, with a *stall*. It is
-*undecided* if one of the `exemptions` applies. It has no random choices, so a replay repeats it.
-A stall is a long wait, not a proof, unless a core returns to a state that it had before.
+not reported for the livelocks that `model_check.liveness` finds. The phase ends once its `goals`
+are reached, or at its `limits`. It has no random choices, so a replay repeats it. A stall is a long
+wait, not a proof, unless a core returns to a state that it had before.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Replays a saved run in which a core, a Raft step function in Python, has stopped making progress.
+"""Replays a saved run in which a core has stopped making progress.
 
 Once the bug is fixed, the final fault-free phase has other messages, and may be longer. So only the
 actions before the phase are repeated, and the phase is run anew.

@@ -1,9 +1,9 @@
 """Tells stalls apart by what the servers keep sending, refusing or leaving undone.
 
-A *stall* is a progress goal that a cluster misses although faults have ended. The goal says little
-about the bug. One follower lags because it refuses a snapshot, and another is sent nothing: these
-are two findings. And if a quorum needs that follower, the same bug also stops commits: that is no
-further finding. So stalls are grouped by their *symptom*, which the repeated messages show.
+The missed goal says little about the bug. One follower lags because it refuses a snapshot, and
+another is sent nothing: these are two findings. And if a quorum needs that follower, the same bug
+also stops commits: that is no further finding. So stalls are grouped by their *symptom*, which the
+repeated messages show.
 """
 
 from __future__ import annotations

@@ -1,11 +1,10 @@
-"""Chooses the timeouts of a healing phase, the fault-free end of a test run.
+"""Chooses the timeouts of a healing phase.
 
-Time passes in *periods*, each of which stands for an election timeout. In each, the servers that
-have heard from no leader (see `contacts`) lose contact, and one of them times out. They take turns,
-the most up-to-date log first. To lose contact is to get the event `ContactLost`: the minimum
-election timeout has passed. A pre-candidate gets it only just before its own timeout. Getting it
-earlier would hide a bug in which each timeout renews a server's trust in its old leader. Requests
-time out in every role.
+In each period, the servers that have heard from no leader (see `contacts`) lose contact, and one of
+them times out. They take turns, the most up-to-date log first. To lose contact is to get the event
+`ContactLost`: the minimum election timeout has passed. A pre-candidate gets it only just before its
+own timeout. Getting it earlier would hide a bug in which each timeout renews a server's trust in
+its old leader. Requests time out in every role.
 
 A candidate that ignores three AppendEntries of its own term within a period, and then deposes their
 sender, is reported as a stall, although its election may succeed.

@@ -4,8 +4,8 @@ A transfer that fails is requested again. It has failed, too, if the target is e
 election timeout, since a transfer exists to save that time (dissertation §3.10).
 
 A library may refuse a transfer at once, and its voters may refuse the target, for reasons that its
-adapter does not show, such as priorities. A *core*, whose whole state is visible, may refuse only
-if it has accepted no transfer in this run: once it has, it is known to support transfers.
+adapter does not show, such as priorities. A core may refuse only if it has accepted no transfer in
+this run: once it has, it is known to support transfers.
 """
 
 from __future__ import annotations

@@ -1,9 +1,9 @@
 """Decides whether a run that did not repeat shows nondeterminism, and finds the step that differs.
 
-A search often notices a difference long after its cause, and an incomplete *fingerprint*, the
-adapter's digest of a server's state, has the same symptoms. So the search raises `NotRepeated` with
-the inputs of its run. `diagnosed` gives exactly these inputs to several new processes. That
-involves no fingerprint, so any difference is nondeterminism.
+A search often notices a difference long after its cause, and an incomplete fingerprint has the same
+symptoms. So the search raises `NotRepeated` with the inputs of its run. `diagnosed` gives exactly
+these inputs to several new processes. That involves no fingerprint, so any difference is
+nondeterminism.
 """
 
 from __future__ import annotations

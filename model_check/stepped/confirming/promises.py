@@ -1,8 +1,7 @@
 """Finds the broken promises of a library in a finished run, or in an exploration.
 
-A *promise* is a guarantee in the library's documentation, which its adapter checks. A broken
-promise ends no run. It becomes the run's finding only if the run violates nothing else, or was
-saved for that promise.
+The adapter checks the promises in its library's documentation. A broken promise ends no run. It
+becomes the run's finding only if the run violates nothing else, or was saved for that promise.
 """
 
 from __future__ import annotations

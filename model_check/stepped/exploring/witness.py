@@ -1,4 +1,4 @@
-"""Searches for a run of the cluster (a *witness*) that really takes a step which breaks a rule.
+"""Searches for a run of the cluster (a witness) that really takes a step which breaks a rule.
 
 `potential_violations` finds such steps on single servers, where they may be unreachable.
 """

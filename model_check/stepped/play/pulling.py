@@ -1,4 +1,4 @@
-"""Adapts the runs of the *core*, the reference Raft, to a Raft whose followers pull entries.
+"""Adapts the runs of the core to a Raft whose followers pull entries.
 
 A leader of the core sends entries unasked. Here, the follower must first learn of the leader,
 fetch, and perhaps truncate its log and fetch again.

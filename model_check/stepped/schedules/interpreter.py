@@ -1,8 +1,7 @@
 """Plays a schedule, a text file of events, deliveries and expectations, on another implementation.
 
-The implementation runs behind an *adapter*, a process that takes one step at a time. Each step is
-checked. The run goes on past a broken rule, up to a violated safety property, so that it shows the
-consequence of a bug.
+Each step is checked. The run goes on past a broken rule, up to a violated safety property, so that
+it shows the consequence of a bug.
 """
 
 from __future__ import annotations

@@ -1,8 +1,8 @@
 """Tests an adapter by repeating recorded steps in several ways, and comparing the replies.
 
 Each check changes one thing more than the check before it: a new process, then a reset, then each
-server alone, then another history with the same *fingerprint*, the adapter's digest of a state. So
-the first check that fails names the cause.
+server alone, then another history with the same fingerprint. So the first check that fails names
+the cause.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""The known bugs that an adapter's reports could show.
+"""Computes which of the catalogue's bugs an adapter's reports could show.
 
 The recorded run of each bug is taken on its mutant, and checked with only the properties, rules and
 events that the adapter provides. Another run may show a bug that this one does not. Whether a

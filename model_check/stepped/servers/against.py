@@ -1,8 +1,4 @@
-"""Compares the implementation behind an adapter with a *base*: another build of the same adapter.
-
-A violation that the base shows too is *old*. This module provides the processes for the comparison,
-whose method is in `model_check.runs.against`.
-"""
+"""Provides the adapter processes with which `model_check.runs.against` tries runs on the base."""
 
 from __future__ import annotations
 

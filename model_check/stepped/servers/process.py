@@ -1,5 +1,4 @@
-"""The adapter process that all runs of a search share, whatever their settings and *age*: the term
-and index at which their cluster starts."""
+"""The adapter process that all runs of a search share, whatever their settings and age."""
 
 from __future__ import annotations
 

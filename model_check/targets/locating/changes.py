@@ -1,7 +1,7 @@
 """Finds the functions in which a library's sources differ from those of a base.
 
-The *base* is the library before the user's change, which ``--against`` names. Both are given as
-texts by their file names. The report lists changed functions first among a bug's likely places.
+Both versions are given as texts by their file names. The report lists changed functions first among
+a bug's likely places.
 """
 
 from __future__ import annotations

@@ -1,9 +1,8 @@
 """Names the functions of a target that most likely have the bug behind a finding.
 
-*Probes* in the build record the blocks of code that each step executes: the step's *spectrum*.
-Functions rank high if the finding's run executes them, and passing runs seldom do. Given a *base*,
-the build before the user's change, changed functions come first, led by those that run in the first
-step on which the two builds differ.
+A step's *spectrum* is the blocks of code that it executes. Functions rank high if the finding's run
+executes them, and passing runs seldom do. Given a base, changed functions come first, led by those
+that run in the first step on which the two builds differ.
 """
 
 from __future__ import annotations

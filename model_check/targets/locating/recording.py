@@ -1,8 +1,7 @@
 """Takes runs on a library's adapter, and records the blocks of code that each step executes.
 
-The *adapter* is the program through which the checker drives the library. Its build has a *probe*
-in each block: probe ``n`` sets byte ``n`` of a shared file, which is cleared before each step and
-read after it. Comparing a finding's run with passing steps then shows where the bug may be.
+The `probes` write to a shared file, which is cleared before each step and read after it. Comparing
+a finding's run with passing steps then shows where the bug may be.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Puts probes, which record the blocks that run, into a copy of a Rust or Java library.
+"""Puts probes into a copy of a Rust or Java library.
 
 A call follows the opening brace of each function and branch. Branches without braces get no probe,
 nor do Rust's macros and ``const`` functions. The coverage tools of these languages would need an

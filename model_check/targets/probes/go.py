@@ -1,4 +1,4 @@
-"""Puts probes, which record the blocks that run, into a copy of a Go library.
+"""Puts probes into a copy of a Go library.
 
 ``go tool cover`` chooses the blocks, so they are those of ``go test -cover``. Only its counters are
 replaced: Go writes them only when a process exits, and not after each step or at a crash.

@@ -3,8 +3,6 @@
 In the other kinds of runs, elections only serve to change the leader and its log. Here servers
 also campaign against a leader that is alive, leaders lose their quorum, time out and hand over, and
 clients ask followers.
-
-Each phase of a run yields moves, which the caller executes.
 """
 
 from __future__ import annotations

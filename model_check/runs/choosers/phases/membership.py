@@ -1,9 +1,9 @@
 """Generates random test runs that stress membership changes.
 
-A run is a few *phases*, which yield moves for the caller to execute. In each phase a leader is
-asked for changes, including some that it must refuse. A change reaches all servers or a random
-subset, which may consist of learners, removed servers, or one half of a joint configuration. Then
-servers restart, compact, read and start elections, whether members or not.
+In each phase a leader is asked for changes, including some that it must refuse. A change reaches
+all servers or a random subset, which may consist of learners, removed servers, or one half of a
+joint configuration. Then servers restart, compact, read and start elections, whether members or
+not.
 """
 
 from __future__ import annotations

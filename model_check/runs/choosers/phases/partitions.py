@@ -4,9 +4,8 @@ A uniform random walk rarely completes three elections with entries between them
 replication need. Here each phase elects a leader among a majority, lets it reach only some of the
 servers, and ends at any moment. So logs diverge, and later leaders must repair them.
 
-The methods yield *moves*: events at servers, and deliveries or losses of messages. The caller takes
-each move before it asks for the next. A partition is implicit: apart from an occasional stray
-message, only messages among the ``connected`` servers are delivered.
+A partition is implicit: apart from an occasional stray message, only messages among the
+``connected`` servers are delivered.
 
 Subclasses override ``_phase`` to stress other parts of Raft.
 """

@@ -2,8 +2,6 @@
 
 That is at a new leader, which does not know yet what its predecessor has committed; and at a
 deposed one, which then gets old answers to its heartbeats. Clients also ask followers.
-
-Each phase of a run yields moves, which the caller executes.
 """
 
 from __future__ import annotations

@@ -3,8 +3,6 @@
 In each phase a leader commits with a bare majority, compacts, and then reaches the others. Their
 logs may be short, conflict with the snapshot, or contain it without the leader knowing. Afterwards,
 old snapshots and entries arrive again. Before an election, all servers may restart.
-
-The methods yield moves. The caller takes each before asking for the next.
 """
 
 from __future__ import annotations

@@ -1,8 +1,7 @@
 """Generates random walks over the events of basic Raft (Figure 2), preferring rare kinds of steps.
 
-Each move is classified by its *situation*, such as "RequestVote of a later term at a leader". The
-walk draws a few possible moves, and picks the move whose situation it has picked least often. So a
-first conflicting AppendEntries wins over a tenth heartbeat.
+The walk draws a few possible moves, and picks the move whose situation it has picked least often.
+So a first conflicting AppendEntries wins over a tenth heartbeat.
 """
 
 from __future__ import annotations
