@@ -113,7 +113,7 @@ def _conform(target: Target, options: _ConformOptions) -> int:
         try:
             outcome = check(target, how, build_session(), ShownProgress())
         except KeyboardInterrupt:  # also at the deadline
-            stopped = "inconclusive: stopped while the adapter was being tested"
+            stopped = "inconclusive: stopped before the first search"
             plan.write_junit(error_as_junit(stopped))
             raise
     if plan.junit_path is not None:  # its detection power takes a second

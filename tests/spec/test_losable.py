@@ -13,6 +13,7 @@ from raft_ref import (
     NodeState,
     PersistentState,
     PreVote,
+    PreVoteReply,
     Receive,
     RequestVote,
     RequestVoteReply,
@@ -71,6 +72,11 @@ VOTED, HOLDS, LEADS = (
     state(1, 1, A),
 )
 ADDED = Entry(1, None, Members.all_voting(range(1, 5)))
+REFUSALS = (
+    RequestVoteReply(**TO_PEER, term=2, vote_granted=False),
+    PreVoteReply(**TO_PEER, term=2, vote_granted=False),
+    AppendEntriesReply(**TO_PEER, term=2, success=False, match_index=0),
+)
 FETCH = Receive(Fetch(**TO_PEER, term=2, last_log_index=1, last_log_term=1))
 
 
@@ -80,6 +86,7 @@ FETCH = Receive(Fetch(**TO_PEER, term=2, last_log_index=1, last_log_term=1))
         ([step(state(1, 2))], state(0)),
         ([step(state(1, 2))], state(1)),
         ([VOTED, step(state(2))], state(1, 2)),
+        *(([VOTED, step(state(2), Receive(it))], state(1, 2)) for it in REFUSALS),
         ([step(state(1, 2)), step(state(2), grant(1))], state(1, 2)),
         ([step(state(1), Receive(PreVote(**TO_PEER, **LAST, term=2)))], state(0)),
         ([step(state(1, None, A), HarmlessMessage(1, "Ping", 1))], state(1)),
@@ -105,6 +112,8 @@ def test_a_crash_may_lose_what_nothing_has_depended_on(steps, recovered):
         ([VOTED], state(1), state(1, 2)),
         ([VOTED, step(state(2))], state(1), state(1, 2)),
         ([VOTED, step(state(2))], state(0), state(1, 2)),
+        ([VOTED, step(state(2), Receive(REFUSALS[0]))], state(1), state(1, 2)),
+        ([step(state(2), ack(2, 0))], state(0), None),
         ([step(state(1, 1), Receive(RequestVote(**TO_PEER, **LAST, term=1)))], state(1), None),
         ([step(state(1, 1), request())], state(1), None),
         ([step(state(1, 1), TermlessHeartbeat(1, "Beat"))], state(1), None),

@@ -2,7 +2,8 @@
 
 Figure 2 asks for a write before a response, not after every change. So a crash may lose a term, a
 vote or an entry on which no message and no commit has depended. The conditions are those of an
-asynchronous disk (`spec.extensions.disk.rules`), except that every message depends on its term.
+asynchronous disk (`spec.extensions.disk.rules`), except that every message other than a refusal
+depends on its term.
 
 `losable_after` follows the steps of one server. At a restart, `acknowledged_at` gives the state
 from which the properties and rules check that step.
@@ -19,6 +20,7 @@ from raft_ref.messages import (
     AppendEntriesReply,
     LeaderRequest,
     Message,
+    PreVoteReply,
     RequestVote,
     RequestVoteReply,
     as_append_entries,
@@ -169,16 +171,24 @@ def _with_sent(losable: Losable, sender: NodeId, arrival: ObservedEvent) -> Losa
     if isinstance(arrival, HarmlessMessage):
         return _keeping_vote(losable, arrival.carried_term or 0, None)
     assert isinstance(arrival, Receive)
-    if proposes_term(message := arrival.message):
+    if proposes_term(message := arrival.message) or _is_refusal(message):
         return losable
     losable = _keeping_vote(losable, message.term, shown_vote(message))
-    if not (isinstance(message, AppendEntriesReply) and message.success):
+    if not isinstance(message, AppendEntriesReply):
         return losable
     index = message.match_index
     if isinstance(message, LastEntryReply) and not message.by_observer:
         index = message.last_log_index
     # If the reply is late, a later leader may have replaced some of its entries.
     return _keeping_entries(losable, min(index, losable.logs[-1].log.last_index_of(message.term)))
+
+
+def _is_refusal(message: Message) -> bool:
+    """Return whether ``message`` refuses a vote, a pre-vote or entries. It promises nothing, so a
+    crash that takes its term is as if the request had been lost."""
+    if isinstance(message, RequestVoteReply | PreVoteReply):
+        return not message.vote_granted
+    return isinstance(message, AppendEntriesReply) and not message.success
 
 
 def shown_vote(message: Message) -> NodeId | None:
