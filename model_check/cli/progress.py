@@ -46,5 +46,6 @@ class ShownProgress(CheckObserver):
 
     def before_slow_locating(self, outcome: SteppedOutcome) -> None:
         """Print the verdict, so that the user need not wait for it."""
-        self.say(shortened(headline(outcome, text_of(outcome)), 97))
+        first_line, *_ = headline(outcome, text_of(outcome)).splitlines()
+        self.say(shortened(first_line, 97))
         self.say("locating that in the source; Ctrl-C skips to the answer")
