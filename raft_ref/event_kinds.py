@@ -18,7 +18,7 @@ To add an event:
 3. Handle it wherever ``mypy`` and ``pytest tests/spec tests/explorer`` ask.
 4. Say when it may happen. ``tests/runs/test_searched_events.py`` names the searches that lack
    it. In ``model_check/``, see ``raft/system.py``, ``stepped/stateful/rules.py``,
-   ``stepped/exploring/foreign_node.py``, ``runs/``, ``liveness/servers.py`` and
+   ``stepped/exploring/learnt_node.py``, ``runs/``, ``liveness/servers.py`` and
    ``liveness/timing.py``.
 5. Add a method with ``@event`` to ``AdapterServer``. `raft_ref.adapter` must work as a single file,
    so it cannot derive the method.

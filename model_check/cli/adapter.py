@@ -63,7 +63,7 @@ def self_test_command(options: _TestOptions, /, *, json_path: Path | None) -> in
     COMMAND starts the adapter. A few runs cause each event. They are repeated in a new process,
     after resets, server by server, and from other states with the same fingerprint. If the adapter
     simulates, a short simulation is replayed and timed. Without --servers, five servers are tried
-    too. The result also says what the adapter does not provide, and how many known bugs that hides.
+    too. The result also says what the adapter does not provide, and how many mutants that hides.
 
     Exit codes: 0 it passed, 2 usage error, 3 the adapter failed, 4 inconclusive: no leader was
     elected, nothing was committed, a server failed, a declared event has no effect, or the

@@ -80,12 +80,12 @@ def _entries_for(target: Target, stored: StoredBaseline) -> Baseline:
 
 @dataclass(frozen=True, kw_only=True)
 class BaselineOptions:
-    """The file of known findings."""
+    """The file of accepted findings."""
 
     baseline_path: Path | None = option_field(
         "--baseline",
         type=click.Path(dir_okay=False, path_type=Path),
-        help="Accept the known findings in this file: only a new finding gives exit code 1.",
+        help="Accept the findings in this file: only a new finding gives exit code 1.",
     )
     update_baseline: bool = option_field(
         "--update-baseline",

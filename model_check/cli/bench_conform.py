@@ -93,7 +93,7 @@ def conform_command(
     unchanged, and then with each of a few bugs of one line. Then check runs on the core in process.
 
     With names as arguments, it times the random searches on a library's bugs instead, with and
-    without simulation in the adapter. LIBRARY@VERSION names the known findings of a release, COMMIT
+    without simulation in the adapter. LIBRARY@VERSION names the known bugs of a release, COMMIT
     a bug of bench bugs --list, and LIBRARY both kinds. Each release or commit takes a build, and up
     to twice --seconds for each seed.
 

@@ -35,7 +35,7 @@ from model_check.raft.check import Setup
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.process import STEP_TIMEOUT, AdapterFailed
 from model_check.stepped.protocol.reuse import end_idle_processes
-from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.setup import AdapterSetup
 from model_check.targets.catalogue import choose
 from model_check.targets.checkout import mirror
 from model_check.targets.errors import TargetError
@@ -71,7 +71,7 @@ def bench_searches(
     return 0 if is_complete and not any(trial.failures for trial in trials) else EXIT_INCONCLUSIVE
 
 
-def _built_setup(target: BenchTarget) -> ForeignSetup:
+def _built_setup(target: BenchTarget) -> AdapterSetup:
     """Build ``target``, and return the setup with which ``conform --library`` checks it."""
     choice, bounds = target.release, Bounds()
     settings = Adapter(command=(), servers=bounds.servers, step_timeout=STEP_TIMEOUT)
@@ -83,7 +83,7 @@ def _built_setup(target: BenchTarget) -> ForeignSetup:
             command = library_command(choose(choice.name, Path(source)), session, name=str(target))
         adapter = replace(adapter, command=command)
     space = Setup(bounds=bounds, rules=True, network=choice.library.network)
-    return ForeignSetup(adapter=adapter, space=space, profile=library.first_profile())
+    return AdapterSetup(adapter=adapter, space=space, profile=library.first_profile())
 
 
 def _tested_subject(target: BenchTarget) -> AdapterSubject:

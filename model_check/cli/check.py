@@ -116,7 +116,7 @@ def _mutant(context: click.Context, _option: object, name: str | None) -> str | 
 
 
 def _without(context: click.Context, option: object, rule: str | None) -> str | None:
-    """The first known bug that breaks a rule of safety, as if ``--mutant`` had named it."""
+    """The first mutant that breaks a rule of safety, as if ``--mutant`` had named it."""
     if rule is None:
         return None
     if rule not in RULES_BY_ID:
@@ -124,7 +124,7 @@ def _without(context: click.Context, option: object, rule: str | None) -> str | 
     bugs = [each for each in breaking(RULES_BY_ID[rule]) if ALL_MUTANTS[each].kind == "bug"]
     if not bugs or RULES_BY_ID[rule].serves_liveness:
         raise click.BadParameter(
-            f"no known bug of safety breaks {rule} first: try raft-ref rules necessary --id {rule}"
+            f"no harmful mutant breaks {rule} first: try raft-ref rules necessary --id {rule}"
         )
     return _mutant(context, option, bugs[0])
 
@@ -159,7 +159,7 @@ class CheckOptions:
         callback=_without,
         is_eager=True,
         metavar="RULE",
-        help="Explore the core without a rule: short for --mutant with the first known bug that "
+        help="Explore the core without a rule: short for --mutant with the first mutant that "
         "breaks it.",
     )
     """The mutant that stands for the rule."""

@@ -72,7 +72,7 @@ def conform_command(options: _ConformOptions, /) -> int:
     its threads cannot be stepped: --library then checks random runs on those threads. Without
     either, the table [conform] of raft-ref.toml builds and starts the adapter, and sets defaults.
 
-    The adapter is tested first. Then follows a fixed plan: scripted runs that expose known bugs,
+    The adapter is tested first. Then follows a fixed plan: scripted runs that expose mutants,
     random runs, and small exhaustive searches. The worst finding is shown with a run to it and its
     consequence, such as a lost commit; --verbose shows the runs of all. The verdict is conforms
     only if the whole plan was done, and every declared feature and event had an effect.

@@ -13,7 +13,7 @@ from model_check.cli.sinks import Sinks
 from model_check.conform.check import AnyOutcome
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
-from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.setup import AdapterSetup
 from spec.monitor.profiles import Profile
 
 _WITH_RULES = Setup(bounds=Bounds(), rules=True)
@@ -33,12 +33,12 @@ class JudgeOptions:
         """The profile that decides which deviations may be enabled automatically."""
         return self.profile or self.adapter.target.limiting_profile
 
-    def setup_within(self, bounds: Bounds, mutant: str | None = None) -> ForeignSetup:
+    def setup_within(self, bounds: Bounds, mutant: str | None = None) -> AdapterSetup:
         """The implementation that the options name, and what to check of it."""
         space = completed_setup(self.space, bounds, mutant=mutant)
         adapter = self.adapter.with_servers(bounds.servers)
         profile = self.profile or self.adapter.target.first_profile(adapter.options)
-        return ForeignSetup(adapter=adapter, space=space, profile=profile)
+        return AdapterSetup(adapter=adapter, space=space, profile=profile)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -65,7 +65,7 @@ class CounterexampleOptions(JudgeOptions):
         self.sinks.require_usable()
         prepare_saving(self.schedule_path)
 
-    def prepared_setup(self) -> ForeignSetup:
+    def prepared_setup(self) -> AdapterSetup:
         """Return the setup to check, after `prepare_outputs`."""
         self.prepare_outputs()
         return self.setup_within(self.bounds)

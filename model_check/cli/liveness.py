@@ -31,9 +31,9 @@ from model_check.cli.verbose import is_verbose, verbose_option
 from model_check.kernel.explore import Budget
 from model_check.kernel.option import options_of
 from model_check.liveness import text
+from model_check.liveness.adapter import TimedAdapter
 from model_check.liveness.answer import failure_examples, liveness_answer
 from model_check.liveness.assumptions import Assumptions
-from model_check.liveness.foreign import TimedAdapter
 from model_check.liveness.reconfigurations import FIXED, Reconfigurations
 from model_check.liveness.report import liveness_report
 from model_check.liveness.table import (
@@ -59,7 +59,7 @@ from model_check.raft.check import Setup
 from model_check.stepped.exploring.learner import Learner
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.process import AdapterFailed
-from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.setup import AdapterSetup
 
 mutant_option = click.option(
     "--mutant",
@@ -207,7 +207,7 @@ def conform_liveness_command(options: _AdapterTableOptions, /) -> int:
             return _check(options, request, subject, [column], on_worker)
     except AdapterFailed as failed:
         refuse_bad_options(adapter, failed)
-        setup = ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(servers=adapter.servers)))
+        setup = AdapterSetup(adapter=adapter, space=Setup(bounds=Bounds(servers=adapter.servers)))
         report = failure_report("conform liveness", failed)
         is_free = write_json(report, options.json_path)
         click.echo(describe_failure(text_of_failure(setup, failed)), err=not is_free)

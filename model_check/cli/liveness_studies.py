@@ -102,7 +102,7 @@ def liveness_mutants_command(
     max_seconds: float | None,
     json_path: Path | None,
 ) -> int:
-    """Check the known bugs that keep safety and cost liveness. With --id, show the runs.
+    """Check the mutants that keep safety and cost liveness. With --id, show the runs.
 
     A mutant is killed by a fair cycle where the unchanged core has none, or else by a single step
     that breaks a rule or a progress property.

@@ -53,7 +53,7 @@ def mutants_command(
     json_path: Path | None,
     html_path: Path | None,
 ) -> int:
-    """Explore known bugs of Raft, each a mutant of the core, and name the property violated.
+    """Explore typical bugs of Raft, each a mutant of the core, and name the property violated.
 
     A bug is killed if it violates a property of Figure 3 within its bounds, or an auxiliary one if
     it is known to violate no other. Controls and equivalent mutants are changes that lose no

@@ -21,7 +21,7 @@ from model_check.cli.options.usage import given, refuse
 from model_check.cli.output import described_bar, prepare_explorer, require_writable, usable
 from model_check.cli.spreading import Spreading
 from model_check.cli.verbose import is_verbose
-from model_check.findings.cost import FailOn
+from model_check.findings.consequence import FailOn
 from model_check.kernel.means import Means
 from model_check.plan.checking import PlanProgress, PlanSettings
 from model_check.plan.detection import HARMFUL_MUTANTS, MatrixCell
@@ -52,7 +52,7 @@ class PlanOptions:
     stop_at_first: bool = option_field(
         "--stop-at-first",
         is_flag=True,
-        help="Stop at the first finding, or soon after it if it shows no harm.",
+        help="Stop at the first finding, or soon after it if it shows no consequence.",
     )
     fail_on: FailOn = option_field(
         "--fail-on",

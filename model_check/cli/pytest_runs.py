@@ -32,7 +32,7 @@ from model_check.findings.baseline_file import read_baseline
 from model_check.present.text.baseline import baseline_rows
 from model_check.present.text.campaign import coverage_rows
 from model_check.present.text.commands import profile_arguments
-from model_check.present.text.departures import notes_on_departures
+from model_check.present.text.deviations import notes_on_deviations
 from model_check.present.text.runs import as_mermaid
 from model_check.present.text.summary import as_rows, describe_vacuous, reached_rows
 from model_check.present.text.verdict_text import describe_failure, text_of_failure
@@ -280,11 +280,11 @@ def summary_of(asked: SummaryRequest) -> Summary:
     return Summary(
         text="\n".join(
             [
-                *as_rows(baseline_rows(known, coverage.known, is_complete=asked.is_complete)),
+                *as_rows(baseline_rows(known, coverage.accepted, is_complete=asked.is_complete)),
                 *as_rows((*coverage_rows(coverage), *reached)),
                 *(f"note: {each}" for each in lacking),
                 *dict.fromkeys(
-                    str(note) for each in profiles for note in notes_on_departures(each)
+                    str(note) for each in profiles for note in notes_on_deviations(each)
                 ),
                 *map(str, describe_vacuous(vacuous, "these runs")),
             ]

@@ -22,10 +22,10 @@ from model_check.kernel.deadline import Deadline
 from model_check.liveness.mutants import NEEDED_FOR_LIVENESS
 from model_check.present.text.summary import without_guard
 from model_check.present.text.tables import show_table
-from model_check.rules.departures import ExploredProfile, explore_departures, lock_text, scopes_for
+from model_check.rules.deviations import ExploredProfile, explore_deviations, lock_text, scopes_for
 from model_check.rules.necessity import SUFFICIENT, find_need, find_sufficiency
 from model_check.rules.report import (
-    departures_report,
+    deviations_report,
     necessity_report,
     profiles_report,
     rules_report,
@@ -121,7 +121,7 @@ def sufficient_command(
     require_writable(json_path)
     deadline = deadline_of(max_seconds)
     if path is not None:
-        return _judge_departures(path, spreading, deadline, json_path)
+        return _judge_deviations(path, spreading, deadline, json_path)
     explored = list(spreading.search_each(SUFFICIENT, "{}", find_sufficiency, deadline))
     found = [(str(each.search), each.exploration.verdict) for each in explored]
     verdict = TableVerdict(
@@ -139,21 +139,21 @@ def sufficient_command(
     return verdict.exit_code
 
 
-def _judge_departures(
+def _judge_deviations(
     path: Path, spreading: Spreading, deadline: Deadline, json_path: Path | None
 ) -> int:
     try:
         profile, lock = read_profile(path), lock_of(path)
     except ProfileError as error:
         raise click.ClickException(str(error)) from None
-    if not profile.safety_departures:
-        if write_json(departures_report(ExploredProfile(profile, ()), None), json_path):
-            click.echo(f"holds: no departure concerns safety, so {path} needs no search or lock")
+    if not profile.safety_deviations:
+        if write_json(deviations_report(ExploredProfile(profile, ()), None), json_path):
+            click.echo(f"holds: no deviation concerns safety, so {path} needs no search or lock")
         return EXIT_CODES["holds"]
     require_writable(lock)
     explored = []
     for each in spreading.search_each(
-        scopes_for(profile), "{}", partial(explore_departures, profile), deadline
+        scopes_for(profile), "{}", partial(explore_deviations, profile), deadline
     ):
         explored.append(each)
         if each.exploration.verdict != "holds":
@@ -163,14 +163,14 @@ def _judge_departures(
     match result.verdict:
         case "holds":
             lock.write_text(lock_text(result), "utf-8")
-            why = f"the departures keep the properties within these scopes; wrote {lock}"
+            why = f"the deviations keep the properties within these scopes; wrote {lock}"
         case "violated":
             lock.unlink(missing_ok=True)
-            why = "the departures allow a run that violates a property"
+            why = "the deviations allow a run that violates a property"
         case _:
             unused = f"no explored step uses {', '.join(result.unused)}"
             why = f"stopped by {stopped_by}" if stopped_by else unused
-    if write_json(departures_report(result, stopped_by), json_path):
+    if write_json(deviations_report(result, stopped_by), json_path):
         click.echo(f"{result.verdict}: {why}")
         show_table(sufficiency_table(explored))
         for line in (line for each in explored for line in run_lines(each, f"With {path}:")):

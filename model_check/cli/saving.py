@@ -17,7 +17,7 @@ from model_check.present.text.commands import replay_command
 from model_check.stepped.confirming.finding import Finding
 from model_check.stepped.protocol.schedule import write_schedule
 from model_check.stepped.schedules.writer import schedule_text
-from model_check.stepped.setup import ForeignSetup, schedule_of
+from model_check.stepped.setup import AdapterSetup, schedule_of
 
 
 def prepare_saving(target: str | None) -> None:
@@ -67,7 +67,7 @@ def _files_of(cause: Cause[Finding], directory: str) -> Iterator[tuple[Finding, 
         yield finding, str(Path(directory, f"{number}-{finding.violation.property}.txt"))
 
 
-def _write(setup: ForeignSetup, finding: Finding, path: Path) -> None:
+def _write(setup: AdapterSetup, finding: Finding, path: Path) -> None:
     run, is_json = finding.run, path.suffix == ".json" or adjustments().has_exact_schedules
     text = write_schedule(schedule_of(setup, run)) if is_json else schedule_text(setup, run)
     with usable(path):

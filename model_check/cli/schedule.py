@@ -30,7 +30,7 @@ from model_check.stepped.protocol import core as mutant_adapter
 from model_check.stepped.protocol.schedule import Schedule, parse_schedule
 from model_check.stepped.schedules.parser import ScheduleError, parse_text_schedule
 from model_check.stepped.schedules.steps import TextSchedule
-from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.setup import AdapterSetup
 from model_check.targets.known_bugs import (
     KnownBug,
     libraries_with_schedule,
@@ -86,7 +86,7 @@ def schedule_command(judged: JudgeOptions, /, *, path: Path, mutant: str | None)
     "--baseline",
     "baseline_path",
     type=click.Path(dir_okay=False, path_type=Path),
-    help="Accept the known findings in this file, and play the run on after them.",
+    help="Accept the findings in this file, and play the run on after them.",
 )
 @verbose_option
 @pass_options(JudgeOptions)
@@ -122,7 +122,7 @@ def conform_replay_command(
 def _play(
     judged: JudgeOptions,
     schedule: Schedule | TextSchedule,
-    named: ForeignSetup,
+    named: AdapterSetup,
     baseline: Baseline = (),
     bugs: Sequence[KnownBug] = (),
 ) -> int:

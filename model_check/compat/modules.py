@@ -149,12 +149,12 @@ MOVED: dict[str, Homes] = {
         "model_check.stepped.play.similarity: * Likeness=Similarity closest=most_similar"
     ),
     "model_check.conformance.node": (
-        "model_check.stepped.exploring.foreign_node: * ForeignWatch=ForeignMonitor",
-        "model_check.stepped.protocol.observed: ForeignReplay",
+        "model_check.stepped.exploring.foreign_node: * ForeignWatch=AdapterMonitor",
+        "model_check.stepped.protocol.observed: ForeignReplay=AdapterReplay",
         "model_check.stepped.setup: judgeable",
     ),
     "model_check.conformance.observed": (
-        "model_check.stepped.protocol.observed: * Sent=ForeignSend observe=observed_state "
+        "model_check.stepped.protocol.observed: * Sent=AdapterSend observe=observed_state "
         "witnessed=observed_event"
     ),
     "model_check.conformance.plan": "model_check.oracle.play.plan",
@@ -177,7 +177,7 @@ MOVED: dict[str, Homes] = {
     ),
     "model_check.conformance.suspicion": (
         "model_check.stepped.exploring.potential_violations: * Suspicion=PotentialViolation "
-        "Hearing=RuleCheck JudgedForeignNode=MonitoredForeignNode judged_node=monitored_node "
+        "Hearing=RuleCheck JudgedForeignNode=MonitoredLearntNode judged_node=monitored_node "
         "hear=check_rules"
     ),
     "model_check.conformance.table": "model_check.stepped.exploring.table",
@@ -398,13 +398,14 @@ MOVED: dict[str, Homes] = {
     "model_check.oracle.play.reads": "model_check.oracle.play.generators.reads",
     "model_check.oracle.play.membership": "model_check.oracle.play.generators.membership",
     "model_check.stepped.exploring.foreign_node": (
-        "model_check.stepped.confirming.servers: ForeignMilestone ForeignMonitor ForeignSystem "
-        "foreign_system",
+        "model_check.stepped.exploring.learnt_node: * ForeignNode=LearntNode",
+        "model_check.stepped.confirming.servers: ForeignMilestone=AdapterMilestone "
+        "ForeignMonitor=AdapterMonitor ForeignSystem=AdapterSystem foreign_system=adapter_system",
         "model_check.stepped.confirming.step: in_core_terms",
     ),
     "model_check.stepped.exploring.table": (
         "model_check.stepped.exploring.table_file: TABLE_VERSION",
-        "model_check.stepped.confirming.step: LearntStep=ForeignStep learnt_from=step_in_outcome "
+        "model_check.stepped.confirming.step: LearntStep=AdapterStep learnt_from=step_in_outcome "
         "kind_of_failure",
     ),
     "model_check.raft.mutants.election": "model_check.raft.mutants.voters",
@@ -570,7 +571,7 @@ MOVED: dict[str, Homes] = {
         "FOR_COSTS=CONSEQUENCE_SHARE climb=run_plan"
     ),
     "model_check.plan.costs": (
-        "model_check.plan.costs: OF_LIVENESS=LIVENESS_DIVISOR SHORTENING=SHORTENING_STEPS "
+        "model_check.plan.consequences: * OF_LIVENESS=LIVENESS_DIVISOR SHORTENING=SHORTENING_STEPS "
         "LOSS=LOST_COMMIT AFTER_DIVERGENCE=DIVERGENCE_DIVISOR"
     ),
     "model_check.plan.adapter.results": (
@@ -742,4 +743,9 @@ MOVED: dict[str, Homes] = {
     "model_check.recorded.threaded.answer": "model_check.conform.output.threads.text",
     "model_check.recorded.threaded.report": "model_check.conform.output.threads.report",
     "model_check.cli.changed_lines": "model_check.targets.measuring",
+    "model_check.findings.cost": "model_check.findings.consequence: * Cost=Consequence",
+    "model_check.findings.harm": "model_check.findings.lesser_consequences",
+    "model_check.liveness.foreign": "model_check.liveness.adapter",
+    "model_check.present.text.departures": "model_check.present.text.deviations",
+    "model_check.rules.departures": "model_check.rules.deviations",
 }

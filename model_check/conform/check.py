@@ -18,7 +18,7 @@ from model_check.plan.adapter.subject import adapter_subject
 from model_check.plan.baseline import entries_of_plan
 from model_check.plan.checking import check_by_plan
 from model_check.stepped.protocol.process import AdapterFailed
-from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.setup import AdapterSetup
 from model_check.targets.base import BuiltBase
 from model_check.targets.session import BuildSession
 from model_check.targets.target import Target, target_of
@@ -62,7 +62,7 @@ def _check_stepped(
     observer: CheckObserver,
 ) -> SteppedOutcome:
     adapter = target.adapter(options.settings, session)
-    setup = ForeignSetup(
+    setup = AdapterSetup(
         adapter=adapter,
         space=options.space,
         profile=options.profile or target.first_profile(adapter.options),
@@ -82,7 +82,7 @@ def _check_stepped(
         outcome_of_plan(result, subject),
         against=BaseResult(base.name, result.old) if base else None,
         baseline=BaselineUse.of(
-            options.baseline.entries, subject.baseline, result.known, is_complete=is_complete
+            options.baseline.entries, subject.baseline, result.accepted, is_complete=is_complete
         ),
     )
     if outcome.verdict == "adapter-failed":
@@ -92,7 +92,7 @@ def _check_stepped(
 
 
 def _run_plan(
-    setup: ForeignSetup, options: CheckOptions, session: BuildSession, observer: CheckObserver
+    setup: AdapterSetup, options: CheckOptions, session: BuildSession, observer: CheckObserver
 ) -> PlanRun:
     """Test the adapter, run the plan, and name the causes."""
     # A stored run has its own cluster and settings, and more conditions than a baseline should.

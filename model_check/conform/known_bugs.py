@@ -19,7 +19,7 @@ from typing import TypeAlias
 
 from model_check.findings.base import kind_of
 from model_check.findings.cause import Cause, numbered
-from model_check.findings.cost import CASCADING_VIOLATIONS, DATA_DAMAGE, Cost
+from model_check.findings.consequence import CASCADING_VIOLATIONS, DATA_DAMAGE, Consequence
 from model_check.findings.known import KnownMatch, unknown_first
 from model_check.findings.races import accepts
 from model_check.findings.settings import SettingValue
@@ -27,7 +27,7 @@ from model_check.findings.signature import Signature
 from model_check.kernel.deadline import Deadline
 from model_check.plan.adapter.subject import AdapterSubject
 from model_check.plan.checking import PlanSettings
-from model_check.plan.costs import CUT_SHORT
+from model_check.plan.consequences import CUT_SHORT
 from model_check.plan.known import BugsOfRelease, signatures_to_explain
 from model_check.plan.results import SearchFinding
 from model_check.plan.verdict import PlanResult
@@ -36,7 +36,7 @@ from model_check.stepped.confirming.finding import Finding
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.servers.against import comparison_with
-from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.setup import AdapterSetup
 from model_check.targets.errors import TargetError
 from model_check.targets.known_bugs import (
     KnownBug,
@@ -98,7 +98,7 @@ class BugNames:
         return (), ()
 
     def recorded_harm(self, matches: Sequence[KnownMatch]) -> tuple[str, ...]:
-        """Return the harm that is on record for the confirmed ``matches``, as plain text."""
+        """Return the consequence that is on record for the confirmed ``matches``, as plain text."""
         names = {match.name for match in matches if match.is_confirmed}
         return tuple(bug.harm.replace("`", "") for bug in self._bugs if bug.name in names)
 
@@ -134,7 +134,7 @@ class BugNames:
 
 
 def bugs_to_pass_over(
-    setup: ForeignSetup, plan: PlanSettings, session: BuildSession, *, uses_stored_runs: bool
+    setup: AdapterSetup, plan: PlanSettings, session: BuildSession, *, uses_stored_runs: bool
 ) -> BugsOfRelease | None:
     """Return the known bugs on which a quick check spends less time; None if the exit code depends
     on their consequences. For a checkout, this builds the newest tested release."""
@@ -173,22 +173,24 @@ def with_names(
 
 
 def _named(names: BugNames, subject: AdapterSubject, deadline: Deadline, cause: _Cause) -> _Cause:
-    """Return ``cause`` with its known bugs, and with their recorded harm if it was not searched."""
-    cost, findings = _cost_of(cause), cause.findings
+    """Return ``cause`` with its known bugs, and their recorded consequence if none was sought."""
+    consequence, findings = _consequence_of(cause), cause.findings
     signatures = [pair for finding in findings for pair in names.to_explain(finding)]
     is_inferred = [found for found, _ in signatures] != _signatures_of(cause)
     is_shown_by = partial(_are_shown_by, findings, subject, deadline, is_exact=is_inferred)
     known = names.of_cause(signatures, is_shown_by, is_inferred=is_inferred)
-    harms = {*cost.violated}.intersection(CASCADING_VIOLATIONS).difference(dict(cost.lesser))
-    if harms and all(match.kind == "harmless deviation" for match in known):
+    consequences = {*consequence.violated}.intersection(CASCADING_VIOLATIONS).difference(
+        dict(consequence.lesser)
+    )
+    if consequences and all(match.kind == "harmless deviation" for match in known):
         known = ()  # a signature does not tell a leader that nobody saw from a real one
-    recorded = names.recorded_harm(known) if cost.stopped_by == CUT_SHORT else ()
-    return replace(cause, known=known, cost=replace(cost, recorded_harm=recorded))
+    recorded = names.recorded_harm(known) if consequence.stopped_by == CUT_SHORT else ()
+    return replace(cause, known=known, consequence=replace(consequence, recorded_harm=recorded))
 
 
-def _cost_of(cause: _Cause) -> Cost:
-    assert cause.cost is not None  # the plan has searched for consequences
-    return cause.cost
+def _consequence_of(cause: _Cause) -> Consequence:
+    assert cause.consequence is not None  # the plan has searched for consequences
+    return cause.consequence
 
 
 def _signatures_of(cause: _Cause) -> list[Signature]:
@@ -199,7 +201,7 @@ def _with_old_kinds_last(result: PlanResult[Finding], base: BaseComparison) -> l
     """Return the new causes, beginning with those that resemble no old bug.
 
     A new bug leads to runs that the base cannot follow, so an old bug in such a run counts as new.
-    It may do more harm than the new bug, but says less about the change.
+    It may have a worse consequence than the new bug, but says less about the change.
     """
     old = {kind for kind, _ in result.old}
 
@@ -212,9 +214,9 @@ def _with_old_kinds_last(result: PlanResult[Finding], base: BaseComparison) -> l
 
 def _place_in_report(cause: _Cause) -> tuple[object, ...]:
     """Return a sort key. Damage to data that is only on record still comes before a crash."""
-    cost = _cost_of(cause)
-    is_grave = cost.kind == "safety" or any(
-        damage in harm for damage in DATA_DAMAGE.values() for harm in cost.recorded_harm
+    consequence = _consequence_of(cause)
+    is_grave = consequence.kind == "safety" or any(
+        damage in text for damage in DATA_DAMAGE.values() for text in consequence.recorded_harm
     )
     return not cause.fails, unknown_first(cause.known), not is_grave
 
@@ -222,14 +224,16 @@ def _place_in_report(cause: _Cause) -> tuple[object, ...]:
 def _one_for_each_bug(causes: Iterable[_Cause]) -> list[_Cause]:
     """Merge the ``causes`` that have the same confirmed names, and keep the worst run first."""
     merged: list[_Cause] = []
-    for cause in sorted(causes, key=lambda it: (_cost_of(it).order, len(_cost_of(it).lesser))):
+    for cause in sorted(
+        causes, key=lambda it: (_consequence_of(it).order, len(_consequence_of(it).lesser))
+    ):
         is_confirmed = cause.known and all(match.is_confirmed for match in cause.known)
         for position, worse in enumerate(merged if is_confirmed else ()):
-            both = _cost_of(worse).including(_cost_of(cause))
-            # One cause's rule and another's unseen leader must not add up to a harm.
-            if {*worse.known} == {*cause.known} and both.order == _cost_of(worse).order:
+            both = _consequence_of(worse).including(_consequence_of(cause))
+            # One cause's rule and another's unseen leader must not add up to a consequence.
+            if {*worse.known} == {*cause.known} and both.order == _consequence_of(worse).order:
                 findings = *worse.findings, *cause.findings
-                merged[position] = replace(worse, findings=findings, cost=both)
+                merged[position] = replace(worse, findings=findings, consequence=both)
                 break
         else:
             merged.append(cause)

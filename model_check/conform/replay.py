@@ -30,7 +30,7 @@ from model_check.stepped.schedules.healing import replay_healed_schedule
 from model_check.stepped.schedules.interpreter import PlayedSchedule, play_schedule
 from model_check.stepped.schedules.steps import TextSchedule
 from model_check.stepped.servers.simplest import simplest_settings
-from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.setup import AdapterSetup
 from spec.monitor.fallbacks import fallbacks_for
 from spec.monitor.profiles import Profile
 
@@ -41,7 +41,7 @@ SIMPLIFYING_SECONDS = 20.0
 
 
 def replay(
-    setup: ForeignSetup,
+    setup: AdapterSetup,
     schedule: Schedule | TextSchedule,
     *,
     baseline: Baseline = (),
@@ -66,7 +66,7 @@ def saved_label(schedule: Schedule | TextSchedule) -> str:
 
 
 def _played(
-    setup: ForeignSetup,
+    setup: AdapterSetup,
     schedule: Schedule | TextSchedule,
     accepted: ReplayBaseline,
     limit: Profile | None,
@@ -75,7 +75,7 @@ def _played(
     saved = saved_label(schedule)
 
     def result_of(
-        play: Callable[[ForeignSetup], _ResultT], run_in: Callable[[_ResultT], ReplayResult]
+        play: Callable[[AdapterSetup], _ResultT], run_in: Callable[[_ResultT], ReplayResult]
     ) -> tuple[_ResultT, ReplayResult]:
         first = with_fallbacks(play, setup, fallbacks_for(limit), run_in)
         if accepted.entries:
@@ -94,7 +94,7 @@ def _played(
     return shown
 
 
-def _on_several_processes(setup: ForeignSetup, schedule: Schedule) -> SteppedOutcome:
+def _on_several_processes(setup: AdapterSetup, schedule: Schedule) -> SteppedOutcome:
     """Replay a run that has shown nondeterminism, and compare the processes."""
     if difference := first_difference(RunInputs.of(setup.adapter, schedule.actions)):
         return outcome_of_failure(setup, difference)
@@ -111,7 +111,7 @@ def with_simplest_settings(outcome: SteppedOutcome) -> SteppedOutcome:
     return outcome
 
 
-def scheduled_setup(schedule: Schedule | TextSchedule, named: ForeignSetup) -> ForeignSetup:
+def scheduled_setup(schedule: Schedule | TextSchedule, named: AdapterSetup) -> AdapterSetup:
     """The setup of ``schedule``, with the adapter, properties and rules of the command line."""
     network, adapter = schedule.network, named.adapter
     return replace(

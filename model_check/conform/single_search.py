@@ -21,7 +21,7 @@ from model_check.stepped.exploring.exploration import Conformance, conform
 from model_check.stepped.play.campaign import Campaign, run_campaign
 from model_check.stepped.play.selection import RunSelection
 from model_check.stepped.protocol.process import AdapterFailed
-from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.setup import AdapterSetup
 from spec.monitor.fallbacks import fallbacks_for
 from spec.monitor.profiles import Profile
 
@@ -32,7 +32,7 @@ MOST_UPDATES = 50
 
 
 def play(
-    setup: ForeignSetup,
+    setup: AdapterSetup,
     runs: RunSelection,
     deadline: Deadline,
     observer: CheckObserver,
@@ -43,12 +43,12 @@ def play(
     """Play ``runs`` of the reference core on the servers of ``setup``. ``limit`` decides which
     deviations the check may allow by itself."""
 
-    def played(setup: ForeignSetup) -> Campaign:
+    def played(setup: AdapterSetup) -> Campaign:
         with observer.playing() as on_progress, enforced(deadline):
             return run_campaign(setup, runs, on_progress, deadline)
 
     def played_with(entries: Baseline) -> Campaign:
-        # An exploration for the harm of a new breach could show that of an accepted breach.
+        # An exploration for the consequence of a new breach could show that of an accepted breach.
         given = replace(setup, baseline=entries, escalates=baseline.path is None)
         return _allowing_deviations(played, given, limit)
 
@@ -61,14 +61,14 @@ def play(
     use = BaselineUse.of(
         baseline.entries,
         result.setup.baseline,
-        result.progress.known,
+        result.progress.accepted,
         is_complete=not (result.findings or result.stopped_by),
     )
     return replace(outcome_of_search(result), baseline=use)
 
 
 def explore(
-    setup: ForeignSetup,
+    setup: AdapterSetup,
     budget: Budget,
     means: Means,
     observer: CheckObserver,
@@ -83,7 +83,7 @@ def explore(
         TableError: if that file cannot be used.
     """
 
-    def explored(setup: ForeignSetup) -> Conformance:
+    def explored(setup: AdapterSetup) -> Conformance:
         with observer.exploring() as on_progress, enforced(budget.deadline):
             return conform(setup, budget, means, table, on_progress)
 
@@ -94,7 +94,7 @@ def explore(
 
 
 def _allowing_deviations(
-    search: Callable[[ForeignSetup], _ResultT], setup: ForeignSetup, limit: Profile | None
+    search: Callable[[AdapterSetup], _ResultT], setup: AdapterSetup, limit: Profile | None
 ) -> _ResultT:
     """Repeat ``search`` with the harmless deviations from the paper that its findings call for."""
     return with_fallbacks(search, setup, fallbacks_for(limit), lambda result: result)

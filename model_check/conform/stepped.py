@@ -8,7 +8,7 @@ from typing import NamedTuple, TypeAlias
 
 from model_check.conform.outcome import CheckOutcome, CheckStatus
 from model_check.findings.cause import Cause, numbered
-from model_check.findings.cost import CONSEQUENCES, rank
+from model_check.findings.consequence import CONSEQUENCES, rank
 from model_check.findings.settings import SettingValue
 from model_check.plan.adapter.subject import AdapterSubject
 from model_check.plan.verdict import PlanResult
@@ -20,7 +20,7 @@ from model_check.stepped.exploring.exploration import Conformance
 from model_check.stepped.play.campaign import Campaign
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.schedules.interpreter import PlayedSchedule
-from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.setup import AdapterSetup
 from model_check.targets.known_bugs import KnownBug
 
 
@@ -44,7 +44,7 @@ SingleSearch: TypeAlias = Campaign | Conformance | ReplayResult | PlayedSchedule
 class SteppedOutcome(CheckOutcome[Finding]):
     """The outcome of a check through an adapter."""
 
-    setup: ForeignSetup
+    setup: AdapterSetup
     """What was checked, with all deviations that the check has allowed."""
     searched: PlanRun | SingleSearch | RepeatedRun | None = None
     """The work that was done; None if the adapter has failed before there was a result."""
@@ -84,14 +84,16 @@ class SteppedOutcome(CheckOutcome[Finding]):
 
     def blamed(self, finding: Finding) -> BlamedBreaches:
         """Return the steps in the run of one of the `findings` that are to blame for it."""
-        run, cost = finding.run, self.cause_of(finding).cost
+        run, consequence = finding.run, self.cause_of(finding).consequence
         # A search does not name the rules that it has reported already, so a run may have a breach
         # although its finding has none. In a replay, that means that the baseline accepts them all.
-        has_none = finding.breach is None and (cost is None or not self.setup.space.rules)
+        has_none = finding.breach is None and (consequence is None or not self.setup.space.rules)
         if has_none or (finding.is_broken_rule and finding.label not in CONSEQUENCES):
             return BlamedBreaches(finding.breach)
         checker = self.setup.checker_of(run, self.hidden)
-        return blamed_breaches(run, [*monitored_steps(run)], checker, cost.rules if cost else None)
+        return blamed_breaches(
+            run, [*monitored_steps(run)], checker, consequence.rules if consequence else None
+        )
 
 
 def outcome_of_plan(result: PlanResult[Finding], subject: AdapterSubject) -> SteppedOutcome:
@@ -136,7 +138,7 @@ def outcome_of_search(searched: SingleSearch) -> SteppedOutcome:
 
 
 def outcome_of_failure(
-    setup: ForeignSetup, failed: AdapterFailed, searched: PlanRun | None = None
+    setup: AdapterSetup, failed: AdapterFailed, searched: PlanRun | None = None
 ) -> SteppedOutcome:
     """Return the outcome of a check whose adapter has ``failed``, so that it says nothing about the
     Raft. A run that could not be repeated is examined for nondeterminism first."""

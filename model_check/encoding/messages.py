@@ -120,7 +120,7 @@ class _WithMeaning:
 
 
 @dataclass(frozen=True, slots=True, eq=False)
-class ForeignMessage(_WithMeaning):
+class AdapterMessage(_WithMeaning):
     """A message between two servers behind an adapter."""
 
     source: NodeId
@@ -134,7 +134,7 @@ class ForeignMessage(_WithMeaning):
     def __eq__(self, other: object) -> bool:
         """Compare two messages, ignoring the order of the JSON members in `fields`."""
         return (
-            isinstance(other, ForeignMessage)
+            isinstance(other, AdapterMessage)
             and (self.payload, self.source, self.destination, self.kind)
             == (other.payload, other.source, other.destination, other.kind)
             and (
@@ -154,12 +154,12 @@ def _with_sorted_keys(text: str) -> bytes | str:
         return text
 
 
-_MESSAGES: BoundedCache[bytes, ForeignMessage] = BoundedCache(most=1 << 23)
+_MESSAGES: BoundedCache[bytes, AdapterMessage] = BoundedCache(most=1 << 23)
 """The decoded messages, by their JSON."""
 _encoded = msgspec.json.Encoder().encode
 
 
-def message_in(part: MessagePart) -> ForeignMessage:
+def message_in(part: MessagePart) -> AdapterMessage:
     """The message in ``part``.
 
     Raises:
@@ -170,7 +170,7 @@ def message_in(part: MessagePart) -> ForeignMessage:
         return known
     # Normalised, so that equal fields are equal texts, however the adapter writes its JSON.
     text = msgspec.json.format(_encoded(part.fields), indent=-1).decode()
-    message = ForeignMessage(part.source, part.destination, part.kind, text, part.payload)
+    message = AdapterMessage(part.source, part.destination, part.kind, text, part.payload)
     try:
         if understood(message) is None:
             relayed_read(message)
@@ -185,7 +185,7 @@ def message_in(part: MessagePart) -> ForeignMessage:
     return message
 
 
-def understood(message: ForeignMessage) -> Message | None:
+def understood(message: AdapterMessage) -> Message | None:
     """``message`` as a message of the core; None if its kind is unknown.
 
     Raises:
@@ -202,24 +202,24 @@ def understood(message: ForeignMessage) -> Message | None:
 
 def own_name(message: object) -> str | None:
     """The library's name for a message of a known kind, if its adapter gives one."""
-    if not isinstance(message, ForeignMessage) or message.kind not in KNOWN_KINDS:
+    if not isinstance(message, AdapterMessage) or message.kind not in KNOWN_KINDS:
         return None
     return _field(message, "name", str)
 
 
-def term_in(message: ForeignMessage) -> int | None:
+def term_in(message: AdapterMessage) -> int | None:
     """The field ``term`` of a message of any kind, if that is an integer."""
     return _field(message, "term", int)
 
 
-def _field(message: ForeignMessage, name: str, kind: type[_T]) -> _T | None:
+def _field(message: AdapterMessage, name: str, kind: type[_T]) -> _T | None:
     try:
         return msgspec.json.decode(_RAW_DECODER.decode(message.fields)[name], type=kind)
     except (KeyError, msgspec.ValidationError):
         return None
 
 
-def relayed_read(message: ForeignMessage) -> ReadIndex | None:
+def relayed_read(message: AdapterMessage) -> ReadIndex | None:
     """The request that ``message`` passes on, as if from its origin; None for another kind.
 
     Raises:

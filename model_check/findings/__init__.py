@@ -10,8 +10,9 @@ what had happened in the run, such as a restart, and the kind of the violating s
 the key in its `spec.rule_forms.Mismatch`; `stall` has the keys for missing progress, and `crashes`
 has the keys for failed steps.
 
-**Severity.** `cost` ranks the consequences that runs can show, such as a lost entry, and `severity`
-sorts findings into a few classes. A `cause` is a group of findings with one presumed bug.
+**Severity.** `consequence` ranks the consequences that runs can show, such as a lost entry, and
+`severity` sorts findings into a few classes. A `cause` is a group of findings with one presumed
+bug.
 
 **Baselines.** A baseline is a user's list of the signatures of accepted findings (`baseline_file`).
 An entry *covers* each violation with the same rule and key that has at least the entry's

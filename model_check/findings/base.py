@@ -47,6 +47,6 @@ class BaseOfRun(Protocol):
         """Return whether a suspected ``stall``, a lack of progress, needs no further waiting: its
         kind is known to be new, or is old and the base seems to stall in this run, too."""
 
-    def shows_harm(self, signature: Signature, causes: list[Signature]) -> bool:
+    def shows_consequence(self, signature: Signature, causes: list[Signature]) -> bool:
         """Return whether a violated property is old. ``causes`` are the run's earlier violations of
         rules that may explain it."""

@@ -11,7 +11,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from typing import Generic, TypeVar, cast
 
-from model_check.findings.cost import Cost
+from model_check.findings.consequence import Consequence
 from model_check.findings.known import KnownMatch
 from model_check.findings.location import CauseLocation
 
@@ -28,7 +28,7 @@ class Cause(Generic[FindingT]):
     """The findings that it explains, the worst first. There is at least one."""
     number: int = 1
     """Its place in the report, from 1."""
-    cost: Cost | None = None
+    consequence: Consequence | None = None
     """Its consequences; None if the check does not search for them."""
     known: tuple[KnownMatch, ...] = ()
     """The target's known bugs that it matches."""
@@ -49,7 +49,7 @@ class Cause(Generic[FindingT]):
     @property
     def fails(self) -> bool:
         """Whether it fails the check. Only ``--fail-on`` tolerates a cause, by its consequences."""
-        return self.cost is None or self.cost.fails
+        return self.consequence is None or self.consequence.fails
 
     def with_findings(self, findings: Iterable[_OtherT]) -> Cause[_OtherT]:
         """Return the same cause with evidence of another type."""

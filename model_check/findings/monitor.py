@@ -12,7 +12,7 @@ from dataclasses import replace
 
 from model_check.findings.base import BaseOfRun
 from model_check.findings.conditions import AFTER, RunConditions, of_step
-from model_check.findings.cost import CLIENT_ANSWERS
+from model_check.findings.consequence import CLIENT_ANSWERS
 from model_check.findings.crashes import FATAL, failure_key
 from model_check.findings.promises import LibraryPromise, is_promise
 from model_check.findings.signature import Baseline, Signature, covering, without_numbers
@@ -134,7 +134,7 @@ class BaselineMonitor:
 
     def is_old_property(self, name: str) -> bool:
         """Return whether the base shows the last step's violation of the property ``name``."""
-        return self.base is not None and self.base.shows_harm(
+        return self.base is not None and self.base.shows_consequence(
             self.of_last_step(name), self._causes_of(name)
         )
 

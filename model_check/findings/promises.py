@@ -30,7 +30,11 @@ PROMISE_STATEMENTS: Mapping[str, str] = {
     MINOR_PROMISE: "The library keeps its documented promises on limits, status and notifications.",
 }
 """The statement of each property, the worst first."""
-_BY_HARM = {"safety": SAFETY_PROMISE, "progress": PROGRESS_PROMISE, "minor": MINOR_PROMISE}
+_PROPERTY_BY_CONSEQUENCE = {
+    "safety": SAFETY_PROMISE,
+    "progress": PROGRESS_PROMISE,
+    "minor": MINOR_PROMISE,
+}
 
 
 class LibraryPromise(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
@@ -42,7 +46,7 @@ class LibraryPromise(Struct, frozen=True, kw_only=True, forbid_unknown_fields=Tr
     source: str
     """The place in the documentation."""
     harm: Literal["safety", "progress", "minor"]
-    """The harm that every breach shows by itself."""
+    """The consequence that every breach shows by itself."""
 
     def __post_init__(self) -> None:
         require_name("promise", self.name, text=self.text, source=self.source)
@@ -50,7 +54,7 @@ class LibraryPromise(Struct, frozen=True, kw_only=True, forbid_unknown_fields=Tr
     @property
     def violates(self) -> str:
         """The name of the property that a breach violates."""
-        return _BY_HARM[self.harm]
+        return _PROPERTY_BY_CONSEQUENCE[self.harm]
 
     @property
     def label(self) -> str:
@@ -80,7 +84,7 @@ class BrokenPromise:
 class OpenCall(NamedTuple):
     """A call or future that has not ended yet, although a promise says that it must. If it outlasts
     the fault-free phase at the end of a run, it violates ``Progress``, whatever the promise's
-    harm."""
+    ``harm``."""
 
     promise: LibraryPromise
     call: str

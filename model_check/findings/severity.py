@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from typing import Literal, TypeAlias
 
-from model_check.findings.cost import SAFETY_VIOLATIONS, risks_no_data
+from model_check.findings.consequence import SAFETY_VIOLATIONS, risks_no_data
 from model_check.findings.promises import MINOR_PROMISE, PROGRESS_PROMISE
 from model_check.findings.stall import PROGRESS
 from model_check.kernel.monitor import TOTALITY
@@ -25,18 +25,19 @@ Severity: TypeAlias = Literal[
     "BROKEN PROMISE",
     "minor",
 ]
-"""The label that says how bad a cause is. `SAFETY BUG`: a run shows harm that another server or a
-client can see. `BROKEN RULE`: a step breaks a rule or property of Raft, so harm is possible, but no
-run shows it. `BROKEN PROMISE`: a step contradicts the documentation, and nothing has searched for
-the harm. `minor`: the broken rule serves only liveness."""
+"""The label that says how bad a cause is. `SAFETY BUG`: a run shows a consequence that another
+server or a client can see. `BROKEN RULE`: a step breaks a rule or property of Raft, so a
+consequence is possible, but no run shows it. `BROKEN PROMISE`: a step contradicts the
+documentation, and nothing has searched for the consequence. `minor`: the broken rule serves only
+liveness."""
 
 
 def severity_of(
     names: Sequence[str], harmful: Collection[str] = (), *, unseen: Collection[str] = ()
 ) -> Severity:
     """Return the severity of a defect that violates ``names``. A ``harmful`` rule, which some
-    run breaks on its way to harm, is never minor. No server or client has seen the violation of an
-    ``unseen`` property.
+    run breaks on its way to a consequence, is never minor. No server or client has seen the
+    violation of an ``unseen`` property.
 
     >>> [severity_of([name]) for name in ("ElectionSafety", "VOTE-ONCE", "PREVOTE-QUORUM")]
     ['SAFETY BUG', 'BROKEN RULE', 'minor']

@@ -14,7 +14,7 @@ order in which to read them:
 - `lasso`: a counterexample, replayed with true terms;
 - `search`: one check from start to end;
 - `dead_ends`: a weaker question that needs no timing: is a commit always still possible?
-- `foreign`: the servers of another implementation on the timing network;
+- `adapter`: the servers of another implementation on the timing network;
 - `table`: topologies against sets of features;
 - `variations`: the further environments of the plain command;
 - `known`: the failures that are known from the literature and from outages, and their cures;

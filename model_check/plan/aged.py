@@ -95,8 +95,8 @@ class OldClusterSearch(ContinuingSearch[MessageT]):
         return run
 
     def _take(self, run: Run[MessageT], move: RunMove[MessageT]) -> None:
-        """Take a move, and record any violation. Only a crash, or harm from a bug that the user's
-        baseline accepts, ends the run."""
+        """Take a move, and record any violation. Only a crash, or a consequence from a bug that the
+        user's baseline accepts, ends the run."""
         self._before_each()
         run.take(move)
         self.coverage.steps += 1

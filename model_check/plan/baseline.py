@@ -9,14 +9,14 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Iterator
 
 from model_check.findings.baseline_file import NewEntry
-from model_check.findings.cost import Cost
+from model_check.findings.consequence import Consequence
 from model_check.findings.promises import PromiseViolation
 from model_check.findings.signature import Baseline, Signature, covering, widest
 from model_check.kernel.deadline import Deadline
 from model_check.plan.variants import other_variants
 from model_check.plan.verdict import PlanResult
 from model_check.stepped.confirming.finding import Finding
-from model_check.stepped.confirming.result import ForeignResult
+from model_check.stepped.confirming.result import AdapterResult
 from model_check.stepped.confirming.signatures import signatures_of
 from spec.rules import RULES_BY_ID
 
@@ -24,11 +24,13 @@ from spec.rules import RULES_BY_ID
 def entries_of_plan(result: PlanResult[Finding], deadline: Deadline) -> list[NewEntry]:
     """Return the new entries for the findings of the fixed plan of searches, and for their
     *variants*: other runs that reach the same violations under different conditions."""
-    findings = [(finding, cause.cost) for cause in result.causes for finding in cause.findings]
+    findings = [
+        (finding, cause.consequence) for cause in result.causes for finding in cause.findings
+    ]
     findings += ((variant, None) for variant in other_variants(result, deadline))
     found = [
-        _entry(signature, finding.counterexample, cost)
-        for finding, cost in findings
+        _entry(signature, finding.counterexample, consequence)
+        for finding, consequence in findings
         for signature in finding.signatures.of_finding
     ]
     searches = [
@@ -39,7 +41,7 @@ def entries_of_plan(result: PlanResult[Finding], deadline: Deadline) -> list[New
     return _new_entries(found, searches, result.subject.baseline)
 
 
-def entries_of_runs(result: ForeignResult) -> list[NewEntry]:
+def entries_of_runs(result: AdapterResult) -> list[NewEntry]:
     """Return the new entries for the findings of a single search, such as replayed schedules."""
     checker = result.setup.checker(result.hidden)
     found = [
@@ -50,12 +52,14 @@ def entries_of_runs(result: ForeignResult) -> list[NewEntry]:
     return _new_entries(found, (), result.setup.baseline)
 
 
-def _entry(signature: Signature, finding: Finding, cost: Cost | None = None) -> NewEntry:
+def _entry(
+    signature: Signature, finding: Finding, consequence: Consequence | None = None
+) -> NewEntry:
     """Return an entry whose comments give the consequence, the rule and an example."""
 
     def comments() -> Iterator[str]:
-        if cost is not None:
-            yield f"Consequence: {cost.consequence}."
+        if consequence is not None:
+            yield f"Consequence: {consequence.worst_text}."
         if (rule := RULES_BY_ID.get(signature.violates)) is not None:
             yield f"Rule: {rule.statement} ({rule.citation})"
         if isinstance(finding.violation, PromiseViolation):

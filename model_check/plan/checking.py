@@ -9,12 +9,12 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Any, NamedTuple
 
-from model_check.findings.cost import FailOn
+from model_check.findings.consequence import FailOn
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.distributed.pool import actor_pool
 from model_check.kernel.machine import cores
 from model_check.kernel.worker_processes import collect_garbage_rarely, workers
-from model_check.plan.costs import with_costs
+from model_check.plan.consequences import with_consequences
 from model_check.plan.execution import Workers, run_plan
 from model_check.plan.plan import likeliest_first
 from model_check.plan.results import CounterexampleT
@@ -89,18 +89,18 @@ def check_by_plan(
             workers=pool,
             on_search=on_search,
         )
-        costed = partial(
-            with_costs,
+        analysed = partial(
+            with_consequences,
             deadline=deadline,
             fail_on=settings.fail_on,
             on_search=lambda names: on_phase(f"looking for consequences of {names}"),
             stop_at_first=stop_at_first,
         )
         if not stop_at_first:
-            return costed(with_further_causes(result, deadline, pool), workers=pool)
+            return analysed(with_further_causes(result, deadline, pool), workers=pool)
         # The workers may still be busy with searches.
         on_worse = partial(on_phase, "looking for a worse bug")
-        return with_worse_bugs(result, costed, deadline, on_worse)
+        return with_worse_bugs(result, analysed, deadline, on_worse)
 
 
 def _workers(settings: PlanSettings, stack: ExitStack, deadline: Deadline) -> Workers | None:

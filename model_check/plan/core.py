@@ -176,7 +176,7 @@ class CoreSubject(Subject[CheckResult]):
             return result
         for finding in result.findings:
             if not finding.is_shortened and self._may_be_allowed_with_fewer_features(finding):
-                why = f"no time to find out whether a departure from {finding.names[0]} is harmless"
+                why = f"no time to find out whether a deviation from {finding.names[0]} is harmless"
                 others = tuple(other for other in result.findings if other is not finding)
                 result = replace(result, findings=others, incomplete=why)
         return result
@@ -187,7 +187,7 @@ class CoreSubject(Subject[CheckResult]):
         features = finding.counterexample.setup.bounds.features
         return any(
             profile.weakened.issuperset(finding.names)
-            and {*profile.departures} <= {*self.fallbacks}
+            and {*profile.deviations} <= {*self.fallbacks}
             and not profile.covers(features)
             and is_cleared(finding.counterexample, replace(profile, membership=None))
             for profile in PROFILES.values()

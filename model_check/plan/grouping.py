@@ -18,8 +18,12 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Generic
 
-from model_check.findings.cost import DATA_DAMAGE, SAFETY_VIOLATIONS, rank_of_harm
-from model_check.findings.harm import MAY_NOT_CONVINCE, LesserHarm, lesser_harm
+from model_check.findings.consequence import DATA_DAMAGE, SAFETY_VIOLATIONS, rank_of_consequence
+from model_check.findings.lesser_consequences import (
+    MAY_NOT_CONVINCE,
+    LesserConsequence,
+    lesser_consequence,
+)
 from model_check.findings.promises import is_promise
 from model_check.findings.stall import PROGRESS, Stall
 from model_check.plan.results import CounterexampleT, SearchFinding
@@ -35,7 +39,7 @@ from model_check.runs.consequences.causes import (
     rules_to_blame,
     single_causes,
 )
-from model_check.runs.consequences.dependence import earlier_harm, needed_breaches
+from model_check.runs.consequences.dependence import earlier_corruption, needed_breaches
 from model_check.runs.consequences.guides import Guide, guide_of
 from model_check.runs.failures import is_failure, is_stall
 from model_check.runs.guided.earlier_violations import EarlierViolations
@@ -54,18 +58,18 @@ class AnalysedFinding(Generic[CounterexampleT]):
     """The breaches that its violation needs, the likeliest cause first."""
     is_found_by_search: bool
     """Whether a search found it, rather than a search for consequences."""
-    follows_harm: bool
+    follows_corruption: bool
     """Whether it is a breach, a crash or a stall that comes after a violated safety property."""
     is_explained_stall: bool
     """Whether it is a stall with an explanation in its own run: an earlier violation of safety, or
     a breach that it needs."""
-    lesser_harm: LesserHarm | None = None
-    """The harm that the run shows, if that is less than the usual consequence."""
+    lesser_consequence: LesserConsequence | None = None
+    """The consequence that the run shows, if that is milder than usual."""
 
     @property
     def is_unconvincing(self) -> bool:
-        """Whether a run with the same violation and the full harm is worth a search."""
-        return self.lesser_harm is not None and self.name in MAY_NOT_CONVINCE
+        """Whether a run with the same violation and the full consequence is worth a search."""
+        return self.lesser_consequence is not None and self.name in MAY_NOT_CONVINCE
 
     @property
     def name(self) -> str:
@@ -156,13 +160,22 @@ class FindingGroups(Generic[CounterexampleT]):
         violates_property = (
             reported.names[0] in SAFETY_VIOLATIONS and reported.names[0] not in RULES_BY_ID
         )
-        follows_harm = not violates_property and bool(earlier_harm(run.initial, steps, checker))
+        follows_corruption = not violates_property and bool(
+            earlier_corruption(run.initial, steps, checker)
+        )
         needed = needed_breaches(run, steps, checker, breaches)
-        is_explained = isinstance(run.violation, Stall) and (follows_harm or bool(needed))
+        is_explained = isinstance(run.violation, Stall) and (follows_corruption or bool(needed))
         guide = guide_of(run, steps)
-        harm = lesser_harm(run.violation, steps) if run.violation else None
+        lesser = lesser_consequence(run.violation, steps) if run.violation else None
         return AnalysedFinding(
-            reported, guide, breaches, needed, is_found_by_search, follows_harm, is_explained, harm
+            reported,
+            guide,
+            breaches,
+            needed,
+            is_found_by_search,
+            follows_corruption,
+            is_explained,
+            lesser,
         )
 
     def blame(self, finding: AnalysedFinding[CounterexampleT]) -> Blame:
@@ -189,12 +202,12 @@ class FindingGroups(Generic[CounterexampleT]):
     def _rules_to_blame(self, finding: AnalysedFinding[CounterexampleT]) -> tuple[str, ...]:
         """Return the rules that explain ``finding``.
 
-        Harm joins the cause of a rule that a search has reported. If it needs none of those, it
-        joins that of an early sign of the same bug. For example, a follower acknowledges and
-        commits an unconfirmed entry in one step. The harm needs only the commit, but a search has
-        reported the acknowledgement.
+        A consequence joins the cause of a rule that a search has reported. If it needs none of
+        those, it joins that of an early sign of the same bug. For example, a follower acknowledges
+        and commits an unconfirmed entry in one step. The consequence needs only the commit, but a
+        search has reported the acknowledgement.
         """
-        if is_promise(finding.name) and not finding.follows_harm:
+        if is_promise(finding.name) and not finding.follows_corruption:
             # A promise is a guarantee in the library's documentation, which no rule of Raft covers.
             return ()
         # Other runs can clear a breach: if this crash needs a second vote here, but also occurs in
@@ -209,7 +222,7 @@ class FindingGroups(Generic[CounterexampleT]):
             finding.breaches,
             self.routine,
             broken_in_other_runs,
-            after_harm=finding.follows_harm,
+            after_corruption=finding.follows_corruption,
         )
         reported = {other.name for other in self.findings}
         if finding.name in RULES_BY_ID or not reported.isdisjoint(rules):
@@ -257,8 +270,8 @@ class FindingGroups(Generic[CounterexampleT]):
 
         def order(finding: AnalysedFinding[CounterexampleT]) -> tuple[int, bool, bool]:
             is_shared = not {*cause.names}.issuperset(self.blame(finding).blamed_on)
-            is_lesser = finding.lesser_harm is not None
-            return rank_of_harm(finding.name, is_lesser=is_lesser), is_shared, is_lesser
+            is_lesser = finding.lesser_consequence is not None
+            return rank_of_consequence(finding.name, is_lesser=is_lesser), is_shared, is_lesser
 
         findings: list[AnalysedFinding[CounterexampleT]] = []
         for finding in sorted(cause.findings, key=order):

@@ -190,7 +190,7 @@ class GuidedSearchRunner(Generic[CounterexampleT, MessageT]):
             size=coverage.steps,
             reached=coverage.milestones,
             coverage=coverage,
-            known=frozenset(coverage.known),
+            accepted=frozenset(coverage.accepted),
             deferred=frozenset(self._deferred),
             unjudged=coverage.undecided,
         )

@@ -55,7 +55,7 @@ def as_junit(
     for search in result.planned[len(result.results) :]:
         _add_outcome(case(search.name), "skipped", "not begun")
     known = baseline_rows(
-        result.subject.baseline, result.known, is_complete=not result.unfinished_searches
+        result.subject.baseline, result.accepted, is_complete=not result.unfinished_searches
     )
     if rows := [*as_rows(known)]:
         SubElement(case("baseline"), "system-out").text = "\n".join(rows)

@@ -16,7 +16,7 @@ from itertools import chain
 from pathlib import Path
 from typing import Any
 
-from model_check.encoding.messages import ForeignMessage
+from model_check.encoding.messages import AdapterMessage
 from model_check.findings.base import kind_of
 from model_check.findings.settings import SettingValue
 from model_check.findings.signature import Signature
@@ -82,7 +82,7 @@ class BugsOfRelease(KnownBugs):
         return bool(matches) and self._release_shows(finding, subject, deadline)
 
     def stored_finding(
-        self, run: Run[ForeignMessage], subject: AdapterSubject, deadline: Deadline
+        self, run: Run[AdapterMessage], subject: AdapterSubject, deadline: Deadline
     ) -> SearchFinding[Finding] | None:
         """Return the finding of the stored run that stands in for ``run``. Return None unless
         exactly one known bug fits, and has a stored run to the same violation."""
@@ -135,7 +135,7 @@ class BugsOfRelease(KnownBugs):
     def _replayed(
         self,
         bug: KnownBug,
-        like: Run[ForeignMessage],
+        like: Run[AdapterMessage],
         found: Signature,
         subject: AdapterSubject,
         deadline: Deadline,
@@ -158,7 +158,7 @@ def _schedule_in(path: Path) -> TextSchedule:
     return parse_text_schedule(path.read_text(encoding="utf-8-sig"))
 
 
-def _last_signatures(run: Run[ForeignMessage]) -> list[Signature]:
+def _last_signatures(run: Run[AdapterMessage]) -> list[Signature]:
     """Return the signature of the crash, stall, broken promise or broken rule that ends ``run``.
     For a violated property, return the signatures of all broken rules that can explain it."""
     checker = run.checker
@@ -166,19 +166,19 @@ def _last_signatures(run: Run[ForeignMessage]) -> list[Signature]:
         return []
     if run.ending is None and run.is_checked:
         if run.label in PROPERTY_NAMES:
-            return checker.known.of_property(run.label)
+            return checker.baseline_monitor.of_property(run.label)
         if breach := checker.breaches.get(run.label):
             return [breach]
-    if checker.is_harmed:  # even correct code then fails in many ways
+    if checker.is_corrupted:  # even correct code then fails in many ways
         return []
     for promise in run.servers.promises.values():
         if promise.label == run.label:
-            return [checker.known.of_promise(promise)]
+            return [checker.baseline_monitor.of_promise(promise)]
     return [run.ending] if run.ending else []
 
 
 def _finding_in(
-    schedule: TextSchedule, like: Run[ForeignMessage], subject: AdapterSubject, deadline: Deadline
+    schedule: TextSchedule, like: Run[AdapterMessage], subject: AdapterSubject, deadline: Deadline
 ) -> SearchFinding[Finding] | None:
     """Play ``schedule`` up to the violation of the run ``like``, and return its finding, if any."""
     bounds = Bounds(servers=schedule.servers, voters=schedule.voters)

@@ -36,7 +36,7 @@ from model_check.stepped.confirming.finding import Finding, monitored_steps
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.core import COMMAND
 from model_check.stepped.protocol.process import STEP_TIMEOUT
-from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.setup import AdapterSetup
 from raft_ref.features import WAYS_TO_SEND
 
 CellKey: TypeAlias = tuple[PlannedSearch, str | None]
@@ -100,7 +100,7 @@ def _subject(
     features = ((name, str(getattr(search.bounds, name))) for name in DECLARED_BOUNDS)
     options = tuple(features) if mutant is None else (("mutant", mutant),)
     adapter = Adapter(command=COMMAND, servers=3, options=options, step_timeout=STEP_TIMEOUT)
-    setup = ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
+    setup = AdapterSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
     with adapter_subject(setup, Deadline()) as subject:
         yield subject
 

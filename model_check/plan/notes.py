@@ -10,11 +10,10 @@ from model_check.plan.results import CounterexampleT
 from model_check.plan.subject import Subject
 from model_check.plan.verdict import PlanResult
 from model_check.present.text.causes import harmful_rules
-from model_check.present.text.departures import notes_on_departures
+from model_check.present.text.deviations import notes_on_deviations
 from model_check.present.text.left_out import notes_on_left_out
 from model_check.present.text.notes import HarmfulDeviationNote, Note, notes_on_unsent
 from model_check.present.text.summary import describe_vacuous, notes_on_limits
-from model_check.present.text.wording import plain
 from model_check.stepped.confirming.finding import Finding
 from model_check.stepped.message_rules import rules_without_messages
 from model_check.stepped.setup import judged_vacuously
@@ -29,7 +28,7 @@ def plan_notes(result: PlanResult[CounterexampleT]) -> Iterator[Note]:
         text = f"stored runs stand in for the long runs that found known bugs: {', '.join(stored)}"
         yield Note(text, caveat=("note", text, "some known bugs are shown by their stored runs"))
     if result.is_tolerated:
-        text = f"no finding is bad enough for --fail-on {result.costs[0].fail_on}"
+        text = f"no finding is bad enough for --fail-on {result.consequences[0].fail_on}"
         if reason := result.why_worse_may_be_missed:
             text += f", but a worse one may have been missed: {reason}"
         yield Note(text, is_verbose_only=True)  # the first line says so
@@ -53,12 +52,12 @@ def _unshortened_note(violated: list[str]) -> Note:
 
 def profile_notes(result: PlanResult[CounterexampleT]) -> Iterator[Note]:
     """Yield the allowed deviations, the harmful runs that use any, and which were not asked for."""
-    harmful = harmful_rules(result.costs)
-    for cause, cost in zip(result.causes, result.costs, strict=True):
-        for rule in cost.tolerated:
+    harmful = harmful_rules(result.consequences)
+    for cause, consequence in zip(result.causes, result.consequences, strict=True):
+        for rule in consequence.tolerated:
             text = (
-                f"the profile tolerates a departure from {rule}, but it is part of the "
-                f"run that {cost.consequence} (cause {cause.number})"
+                f"the profile tolerates a deviation from {rule}, but it is part of the "
+                f"run that {consequence.worst_text} (cause {cause.number})"
             )
             yield HarmfulDeviationNote(text, "warning", rule=rule, cause=cause.number)
     for rule in dict.fromkeys(finding.names[-1] for finding in result.subject.tolerated):
@@ -68,7 +67,7 @@ def profile_notes(result: PlanResult[CounterexampleT]) -> Iterator[Note]:
                 "--profile strict shows such a run as a finding",
                 is_verbose_only=True,
             )
-    yield from notes_on_departures(result.subject.profile, harmful)
+    yield from notes_on_deviations(result.subject.profile, harmful)
     yield from notes_on_uncombined(result.subject, harmful)
 
 
@@ -81,7 +80,7 @@ def notes_on_uncombined(
         if rule in harmful:
             continue
         own, needed = (
-            [departure.id for departure in (*it.safety_departures, *it.borrowed)]
+            [deviation.id for deviation in (*it.safety_deviations, *it.borrowed)]
             for it in (subject.profile, alone)
         )
         if {*needed} <= {*own}:  # no exploration is missing
@@ -94,13 +93,13 @@ def notes_on_uncombined(
             ids = json.dumps([*dict.fromkeys([*own, *needed])])
             text = (
                 f"{rule} is broken in a way that is known to be safe, but not together with the "
-                f"other departures; to explore that, put includes = {ids} at the top of "
+                f"other deviations; to explore that, put includes = {ids} at the top of "
                 "raft-ref.toml, and run raft-ref rules sufficient --departure raft-ref.toml"
             )
             brief = (
                 f"breaking {rule} this way is safe alone, but unexplored with the other deviations"
             )
-        yield Note(text, caveat=("note", plain(text), brief))
+        yield Note(text, caveat=("note", text, brief))
 
 
 def implementation_notes(result: PlanResult[Finding], subject: AdapterSubject) -> Iterator[Note]:

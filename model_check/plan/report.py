@@ -15,7 +15,7 @@ from msgspec import UNSET, UnsetType
 
 from model_check.findings.availability import AvailabilityLimit
 from model_check.findings.cause import Cause
-from model_check.findings.cost import CostKind
+from model_check.findings.consequence import ConsequenceKind
 from model_check.findings.known import KnownMatch
 from model_check.findings.location import CauseLocation
 from model_check.kernel.explore import Exploration, Verdict
@@ -29,6 +29,7 @@ from model_check.plan.verdict import PlanResult
 from model_check.present.json.against import AgainstPart
 from model_check.present.json.check import CheckReport, report
 from model_check.present.json.conform import (
+    AcceptedPart,
     AdapterCommand,
     AdapterName,
     AdapterOptions,
@@ -36,7 +37,6 @@ from model_check.present.json.conform import (
     FindingPart,
     Judged,
     Judgement,
-    KnownPart,
     ProfileName,
     Unjudged,
     finding_part,
@@ -126,7 +126,7 @@ class CoveragePart(ReportPart, frozen=True, kw_only=True):
 class CausePart(ReportPart, frozen=True, kw_only=True):
     """The findings of one presumed bug, and its consequences."""
 
-    kind: CostKind
+    kind: ConsequenceKind
     """The worst consequence. `safety`: a property is violated. `failure`: a server fails on a
     step. `progress`: the cluster does not recover. `unknown`: the search was not completed.
     `none`: it found nothing."""
@@ -155,7 +155,7 @@ class CoreCausePart(CausePart, frozen=True, kw_only=True):
     """The runs that the search for consequences has found, the worst first."""
 
 
-class ForeignCausePart(CausePart, frozen=True, kw_only=True):
+class AdapterCausePart(CausePart, frozen=True, kw_only=True):
     """A cause of findings in an implementation."""
 
     runs: Sequence[FindingPart]
@@ -164,7 +164,7 @@ class ForeignCausePart(CausePart, frozen=True, kw_only=True):
     known: Sequence[KnownMatch] = ()
     """Its names among the library's known bugs. Such causes come after the others."""
     recorded_harm: Sequence[str] = ()
-    """The harm that is on record for those bugs, if it was not searched for again."""
+    """The consequence that is on record for those bugs, if it was not searched for again."""
 
 
 class PlanReport(Report, frozen=True, kw_only=True):
@@ -219,7 +219,7 @@ class PlayedPart(ReportPart, frozen=True, kw_only=True):
     properties: Judged
 
 
-class ForeignPlanReport(PlanReport, frozen=True, kw_only=True):
+class AdapterPlanReport(PlanReport, frozen=True, kw_only=True):
     """The result of the plan on an implementation. `conforms` means what `holds` does for a
     core."""
 
@@ -236,11 +236,11 @@ class ForeignPlanReport(PlanReport, frozen=True, kw_only=True):
     findings: Sequence[FindingPart]
     """A finding for each property or rule that a search has found violated, the worst first. Each
     was repeated on a fresh process."""
-    causes: Sequence[ForeignCausePart] = ()
+    causes: Sequence[AdapterCausePart] = ()
     """The presumed bugs, the worst first. Each finding belongs to exactly one cause."""
     availability_limits: Sequence[AvailabilityLimit] = ()
     played: PlayedPart
-    baseline: Sequence[KnownPart] = ()
+    baseline: Sequence[AcceptedPart] = ()
     against: AgainstPart | None = None
     locations: Sequence[CauseLocation] = ()
     code_coverage: CodeCoverage | None = None
@@ -275,15 +275,15 @@ def _largest_exploration(result: PlanResult[CheckResult]) -> CheckResult:
     return max(explored, key=lambda checked: checked.exploration.states, default=empty)
 
 
-def foreign_plan_report(
+def adapter_plan_report(
     result: PlanResult[Finding], subject: AdapterSubject, verdict: str
-) -> ForeignPlanReport:
+) -> AdapterPlanReport:
     """Return the report of a plan on an implementation, without what is added after the searches:
     the notes, the baseline, the base, the locations and the code coverage."""
     setup = subject.setup
     part_of = partial(finding_part, setup)
     return part_from(
-        ForeignPlanReport,
+        AdapterPlanReport,
         None,
         **_common_fields(result),
         verdict=verdict,
@@ -297,7 +297,7 @@ def foreign_plan_report(
         unjudged=result.unjudged,
         findings=_finding_parts(result, result.causes, part_of, of_searches=True),
         causes=[
-            _cause_part(ForeignCausePart, result, cause, part_of, known=cause.known)
+            _cause_part(AdapterCausePart, result, cause, part_of, known=cause.known)
             for cause in result.causes
         ],
         availability_limits=result.availability_limits,
@@ -368,7 +368,7 @@ def _finding_parts(
     ``of_searches``, those that the searches for consequences have made."""
     return [
         msgspec.structs.replace(
-            part_of(finding.counterexample), cause=cause.number, consequence=str(cause.cost)
+            part_of(finding.counterexample), cause=cause.number, consequence=str(cause.consequence)
         )
         for cause in causes
         for finding in cause.findings
@@ -383,10 +383,12 @@ def _cause_part(
     part_of: Callable[[CounterexampleT], _FindingPartT],
     **others: object,
 ) -> _CausePartT:
+    assert cause.consequence is not None  # the plan has searched for consequences
     of_searches = enumerate(filter(result.is_found_by_search, result.findings))
     return part_from(
         kind,
-        cause.cost,
+        cause.consequence,
+        consequence=cause.consequence.worst_text,
         findings=[
             position
             for position, finding in of_searches

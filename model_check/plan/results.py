@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Generic, Self, TypeVar
 
 from model_check.findings.availability import AvailabilityLimit
 from model_check.findings.base import OldViolations
-from model_check.findings.cost import risks_no_data
+from model_check.findings.consequence import risks_no_data
 from model_check.findings.signature import RunSignatures
 from model_check.plan.search import PlannedSearch
 from model_check.raft.check import CheckResult
@@ -95,7 +95,7 @@ class SearchResult(Generic[CounterexampleT]):
     """The fields and events that an adapter has provided with the drawn settings."""
     sent: frozenset[str] = frozenset()
     """The kinds of the messages that an adapter's servers have sent."""
-    known: frozenset[int] = frozenset()
+    accepted: frozenset[int] = frozenset()
     """The positions of the baseline entries that matched a violation."""
     old: OldViolations = field(default_factory=Counter)
     """The violations that the subject's base shows too."""

@@ -39,8 +39,8 @@ class ConsequenceSearchKey(Generic[CounterexampleT]):
     unwanted: frozenset[str]
     """The violations that are no worse than the bug's known consequences."""
     must_convince: frozenset[str]
-    """The violations that count only with their full harm, since their runs so far show nothing
-    that a user would notice."""
+    """The violations that count only with their full consequence, since their runs so far show
+    nothing that a user would notice."""
     takes_any_damage: bool
     """Whether damage to data is reported even if its run breaks no `bug_rules` rule."""
     avoided: Baseline

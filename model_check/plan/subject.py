@@ -16,7 +16,7 @@ from functools import partial
 from typing import Any, Generic, NamedTuple, Self
 
 from model_check.findings.conditions import LEADER_WITHOUT_VOTE
-from model_check.findings.cost import CLIENT_ANSWERS, SPOILS_ANSWERS
+from model_check.findings.consequence import CLIENT_ANSWERS, SPOILS_ANSWERS
 from model_check.findings.signature import Baseline, Signature, covering
 from model_check.kernel.counterexample import Replay
 from model_check.kernel.deadline import Deadline, enforced
@@ -254,9 +254,11 @@ class Subject(ABC, Generic[CounterexampleT]):
         """Whether ``finding`` is a known bug, and this check gives such bugs less time."""
         return False
 
-    def is_accepted_harm(self, finding: SearchFinding[CounterexampleT], deadline: Deadline) -> bool:
-        """Whether a part of the run of ``finding`` does the same harm without its new breaches of
-        rules, and is a finding that the subject `accepts`."""
+    def is_accepted_consequence(
+        self, finding: SearchFinding[CounterexampleT], deadline: Deadline
+    ) -> bool:
+        """Whether a part of the run of ``finding`` has the same consequence without its new
+        breaches of rules, and is a finding that the subject `accepts`."""
         return False
 
     # --- running a search ------------------------------------------------------------------------
@@ -385,6 +387,6 @@ class Subject(ABC, Generic[CounterexampleT]):
         return replace(
             last,
             findings=tuple(finding for finding in findings if not self.accepts(finding)),
-            known=last.known.union(*map(self.accepting_entries, findings)),
+            accepted=last.accepted.union(*map(self.accepting_entries, findings)),
             seconds=time.monotonic() - started,
         )

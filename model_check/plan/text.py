@@ -12,7 +12,7 @@ from typing import Any
 
 from model_check.findings.cause import Cause
 from model_check.findings.conditions import essential
-from model_check.findings.cost import Cost
+from model_check.findings.consequence import Consequence
 from model_check.kernel.explore import Verdict
 from model_check.kernel.monitor import TOTALITY
 from model_check.plan.adapter.subject import AdapterSubject
@@ -31,7 +31,7 @@ from model_check.present.text.advice import advice_after_stop
 from model_check.present.text.allowed import allowed_by_rule, allowed_caveat
 from model_check.present.text.answer import Caveat, ShortAnswer
 from model_check.present.text.check_answer import with_core_causes
-from model_check.present.text.departures import describe_departures
+from model_check.present.text.deviations import describe_deviations
 from model_check.present.text.notes import note_rows
 from model_check.present.text.summary import NETWORK_FAULTS, as_rows, count, describe_violation
 from model_check.present.text.verdict_text import (
@@ -41,7 +41,6 @@ from model_check.present.text.verdict_text import (
     describe_cause,
     describe_rules,
 )
-from model_check.present.text.wording import plain
 from model_check.raft.check import CheckResult
 from model_check.runs.healing.exemptions import REMEDIES
 from model_check.stepped.confirming.finding import Finding
@@ -128,9 +127,12 @@ def _verbose_rows(result: PlanResult[CounterexampleT]) -> Iterator[tuple[str, st
     """Yield the label and text of each verbose row. Rows with an empty text are not printed."""
     violated = (plain_name(name) for finding in result.findings for name in finding.names)
     yield "findings", ", ".join(dict.fromkeys(violated))
-    for cause, cost in zip(result.causes, result.costs, strict=True):
+    for cause, consequence in zip(result.causes, result.consequences, strict=True):
         if len(result.causes) > 1:
-            yield f"cause {cause.number}", f"{_name_of_cause(result, cause.worst, cost)}: {cost}"
+            yield (
+                f"cause {cause.number}",
+                f"{_name_of_cause(result, cause.worst, consequence)}: {consequence}",
+            )
     runs = _random_runs(result)
     guided = f"{result.steps:,} steps in {runs:,} runs, with the seed {result.subject.seed}"
     yield "guided", guided if runs else ""
@@ -179,15 +181,19 @@ def _describe_sizes(result: PlanResult[CounterexampleT]) -> str:
 
 
 def _name_of_cause(
-    result: PlanResult[CounterexampleT], worst: SearchFinding[CounterexampleT], cost: Cost
+    result: PlanResult[CounterexampleT],
+    worst: SearchFinding[CounterexampleT],
+    consequence: Consequence,
 ) -> str:
     """Return a name for a cause: its broken rules or its crash message, followed by the conditions
     that distinguish it from other causes."""
     violation, name = result.subject.observed(worst.counterexample).run.violation, worst.names[0]
     if violation is not None and name == TOTALITY:
         name = kind_of_failure(violation.explanation)
-    needs = ", ".join(sorted(essential(frozenset(cost.needs))))
-    return (", ".join(cost.rules) or cost.promise or name) + (f" ({needs})" if needs else "")
+    needs = ", ".join(sorted(essential(frozenset(consequence.needs))))
+    return (", ".join(consequence.rules) or consequence.promise or name) + (
+        f" ({needs})" if needs else ""
+    )
 
 
 def _search_names(searches: Iterable[PlannedSearch]) -> str:
@@ -245,7 +251,7 @@ def summary_of_core_plan(result: PlanResult[CheckResult]) -> str:
     if result.causes:
         headline = describe_core_finding(result.causes[0].worst.counterexample, result.causes[0])
     elif result.outcome == "passed":
-        headline += describe_departures(result.subject.profile)
+        headline += describe_deviations(result.subject.profile)
     rows = ("features", ", ".join(sorted(result.subject.features))), *_verbose_rows(result)
     first = filter(None, (_describe_tolerance(result), headline))
     return "\n".join([*first, *as_rows(rows), *map(str, plan_notes(result))])
@@ -262,7 +268,7 @@ def answer_of_core_plan(result: PlanResult[CheckResult], name: str) -> ShortAnsw
         ),
     }
     answer = ShortAnswer(
-        headline=f"{CORE_VERDICTS[result.outcome]}: {plain(_reason_without_findings(result))}",
+        headline=f"{CORE_VERDICTS[result.outcome]}: {_reason_without_findings(result)}",
         is_pass=is_pass,
         checked=f"{name}: --depth {result.depth}",
         effort=_describe_effort(result),
@@ -274,7 +280,7 @@ def answer_of_core_plan(result: PlanResult[CheckResult], name: str) -> ShortAnsw
         ],
         advice=advice.get(result.outcome, ""),
     )
-    worst = [(cause.worst.counterexample, cause.cost) for cause in result.causes]
+    worst = [(cause.worst.counterexample, cause.consequence) for cause in result.causes]
     answer = with_core_causes(answer, worst)
     return replace(answer, headline=_describe_tolerance(result) or answer.headline)
 
@@ -283,11 +289,11 @@ def _describe_tolerance(result: PlanResult[CounterexampleT]) -> str:
     """Return the first line if ``--fail-on`` tolerates all findings; otherwise an empty text."""
     if not result.is_tolerated:
         return ""
-    words = f"no finding is bad enough for --fail-on {result.costs[0].fail_on}"
+    words = f"no finding is bad enough for --fail-on {result.consequences[0].fail_on}"
     if isinstance(result.subject, AdapterSubject) and result.subject.failure:
         return f"adapter-failed: {words}, but the adapter has failed"
     if reason := result.why_worse_may_be_missed:
-        return f"inconclusive: {words}, but a worse one may have been missed: {plain(reason)}"
+        return f"inconclusive: {words}, but a worse one may have been missed: {reason}"
     return f"passed: {words}"
 
 
@@ -296,7 +302,7 @@ def _describe_effort(result: PlanResult[CounterexampleT]) -> str:
     parts = [f"{result.steps:,} random steps" if result.steps else ""]
     if result.simulated_steps:
         parts = [f"{result.steps:,} fully checked steps", f"{result.simulated_steps:,} simulated"]
-    if result.outcome != "passed" or result.known:
+    if result.outcome != "passed" or result.accepted:
         parts += _other_searches(result)
     return "".join(f", {part}" for part in parts if part)
 
@@ -307,7 +313,7 @@ def _advice_after_pass(result: PlanResult[CounterexampleT]) -> str:
 
 
 def _detection_caveat(result: PlanResult[CounterexampleT]) -> Caveat:
-    """Return the row on how many known bugs such searches find. Resized searches count for none."""
+    """Return the row on how many mutants such searches find. Resized searches count for none."""
     found, missed = len(result.detection.found), len(result.detection.missed)
     is_resized = any(search.is_resized for search in result.planned)
     if is_resized and not found:
@@ -318,7 +324,7 @@ def _detection_caveat(result: PlanResult[CounterexampleT]) -> Caveat:
 
 
 def _limit_caveats(result: PlanResult[CounterexampleT]) -> Iterator[Caveat]:
-    """Yield the rows that weaken the verdict: how many known bugs such searches find, how large the
+    """Yield the rows that weaken the verdict: how many mutants such searches find, how large the
     runs were, and each way in which the searches fell short of the plan."""
     if result.subject.why_unsearchable:
         return
@@ -338,7 +344,7 @@ def _limit_caveats(result: PlanResult[CounterexampleT]) -> Iterator[Caveat]:
     )
     for reason, number in Counter(filter(None, reasons)).items():
         searches, is_skipped = count(number, "search", "searches"), reason.startswith("skipped")
-        yield "limits", f"{searches}: {plain(reason)}", *[f"{searches} skipped"] * is_skipped
+        yield "limits", f"{searches}: {reason}", *[f"{searches} skipped"] * is_skipped
     if not result.search_findings and (missed := len(result.missed_situations)):
         kinds = f"{count(missed, 'kind')} of step"
         never = f"{kinds} that the reference takes never occurred"
@@ -346,7 +352,7 @@ def _limit_caveats(result: PlanResult[CounterexampleT]) -> Iterator[Caveat]:
     for reason, number in result.healed.undecided.items():
         if reason in REMEDIES:
             runs = f"progress in {count(number, 'run')}"
-            yield "not judged", f"{runs}: {plain(reason)}", f"{runs} that stalled"
+            yield "not judged", f"{runs}: {reason}", f"{runs} that stalled"
 
 
 def describe_progress(so_far: PlanResult[CounterexampleT], waited: float = 0) -> str:
@@ -379,7 +385,7 @@ def _simulates_slowly(result: PlanResult[CounterexampleT]) -> bool:
     return not result.search_findings and seconds > MOST_SLOWDOWN * max(expected, 1)
 
 
-def text_of_foreign_plan(result: PlanResult[Finding], subject: AdapterSubject) -> VerdictText:
+def text_of_adapter_plan(result: PlanResult[Finding], subject: AdapterSubject) -> VerdictText:
     """Return the words on the searches of ``conform``."""
     setup = subject.setup
     rows = (

@@ -20,7 +20,7 @@ from typing import Any, Generic, Literal
 from model_check.findings.availability import AvailabilityLimit, distinct_limits
 from model_check.findings.base import OldViolations
 from model_check.findings.cause import Cause
-from model_check.findings.cost import Cost
+from model_check.findings.consequence import Consequence
 from model_check.kernel.stop_reason import limit_of
 from model_check.plan.detection import Detection, detection
 from model_check.plan.plan import estimated_seconds
@@ -62,7 +62,7 @@ class PlanResult(Generic[CounterexampleT]):
     """The classes of steps that the reference Raft often reaches, and the subject did not."""
     causes: tuple[Cause[SearchFinding[CounterexampleT]], ...] = ()
     """The searches' findings by presumed bug, with further runs that show their consequences. Empty
-    until `model_check.plan.costs` has searched for the consequences."""
+    until `model_check.plan.consequences` has searched for the consequences."""
 
     @property
     def findings(self) -> tuple[SearchFinding[CounterexampleT], ...]:
@@ -75,9 +75,9 @@ class PlanResult(Generic[CounterexampleT]):
         return any(found.counterexample is finding.counterexample for found in self.search_findings)
 
     @property
-    def costs(self) -> list[Cost]:
+    def consequences(self) -> list[Consequence]:
         """The consequences of each presumed bug, the worst first."""
-        return [cause.cost for cause in self.causes if cause.cost]
+        return [cause.consequence for cause in self.causes if cause.consequence]
 
     @property
     def search_findings(self) -> tuple[SearchFinding[CounterexampleT], ...]:
@@ -85,9 +85,9 @@ class PlanResult(Generic[CounterexampleT]):
         return tuple(finding for result in self.results for finding in result.findings)
 
     @property
-    def known(self) -> frozenset[int]:
-        """The positions of the entries in the user's list of known bugs that were met."""
-        return frozenset[int]().union(*(result.known for result in self.results))
+    def accepted(self) -> frozenset[int]:
+        """The positions of the entries in the user's baseline that were met."""
+        return frozenset[int]().union(*(result.accepted for result in self.results))
 
     @property
     def old(self) -> OldViolations:
@@ -114,7 +114,7 @@ class PlanResult(Generic[CounterexampleT]):
         """The properties and rules that some search could not check, with what it did not observe,
         unless they were found violated."""
         violated = {name for finding in self.findings for name in finding.names}
-        violated.update(name for cost in self.costs for name in cost.rules)
+        violated.update(name for consequence in self.consequences for name in consequence.rules)
         found = (item for result in self.results for item in result.unjudged.items())
         return {name: why for name, why in found if name not in violated}
 
@@ -338,7 +338,7 @@ class PlanResult(Generic[CounterexampleT]):
     def why_worse_may_be_missed(self) -> str | None:
         """The reason why a finding bad enough for ``--fail-on`` may have been missed, or None."""
         return self.inconclusive_reason or next(
-            filter(None, (cost.stopped_by for cost in self.costs)), None
+            filter(None, (consequence.stopped_by for consequence in self.consequences)), None
         )
 
 

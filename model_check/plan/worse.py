@@ -1,4 +1,4 @@
-"""Looks briefly for a worse bug, if a check has stopped at a first finding that shows no real harm.
+"""Looks briefly for a worse bug, if a check has stopped at a first finding that is not grave.
 
 A harmless bug mostly shows in the first steps of every run, and so ends a check with
 ``--stop-at-first`` before a rarer, harmful bug can show. The searches here go on past each finding.
@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import replace
 
-from model_check.findings.cost import CASCADING_VIOLATIONS, DATA_DAMAGE, Cost
+from model_check.findings.consequence import CASCADING_VIOLATIONS, DATA_DAMAGE, Consequence
 from model_check.kernel.deadline import Deadline
 from model_check.plan.results import CounterexampleT
 from model_check.plan.search import PlannedSearch, PlayedSchedules, RandomRuns, RivalRuns
@@ -22,33 +22,39 @@ _GRAVE = frozenset({*DATA_DAMAGE, *CASCADING_VIOLATIONS})
 
 def with_worse_bugs(
     result: PlanResult[CounterexampleT],
-    costed: Callable[[PlanResult[CounterexampleT]], PlanResult[CounterexampleT]],
+    analysed: Callable[[PlanResult[CounterexampleT]], PlanResult[CounterexampleT]],
     deadline: Deadline,
     on_search: Callable[[], None],
 ) -> PlanResult[CounterexampleT]:
-    """Return ``result`` with the consequences that ``costed`` adds. If these show no real harm, it
-    gets the findings of a brief further search, provided that they add harm or another cause."""
-    first = costed(result)
-    if not first.costs or any(map(_shows_harm, first.costs)):
+    """Return ``result`` with the consequences that ``analysed`` adds. If these show no real
+    consequence, it gets the findings of a brief further search, provided that they add a
+    consequence or another cause."""
+    first = analysed(result)
+    if not first.consequences or any(map(_is_grave, first.consequences)):
         return first
     on_search()
     if (further := _with_further_findings(result, deadline)) is result:
         return first
-    further = costed(further)
-    is_worse = len(further.costs) > len(first.costs) or any(map(_shows_harm, further.costs))
+    further = analysed(further)
+    is_worse = len(further.consequences) > len(first.consequences) or any(
+        map(_is_grave, further.consequences)
+    )
     return further if is_worse else first
 
 
-def _shows_harm(cost: Cost) -> bool:
+def _is_grave(consequence: Consequence) -> bool:
     """Whether a cause damages data, lets servers disagree, crashes a server or stops progress."""
-    return not _GRAVE.isdisjoint(cost.violated) or cost.kind in ("failure", "progress")
+    return not _GRAVE.isdisjoint(consequence.violated) or consequence.kind in (
+        "failure",
+        "progress",
+    )
 
 
 def _with_further_findings(
     result: PlanResult[CounterexampleT], deadline: Deadline
 ) -> PlanResult[CounterexampleT]:
-    """Return ``result`` with the new findings of `_short_searches`, up to the first with harm.
-    They count for its last search, so the plan remains as unfinished as it was."""
+    """Return ``result`` with the new findings of `_short_searches`, up to the first with a
+    consequence. They count for its last search, so the plan remains as unfinished as it was."""
     known = frozenset(label for finding in result.search_findings for label in finding.labels)
     for search in _short_searches(result):
         if deadline.ended or not result.subject.is_deterministic:

@@ -122,12 +122,12 @@ class Redoing(NamedTuple):
     """The name of the set of allowed deviations from Raft's rules."""
 
 
-def as_foreign_pytest(runs: Sequence[Redoing], arguments: tuple[str, ...]) -> str:
+def as_adapter_pytest(runs: Sequence[Redoing], arguments: tuple[str, ...]) -> str:
     """Return the source of a file with a test for each run; ``arguments`` name the adapter."""
-    return "\n\n".join([_FOREIGN_HEAD.format(command=list(arguments)), *_foreign_tests(runs)])
+    return "\n\n".join([_ADAPTER_HEAD.format(command=list(arguments)), *_adapter_tests(runs)])
 
 
-def _foreign_tests(runs: Sequence[Redoing]) -> Iterator[str]:
+def _adapter_tests(runs: Sequence[Redoing]) -> Iterator[str]:
     taken: set[str] = set()
     for run in runs:
         name, number = _test_name(run.violation), 1
@@ -135,7 +135,7 @@ def _foreign_tests(runs: Sequence[Redoing]) -> Iterator[str]:
             number += 1
             name = f"{_test_name(run.violation)}_{number}"
         taken.add(name)
-        yield _FOREIGN_TEST.format(
+        yield _ADAPTER_TEST.format(
             test=name,
             about=_test_docstring(run.violation),
             schedule=run.schedule.rstrip("\n"),
@@ -143,7 +143,7 @@ def _foreign_tests(runs: Sequence[Redoing]) -> Iterator[str]:
         )
 
 
-_FOREIGN_HEAD = '''\
+_ADAPTER_HEAD = '''\
 """Needs raft-ref, installed for this Python or on the PATH, and the adapter, started as below."""
 
 import os
@@ -165,7 +165,7 @@ def redo(schedule: str, profile: str, directory: Path) -> int:
     return subprocess.run(command).returncode
 '''
 
-_FOREIGN_TEST = '''\
+_ADAPTER_TEST = '''\
 def test_{test}(tmp_path: Path) -> None:
     """{about}"""
     schedule = r"""

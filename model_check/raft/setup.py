@@ -71,7 +71,7 @@ class Setup:
     ignored: frozenset[str] = frozenset()
     """Properties and rules to leave out, so that a known violation does not hide the next."""
     profile: str = PAPER.name
-    """The departures from ``rules`` that the core is allowed; see `profile_named`."""
+    """The deviations from ``rules`` that the core is allowed; see `profile_named`."""
     core: str | None = None
     """The function that takes the place of `raft_ref.step`; see `model_check.raft.own_core`."""
     mutant: str | None = None
@@ -80,7 +80,7 @@ class Setup:
     """Whether a run that is replayed may have any timeout, request and restart at any server, as a
     guided run does. An exploration still has only those within ``bounds``."""
     has_fallbacks: bool = False
-    """Whether the caller adds a default departure to ``profile`` once a run needs it, so as to name
+    """Whether the caller adds a default deviation to ``profile`` once a run needs it, so as to name
     it in a note. Otherwise these are in force from the start."""
     age: ClusterAge | None = None
     """That of the cluster at the start; by default, it is new. ``bounds`` still count from 0."""
@@ -123,7 +123,7 @@ class Setup:
 
     @property
     def tolerated(self) -> Profile:
-        """The departures that are in force."""
+        """The deviations that are in force."""
         named = profile_named(self.profile)
         is_as_named = self.has_fallbacks or not self.rules
         return named if is_as_named else with_defaults(named, self.bounds.features)

@@ -3,6 +3,6 @@
 - `necessity`: whether the rules suffice, and whether each is needed;
 - `runs`: the stored run that shows the need for a rule;
 - `membership`: which variant of membership changes needs which rule;
-- `departures`: whether the weaker rules of a profile are safe;
+- `deviations`: whether the weaker rules of a profile are safe;
 - `report` and `text`: the results as JSON, and for a terminal.
 """

@@ -12,7 +12,7 @@ from model_check.liveness.mutants import NEEDED_FOR_LIVENESS, LivenessBugRun
 from model_check.liveness.report import LivenessBugPart, bug_part
 from model_check.present.json.report import Count, Duration, Positive, Report, ReportPart, part_from
 from model_check.raft.mutants.catalogue import breaking, name_of
-from model_check.rules.departures import DepartureVerdict, ExploredProfile
+from model_check.rules.deviations import DeviationVerdict, ExploredProfile
 from model_check.rules.membership import VariantCase
 from model_check.rules.necessity import NECESSITY, Explored, Need, RuleRun, SearchScope
 from model_check.stepped.describe import describe_action
@@ -81,8 +81,8 @@ class RulesReport(Report, frozen=True, kw_only=True):
     rules: Annotated[Sequence[RulePart], Meta(min_length=1)]
 
 
-class DeparturePart(ReportPart, frozen=True, kw_only=True):
-    """A deliberate departure from a rule."""
+class DeviationPart(ReportPart, frozen=True, kw_only=True):
+    """A deliberate deviation from a rule."""
 
     id: str
     """Stable."""
@@ -92,10 +92,10 @@ class DeparturePart(ReportPart, frozen=True, kw_only=True):
 
 
 class ProfilesReport(Report, frozen=True, kw_only=True):
-    """The profiles: by name, the departures from the rules that each tolerates."""
+    """The profiles: by name, the deviations from the rules that each tolerates."""
 
     command: Literal["rules profiles"] = "rules profiles"
-    profiles: Mapping[str, Sequence[DeparturePart]]
+    profiles: Mapping[str, Sequence[DeviationPart]]
     membership: Mapping[str, Sequence[str]]
     """By name, the features of a profile's variant; none if it is only for fixed members. A profile
     for any variant is left out."""
@@ -111,8 +111,8 @@ def profiles_report(profiles: Collection[Profile]) -> ProfilesReport:
     return ProfilesReport(
         profiles={
             profile.name: [
-                DeparturePart(id=each.id, rule=each.rule.id, statement=each.statement)
-                for each in profile.departures
+                DeviationPart(id=each.id, rule=each.rule.id, statement=each.statement)
+                for each in profile.deviations
             ]
             for profile in profiles
         },
@@ -235,21 +235,21 @@ class MembershipReport(Report, frozen=True, kw_only=True):
     cases: Sequence[VariantNeedPart]
 
 
-class DeparturesReport(Report, frozen=True, kw_only=True):
-    """Whether servers with the departures of a file keep the properties."""
+class DeviationsReport(Report, frozen=True, kw_only=True):
+    """Whether servers with the deviations of a file keep the properties."""
 
     command: Literal["rules sufficient --departure"] = "rules sufficient --departure"
-    verdict: DepartureVerdict
+    verdict: DeviationVerdict
     stopped_by: str | None
     unused: Sequence[str]
-    """The departures that no explored step has used."""
+    """The deviations that no explored step has used."""
     searches: Sequence[SearchPart]
     run: RunPart | None
 
 
-def departures_report(result: ExploredProfile, stopped_by: str | None) -> DeparturesReport:
+def deviations_report(result: ExploredProfile, stopped_by: str | None) -> DeviationsReport:
     """The report of searches with weakened rules."""
-    return DeparturesReport(
+    return DeviationsReport(
         verdict=result.verdict,
         stopped_by=stopped_by,
         unused=result.unused,

@@ -33,15 +33,15 @@ def rules_table(chosen: Iterable[Rule]) -> Table:
 
 
 def profiles_table() -> Table:
-    """A row for each departure of each built-in profile."""
-    columns = ("profile", "membership", "departure", "from the rule", "what is tolerated, and why")
+    """A row for each deviation of each built-in profile."""
+    columns = ("profile", "membership", "deviation", "from the rule", "what is tolerated, and why")
     table = Table(*columns, show_lines=True)
     for profile in PROFILES.values():
         variant = ["any"] if profile.membership is None else sorted(profile.membership) or ["fixed"]
         about = profile.name, ", ".join(variant)
-        for each in profile.departures:
+        for each in profile.deviations:
             table.add_row(*about, each.id, each.rule.id, each.statement)
-        if not profile.departures:
+        if not profile.deviations:
             table.add_row(*about, "none", "", "")
     return table
 

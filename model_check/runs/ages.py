@@ -91,7 +91,7 @@ def crossings(age: ClusterAge, state: NodeState) -> Iterator[tuple[str, bool]]:
 
 def earlier(age: ClusterAge, chance: Random) -> ClusterAge:
     """``age`` lowered by up to three terms and entries. The search for a bug's consequences uses
-    it, since harm may need a leader or an entry from before the boundary."""
+    it, since a consequence may need a leader or an entry from before the boundary."""
 
     def lowered(number: int) -> int:
         decrease = chance.randrange(4)

@@ -14,7 +14,7 @@ from dataclasses import replace
 from itertools import islice, takewhile
 from typing import Any, Generic, NamedTuple, TypeVar, cast
 
-from model_check.findings.harm import MAY_NOT_CONVINCE, is_unconvincing
+from model_check.findings.lesser_consequences import MAY_NOT_CONVINCE, is_unconvincing
 from model_check.findings.signature import Signature
 from model_check.findings.stall import PROGRESS, Stall
 from model_check.kernel.actions import Action, Deliver, Lose, Occur
@@ -216,16 +216,18 @@ class Run(Generic[MessageT]):
         """The identity of the failure or stall that ends the run, for comparison with a
         baseline."""
         if self.failure is not None:
-            return self.checker.known.of_failure(self.failure)
-        return None if self.stall is None else self.checker.known.of_stall(self.stall)
+            return self.checker.baseline_monitor.of_failure(self.failure)
+        return None if self.stall is None else self.checker.baseline_monitor.of_stall(self.stall)
 
-    def is_known(self) -> bool:
+    def is_accepted(self) -> bool:
         """Whether the baseline, the user's list of accepted findings, includes the `ending`; or
         the base, an earlier build, shows that ending or the violated property too."""
-        known = self.checker.known
-        if known.may_accept and (end := self.ending) is not None:
-            return known.accepts(end, stall=self.stall)
-        return self.violated in PROPERTY_NAMES and known.is_old_property(self.violated or "")
+        baseline_monitor = self.checker.baseline_monitor
+        if baseline_monitor.may_accept and (end := self.ending) is not None:
+            return baseline_monitor.accepts(end, stall=self.stall)
+        return self.violated in PROPERTY_NAMES and baseline_monitor.is_old_property(
+            self.violated or ""
+        )
 
     @property
     def is_unconvincing(self) -> bool:
@@ -235,7 +237,7 @@ class Run(Generic[MessageT]):
     def can_replace(self, other: Run[MessageT]) -> bool:
         """Whether this run has the violation of ``other``, with a consequence that is no milder,
         and the baseline does not accept it."""
-        if self.label != other.label or self.is_known():
+        if self.label != other.label or self.is_accepted():
             return False
         if self.stall and self.stall.is_limit:  # as after a feature was turned off
             return False
@@ -411,8 +413,8 @@ class Run(Generic[MessageT]):
     def _record(self, stepped: Stepped[MessageT]) -> MonitoredStep | None:
         """Store the new state, send the messages, notify the observers, and check the step."""
         step = self._with_acknowledged(stepped) if self._losable else stepped.step
-        self.checker.known.add(step)
-        if base := self.checker.known.base:
+        self.checker.baseline_monitor.add(step)
+        if base := self.checker.baseline_monitor.base:
             base.follow(self)
         if stepped.failure is not None:
             self.violated, self.failure = TOTALITY, stepped.failure

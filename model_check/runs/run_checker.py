@@ -10,7 +10,7 @@ from collections.abc import Hashable, Sequence
 from functools import lru_cache
 from typing import Any, NamedTuple, cast
 
-from model_check.findings.cost import CLIENT_ANSWERS, SPOILS_ANSWERS
+from model_check.findings.consequence import CLIENT_ANSWERS, SPOILS_ANSWERS
 from model_check.findings.monitor import BaselineMonitor
 from model_check.findings.promises import LibraryPromise, broken_promises
 from model_check.runs.servers import Checks
@@ -35,7 +35,7 @@ class RunChecker:
         """For each property of the whole history, what it remembers of the steps so far."""
         self._promises = checks.promises - checks.checker.ignored
         self.rules = checks.monitor(initial, checks.checker)
-        self.known = BaselineMonitor(
+        self.baseline_monitor = BaselineMonitor(
             checks.baseline, len(initial), checks.base() if checks.base else None
         )
 
@@ -43,7 +43,7 @@ class RunChecker:
         """An independent checker in the same state, for another continuation of the run."""
         other = shallow_copy(self)
         other._memories, other.rules = {**self._memories}, self.rules.copy()
-        other.known = self.known.copy()
+        other.baseline_monitor = self.baseline_monitor.copy()
         return other
 
     def violated(self, step: MonitoredStep, states: Sequence[NodeState]) -> str | None:
@@ -68,7 +68,9 @@ class RunChecker:
         broken = (output.promise for output in broken_promises(step.outputs))
         checked = (promise for promise in broken if promise.label in self._promises)
         return {
-            promise.label: promise for promise in checked if not self.known.accepts_promise(promise)
+            promise.label: promise
+            for promise in checked
+            if not self.baseline_monitor.accepts_promise(promise)
         }
 
     def wrong_answer(self, step: MonitoredStep) -> str | None:
@@ -83,7 +85,9 @@ class RunChecker:
     def _broken_rules(self, step: MonitoredStep) -> list[str]:
         """The rules that the next step breaks in a way that the baseline does not accept."""
         broken = self.rules.observe(step)
-        return [rule.id for rule, how in broken if not self.known.accepts_breach(rule, how)]
+        return [
+            rule.id for rule, how in broken if not self.baseline_monitor.accepts_breach(rule, how)
+        ]
 
     def _violated_properties(self, step: MonitoredStep, states: Sequence[NodeState]) -> list[str]:
         """The names of all properties that ``step`` violates, for a run that continues after a
@@ -109,9 +113,9 @@ class RunChecker:
         of_histories, of_steps, of_pairs = _affected_properties(self._properties, changes)
         for history in of_histories:
             if (fact := history.fact(step)) is not None:
-                known = self._memories[history]
-                memory = self._memories[history] = history.remember(known, fact)
-                if memory is not known and history.violation(memory):
+                baseline_monitor = self._memories[history]
+                memory = self._memories[history] = history.remember(baseline_monitor, fact)
+                if memory is not baseline_monitor and history.violation(memory):
                     return history.name
         for item in of_steps:
             if item.violation(step):

@@ -52,7 +52,7 @@ class Coverage:
     reached: dict[str, int] = field(default_factory=dict)
     """Each milestone reached, with the fewest actions that a run took to reach it."""
     undecided: UndecidedRules = field(default_factory=dict)
-    known: set[int] = field(default_factory=set)
+    accepted: set[int] = field(default_factory=set)
     """The entries of the baseline that have accepted a violation."""
 
     def add(self, other: Coverage) -> None:
@@ -60,7 +60,7 @@ class Coverage:
         for name, count in vars(other).items():
             if isinstance(count, int | Counter):
                 setattr(self, name, getattr(self, name) + count)
-        self.known |= other.known
+        self.accepted |= other.accepted
         for milestone, actions in other.reached.items():
             self.reached[milestone] = min(actions, self.reached.get(milestone, actions))
         for rule, lacking in other.undecided.items():

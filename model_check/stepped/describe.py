@@ -6,7 +6,7 @@ import json
 from collections.abc import Callable, Iterator, Sequence
 from typing import TypeAlias, TypeVar, assert_never
 
-from model_check.encoding.messages import ForeignMessage, own_name, understood
+from model_check.encoding.messages import AdapterMessage, own_name, understood
 from model_check.findings.promises import BrokenPromise
 from model_check.kernel.actions import Action, Deliver, Lose, Occur
 from model_check.kernel.counterexample import Moment
@@ -15,15 +15,15 @@ from model_check.raft.check import RaftReplay
 from model_check.raft.custom_events import as_custom
 from model_check.raft.most_general import Forged, MessageOrForged, MostGeneralRun
 from model_check.stepped.protocol.observed import (
+    AdapterEvent,
+    AdapterMoment,
+    AdapterOutput,
+    AdapterReplay,
+    AdapterSend,
     Arrival,
     Continued,
-    ForeignEvent,
-    ForeignMoment,
-    ForeignOutput,
-    ForeignReplay,
     ObservedState,
 )
-from model_check.stepped.protocol.observed import ForeignSend as ForeignSent
 from raft_ref import (
     NOOP,
     Appended,
@@ -81,34 +81,34 @@ from spec.observation.answers import ClientAnswer
 
 _T = TypeVar("_T")
 
-AnyEvent: TypeAlias = ServerEvent | ForeignEvent
+AnyEvent: TypeAlias = ServerEvent | AdapterEvent
 
 
-AnyMessage: TypeAlias = Message | Forged | ForeignMessage
+AnyMessage: TypeAlias = Message | Forged | AdapterMessage
 
 
 AnyAction: TypeAlias = (
     Action[ServerEvent, Message]
     | Action[ServerEvent, MessageOrForged]
-    | Action[ForeignEvent, ForeignMessage]
+    | Action[AdapterEvent, AdapterMessage]
 )
 
 
 AnyMoment: TypeAlias = (
     Moment[NodeState, ServerEvent, Output, Message]
     | Moment[NodeState, ServerEvent, Output, MessageOrForged]
-    | ForeignMoment
+    | AdapterMoment
 )
 
 
 AnyOutcome: TypeAlias = (
     Outcome[NodeState, Output, Message]
     | Outcome[NodeState, Output, MessageOrForged]
-    | Outcome[ObservedState, ForeignOutput, ForeignMessage]
+    | Outcome[ObservedState, AdapterOutput, AdapterMessage]
 )
 
 
-AnyReplay: TypeAlias = RaftReplay | MostGeneralRun | ForeignReplay
+AnyReplay: TypeAlias = RaftReplay | MostGeneralRun | AdapterReplay
 
 
 def server_name(server: NodeId | None) -> str:
@@ -186,7 +186,7 @@ def describe_message(message: AnyMessage) -> str:
             return f"{type(message).__name__}({_describe_declared(message)})"
         case Forged(sender, forged):
             return f"{describe_message(forged)}, which {server_name(sender)} forged,"
-        case ForeignMessage(kind=kind):
+        case AdapterMessage(kind=kind):
             understood_message = understood(message)
             if understood_message is not None:
                 return with_own_name(describe_message(understood_message), message)
@@ -344,13 +344,13 @@ def _all_outputs(outcome: AnyOutcome) -> Iterator[str]:
     disk = disk_of(outcome.state)
     waiting = frozenset[Message]() if disk is None else _waiting(disk)
     made: set[AnyMessage] = set()
-    outputs: tuple[Output | ForeignOutput, ...] = outcome.outputs
+    outputs: tuple[Output | AdapterOutput, ...] = outcome.outputs
     for output in outputs:
         text = describe_output(output)
-        if isinstance(output, NotLeader) and any(isinstance(it, ForeignSent) for it in outputs):
+        if isinstance(output, NotLeader) and any(isinstance(it, AdapterSend) for it in outputs):
             # An adapter names the leader also if its server forwards the request.
             text = f"takes {server_name(output.leader)} for the leader"
-        elif isinstance(output, Send | ForeignSent):
+        elif isinstance(output, Send | AdapterSend):
             made.add(output.message)
             waits = (
                 output.message in waiting if isinstance(output, Send) else output.stage == "waiting"
@@ -371,10 +371,10 @@ def _waiting(disk: AsyncDisk) -> frozenset[Message]:
     return frozenset(message for write in disk.writes for message in write.messages)
 
 
-def describe_output(output: Output | ForeignOutput | Released) -> str:
+def describe_output(output: Output | AdapterOutput | Released) -> str:
     """An output of a server as text; empty if readers need not see it."""
     match output:
-        case Send(message) | ForeignSent(message):
+        case Send(message) | AdapterSend(message):
             return f"to {server_name(message.destination)}: {describe_message(message)}"
         case Apply(index, entry):
             return f"applies {_describe_entry(entry)} at index {index}"

@@ -6,7 +6,7 @@ not terms of Raft, so the text says what happens instead.
 
 from __future__ import annotations
 
-from model_check.findings.cost import CONSEQUENCES, SURVIVED, THROWS
+from model_check.findings.consequence import CONSEQUENCES, SURVIVED, THROWS
 from model_check.findings.promises import is_promise, violated_name
 from model_check.kernel.monitor import TOTALITY, Violation
 from model_check.runs.failures import has_hung
@@ -20,7 +20,7 @@ def plain_name(name: str) -> str:
     return "a broken promise" if is_promise(name) else name
 
 
-def harm_of_failure(failure: str) -> str:
+def consequence_of_failure(failure: str) -> str:
     """Return what a failed step does to its server: it throws and runs on, hangs, or crashes."""
     if failure.startswith(SURVIVED):
         return THROWS
@@ -31,14 +31,14 @@ def violation_title(violation: Violation, depth: int) -> str:
     """Return the words after the verdict on a run that has ``depth`` actions."""
     actions = "1 action" if depth == 1 else f"{depth} actions"
     if violation.property == TOTALITY:
-        return f"a run of {actions} {harm_of_failure(violation.explanation)}"
+        return f"a run of {actions} {consequence_of_failure(violation.explanation)}"
     return f"{violated_name(violation)} after {actions}"
 
 
 def violation_effect(name: str, explanation: str) -> str:
     """Return what an action does that violates the property ``name``, as a label in a diagram."""
     if name == TOTALITY:
-        return harm_of_failure(explanation)
+        return consequence_of_failure(explanation)
     return "breaks a promise" if is_promise(name) else f"violates {name}"
 
 

@@ -19,7 +19,7 @@ from model_check.runs.against.comparison import BaseComparison
 from model_check.runs.configurations import voters_at_start
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.declarations import WIDE_LIMITS
-from model_check.stepped.protocol.observed import ForeignReplay, ObservedState
+from model_check.stepped.protocol.observed import AdapterReplay, ObservedState
 from model_check.stepped.protocol.schedule import HealPart, NetworkPart, Schedule
 from raft_ref import NodeState
 from spec.describe import DISCARDED
@@ -40,7 +40,7 @@ their lastApplied."""
 
 
 @dataclass(frozen=True, kw_only=True)
-class ForeignSetup:
+class AdapterSetup:
     """An implementation, and what to check of it."""
 
     adapter: Adapter
@@ -75,18 +75,18 @@ class ForeignSetup:
         adapter = replace(self.adapter, voters=self.space.bounds.voters, age=self.space.age)
         object.__setattr__(self, "adapter", adapter)
 
-    def aged(self, age: ClusterAge | None) -> ForeignSetup:
+    def aged(self, age: ClusterAge | None) -> AdapterSetup:
         """The setup for runs that begin at this age."""
         return replace(self, space=replace(self.space, age=age))
 
-    def widened(self, is_wide: bool) -> ForeignSetup:
+    def widened(self, is_wide: bool) -> AdapterSetup:
         """This setup with large batches and windows if ``is_wide``, unless the user has chosen."""
         if not is_wide or WIDE_LIMITS in dict(self.adapter.options):
             return self
         options = *self.adapter.options, (WIDE_LIMITS, "true")
         return replace(self, adapter=replace(self.adapter, options=options))
 
-    def configured_like(self, initial: Sequence[NodeState]) -> ForeignSetup:
+    def configured_like(self, initial: Sequence[NodeState]) -> AdapterSetup:
         """Return this setup with the limits, settings and features of the run that begins in these
         states."""
         first = cast(ObservedState, initial[0])
@@ -96,7 +96,7 @@ class ForeignSetup:
         adapter = replace(setup.adapter, settings=first.settings.chosen)
         return replace(setup, adapter=adapter).declaring(first.settings.features)
 
-    def declaring(self, features: Collection[str]) -> ForeignSetup:
+    def declaring(self, features: Collection[str]) -> AdapterSetup:
         """The setup once the adapter has started, and has declared these features."""
         bounds = with_features(self.space.bounds, features)
         return replace(self, space=replace(self.space, bounds=bounds))
@@ -109,9 +109,9 @@ class ForeignSetup:
     def checker(self, hidden: frozenset[str]) -> RuleChecker:
         """Return the checker of the rules that bind the implementation and need no ``hidden``
         field."""
-        return foreign_checker(self.space, self.profile, hidden)
+        return adapter_checker(self.space, self.profile, hidden)
 
-    def checker_of(self, run: ForeignReplay, hidden: frozenset[str]) -> RuleChecker:
+    def checker_of(self, run: AdapterReplay, hidden: frozenset[str]) -> RuleChecker:
         """Return the rule checker for a ``run`` that may have its own settings, and so other
         rules."""
         if (settings := run.initial[0].settings) is None:
@@ -119,8 +119,8 @@ class ForeignSetup:
         return self.declaring(settings.features).checker(settings.hidden)
 
 
-def foreign_checker(space: Setup, profile: Profile, hidden: frozenset[str]) -> RuleChecker:
-    """See `ForeignSetup.checker`."""
+def adapter_checker(space: Setup, profile: Profile, hidden: frozenset[str]) -> RuleChecker:
+    """See `AdapterSetup.checker`."""
     features = space.bounds.features
     unreported = {*rules_of(features)} - {*reported_rules(features)}
     ignored = space.ignored.union(each.id for each in unreported if each.observes & hidden)
@@ -141,7 +141,7 @@ def with_features(bounds: Bounds, features: Collection[str]) -> Bounds:
     return replace(bounds, **{name: settings[name] for name in DECLARED_BOUNDS})
 
 
-def schedule_of(setup: ForeignSetup, run: ForeignReplay) -> Schedule:
+def schedule_of(setup: AdapterSetup, run: AdapterReplay) -> Schedule:
     """``run`` as a schedule to replay."""
     space, violation = setup.space, run.violation
     stall = violation if isinstance(violation, Stall) else None

@@ -13,7 +13,7 @@ from model_check.stepped.protocol.declarations import HAS_EQUAL_TIMEOUTS, REPEAT
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.protocol.replies import InitOk
 from model_check.stepped.servers.against import BaseDifferences, comparison_with
-from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.setup import AdapterSetup
 from model_check.targets.errors import TargetError
 from model_check.targets.session import BuildSession
 from raft_ref.features import MEMBERSHIP
@@ -38,7 +38,7 @@ class BuiltBase:
     options: tuple[tuple[str, str | None], ...] = ()
     """The adapter's options in which it differs from the target. None leaves an option out."""
 
-    def compared_in(self, setup: ForeignSetup, session: BuildSession) -> ForeignSetup:
+    def compared_in(self, setup: AdapterSetup, session: BuildSession) -> AdapterSetup:
         """Return ``setup`` with this base.
 
         Raises:

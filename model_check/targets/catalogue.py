@@ -59,7 +59,7 @@ class Library(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=T
     """The options of the adapter, each with its values."""
     conditions: dict[str, str] = {}
     """The common events that the harness notes in a run, each with its meaning. A user's list of
-    known findings can accept a finding only after such an event."""
+    known bugs can accept a finding only after such an event."""
     unusual_conditions: dict[str, str] = {}
     """The rare events that the harness notes, each with its meaning. A known race is recognized by
     the event that it needs, since it can show as almost any violation."""

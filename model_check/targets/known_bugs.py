@@ -45,14 +45,15 @@ class KnownBug(msgspec.Struct, kw_only=True, forbid_unknown_fields=True, dict=Tr
     """The settings that some server must have, as a finding prints them: ``NAME=VALUE``."""
     harm: str = ""
     """The worst consequence that a run with this bug has shown, such as "elects two leaders".
-    ``--depth quick`` shows it, and does not search for harm again."""
+    ``--depth quick`` shows it, and does not search for consequences again."""
     upstream: str = ""
     """Reports and fixes in the library's own project."""
     page: str | None = None
     """The name of its page in ``docs/findings/``."""
     found_by: Literal["search", "reading", "both"] = "search"
     """How the bug was discovered. `reading`: it was first found in the source or in a report.
-    `both`: a search finds the broken rule, and the run to the harm was written from the source."""
+    `both`: a search finds the broken rule, and the run to the consequence was written from the
+    source."""
     more_schedules: tuple[str, ...] = ()
     """The names of further schedules, besides the schedule that is named after the bug."""
     seeds: dict[str, int] = {}
@@ -201,7 +202,7 @@ def without_consequences(
 ) -> tuple[Signature, ...]:
     """Return the signatures that ``bugs`` must explain to name the finding of a shortened run.
 
-    Usually these are the finding's own signatures. But an unknown finding may follow a known bug
+    Usually these are the finding's own signatures. But an unknown bug may follow a known bug
     that `KnownBug.corrupts_state`, as a panic may follow a wrong truncation. The broken rules up to
     that bug's step then replace the signatures of what follows.
     """

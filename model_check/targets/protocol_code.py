@@ -13,7 +13,7 @@ from pathlib import PurePosixPath
 
 import msgspec
 
-_FOREIGN = re.compile(r"(?:^|/)(?:\.\w[^/]*|vendor|(?:site|dist)-packages|raft_ref)/")
+_OTHERS_CODE = re.compile(r"(?:^|/)(?:\.\w[^/]*|vendor|(?:site|dist)-packages|raft_ref)/")
 _TEST = re.compile(
     r"(?:^|/)(?:tests?|testdata|testing|test_?utils?|benches)/"
     r"|(?:^|/)(?:test_[^/]*|conftest|tests?|testing)\.\w+$|(?:_tests?|Tests?)\.\w+$"
@@ -64,6 +64,8 @@ def handwritten(sources: Mapping[str, str]) -> dict[str, str]:
     return {
         file: text
         for file, text in sources.items()
-        if not (_FOREIGN.search(file) or file.lower().startswith(ours) or _GENERATED.search(text))
+        if not (
+            _OTHERS_CODE.search(file) or file.lower().startswith(ours) or _GENERATED.search(text)
+        )
         and (not _TEST.search(file) or is_adapter(text))
     }

@@ -9,7 +9,7 @@ not fail for this reason if only a selection of the runs was played, as with ``-
 
 The adapter may use another environment: ``--raft-adapter ".venv/bin/python adapter.py"``. For a
 supported library, give ``--raft-library`` and ``--raft-source`` instead. ``--raft-baseline FILE``
-accepts known findings; ``raft-ref conform play --baseline FILE --update-baseline`` writes it.
+accepts listed findings; ``raft-ref conform play --baseline FILE --update-baseline`` writes it.
 
 pytest loads this module in every environment in which raft-ref is installed. So it does not import
 the checker: if there is an adapter, a separate process judges its runs (see `raft_ref.entry`).
@@ -67,10 +67,10 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     group.addoption(
         "--raft-profile",
         metavar="NAME",
-        help="One of raft-ref rules profiles, or a file of departures. By default raft-ref.toml, "
+        help="One of raft-ref rules profiles, or a file of deviations. By default raft-ref.toml, "
         "if the current directory has one.",
     )
-    group.addoption("--raft-baseline", metavar="FILE", help="Accept these known findings.")
+    group.addoption("--raft-baseline", metavar="FILE", help="Accept these findings.")
     group.addoption(
         "--raft-option",
         action="append",

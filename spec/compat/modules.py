@@ -109,4 +109,6 @@ MOVED: dict[str, Homes] = {
     "spec.membership_milestones": "spec.extensions.membership.milestones",
     "spec.rules.disk": "spec.extensions.disk.rules",
     "spec.observation.disk": "spec.extensions.disk.evidence",
+    # --- after babb078 ---
+    "spec.monitor.departures": "spec.monitor.deviations: * Departure=Deviation",
 }

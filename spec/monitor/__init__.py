@@ -6,7 +6,7 @@
    the outputs, and the evidence that the monitor keeps of earlier messages.
 2. `checker.RuleChecker` splits it into single steps of Raft where an implementation does several at
    once, and asks every rule. What it cannot observe makes a rule *not decidable*, never *obeyed*.
-   `profiles` list the `departures` of implementations, which it tolerates; `conditions` states
+   `profiles` list the `deviations` of implementations, which it tolerates; `conditions` states
    them, over `quantities`. `fallbacks` chooses the built-in ones that a run needs.
 3. `run.RunMonitor` does so for all servers of a run.
 """

@@ -111,7 +111,7 @@ class RuleChecker:
             if verdict and rule.id in _DECIDABLE_PART and DISCARDED in self.unobserved:
                 part = _DECIDABLE_PART[rule.id](step)
                 verdict = rule.check(part, self.unobserved) or NotDecidable((DISCARDED,))
-            if self.profile.departures:
+            if self.profile.deviations:
                 verdict = self.profile.amended(
                     rule, step, verdict, self.unobserved, self.incomplete
                 )
@@ -209,7 +209,7 @@ def _is_plainly_single(step: ObservedStep) -> bool:
 
 
 STRICT = RuleChecker()
-"""For servers that can be observed completely; it tolerates no departure."""
+"""For servers that can be observed completely; it tolerates no deviation."""
 
 
 def atomic_steps(step: ObservedStep) -> Iterator[ObservedStep]:

@@ -1,6 +1,6 @@
-"""The language in which a departure states a weaker rule: comparisons of quantities of a step.
+"""The language in which a deviation states a weaker rule: comparisons of quantities of a step.
 
-It is small on purpose. A departure is judged by exploring the most general server, which leaves out
+It is small on purpose. A deviation is judged by exploring the most general server, which leaves out
 steps that others make redundant (`spec.most_general.server`). That is sound only for conditions
 that cannot tell these steps apart:
 
@@ -14,7 +14,7 @@ that cannot tell these steps apart:
 - A truth can only be required, not denied.
 - The only number is 0, so no condition names a term or an index beyond the bounds of a search.
 
-Departures from rules of liveness are not explored, so they may read everything.
+Deviations from rules of liveness are not explored, so they may read everything.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
-"""Fallbacks: the built-in departures that a check enables automatically, when a run needs them.
+"""Fallbacks: the built-in deviations that a check enables automatically, when a run needs them.
 
 A check begins with the rules of the paper, or with the user's profile. If a run breaks a rule in a
-way that a built-in departure tolerates, the check adds that departure and begins again. None is
+way that a built-in deviation tolerates, the check adds that deviation and begins again. None is
 enabled from the start: it would hide bugs of other implementations, and a server that follows the
 paper need not meet its side conditions.
 """
@@ -11,19 +11,19 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from typing import NamedTuple, TypeAlias
 
-from spec.monitor.departures import Departure
-from spec.monitor.profiles import DEFAULT_DEPARTURES, DEPARTURES, PROFILES, Profile, extended
+from spec.monitor.deviations import Deviation
+from spec.monitor.profiles import DEFAULT_DEVIATIONS, DEVIATIONS, PROFILES, Profile, extended
 from spec.rules import RULES_BY_ID
 from spec.rules.restart import restart_vote
 from spec.rules.vote import vote_once
 
-Fallbacks: TypeAlias = Sequence[Departure]
-_Added: TypeAlias = frozenset[Departure]
-"""Departures and borrowed promises, to add to a profile."""
+Fallbacks: TypeAlias = Sequence[Deviation]
+_Added: TypeAlias = frozenset[Deviation]
+"""Deviations and borrowed promises, to add to a profile."""
 
 FALLBACKS: Fallbacks = tuple(
     each
-    for each in DEPARTURES.values()
+    for each in DEVIATIONS.values()
     if not each.answers_from_applied and "reported_commit" not in each.keeps.evidence
 )
 """A read at the applied index, or a commit by an outdated request, looks the same where it is a
@@ -31,14 +31,14 @@ bug. So the user must ask for those."""
 
 
 def fallbacks_for(given: Profile | None) -> Fallbacks:
-    """Those that may be added to the user's profile. One with departures settles the rules of
-    safety, one without all but the default departures, and a strict one everything."""
+    """Those that may be added to the user's profile. One with deviations settles the rules of
+    safety, one without all but the default deviations, and a strict one everything."""
     if given is None:
         return FALLBACKS
     if given.is_strict:
         return ()
     unexplored = tuple(each for each in FALLBACKS if not each.concerns_safety)
-    return unexplored if given.departures else DEFAULT_DEPARTURES
+    return unexplored if given.deviations else DEFAULT_DEVIATIONS
 
 
 class ViolatingRun(NamedTuple):
@@ -48,14 +48,14 @@ class ViolatingRun(NamedTuple):
     is_cleared_by: Callable[[Profile], bool]
     """Whether a profile fits the servers, and the run obeys the `rules_behind` the name with it."""
     causes: frozenset[str] = frozenset()
-    """The ids of other rules, from which a departure may only seem to violate this."""
+    """The ids of other rules, from which a deviation may only seem to violate this."""
 
 
 def rules_behind(name: str, profile: Profile) -> frozenset[str]:
     """The ids of the rules that a run must obey for ``profile`` to clear it of ``name``.
 
-    It may break others: an implementation with a bug still has its harmless departures. But it
-    must keep the promises, which are judged with the rules of their departures.
+    It may break others: an implementation with a bug still has its harmless deviations. But it
+    must keep the promises, which are judged with the rules of their deviations.
     """
     if name in RULES_BY_ID:
         return profile.promised | {name}
@@ -66,7 +66,7 @@ def rules_behind(name: str, profile: Profile) -> frozenset[str]:
 
 def fits(profile: Profile, features: frozenset[str], hidden: frozenset[str] = frozenset()) -> bool:
     """Whether it is for servers with these features, and reads none of their ``hidden`` fields."""
-    checked = *profile.departures, *profile.borrowed
+    checked = *profile.deviations, *profile.borrowed
     return profile.covers(features) and not any(it.observes & hidden for it in checked)
 
 
@@ -74,8 +74,8 @@ def clearing(start: Profile, fallbacks: Fallbacks, runs: Sequence[ViolatingRun])
     """``start`` with those of ``fallbacks`` that clear all ``runs``, and that were explored
     together; None if there are none.
 
-    Each run first gets a single departure. One step may need several, so whole profiles are
-    tried next, and lose the departures that no run needs.
+    Each run first gets a single deviation. One step may need several, so whole profiles are
+    tried next, and lose the deviations that no run needs.
     """
 
     def clears(added: _Added, run: ViolatingRun) -> bool:
@@ -107,9 +107,9 @@ def clearing(start: Profile, fallbacks: Fallbacks, runs: Sequence[ViolatingRun])
 
 
 def _with_one_more(added: _Added, name: str, fallbacks: Fallbacks, *, whole: bool) -> list[_Added]:
-    """``added`` with a departure that weakens ``name``, first without promises.
+    """``added`` with a deviation that weakens ``name``, first without promises.
 
-    A departure may have been explored only beside the promises of others. Then those promises come
+    A deviation may have been explored only beside the promises of others. Then those promises come
     with it, or with ``whole`` its entire profile; the smallest profile first.
     """
     found = []
@@ -117,17 +117,17 @@ def _with_one_more(added: _Added, name: str, fallbacks: Fallbacks, *, whole: boo
         if name in Profile("", (each,)).weakened:
             found.append(added | {each})
             wanted = {it for it in found[-1] if it.concerns_safety}
-            for profile in sorted(PROFILES.values(), key=lambda it: len(it.safety_departures)):
-                if each in profile.safety_departures and not profile.includes(wanted):
+            for profile in sorted(PROFILES.values(), key=lambda it: len(it.safety_deviations)):
+                if each in profile.safety_deviations and not profile.includes(wanted):
                     promises = (it.only_promises for it in profile.promising if it.concerns_safety)
-                    choice = added.union([each], profile.departures if whole else promises)
+                    choice = added.union([each], profile.deviations if whole else promises)
                     found += [choice] if profile.includes(choice) else []
     others = (each for each in dict.fromkeys(found) if each != added)
     return sorted(others, key=lambda each: any(it.promises.parts for it in each - added))
 
 
 def _needed(added: _Added, suffices: Callable[[_Added], bool]) -> _Added:
-    """``added`` without the departures that are not needed; their promises may stay."""
+    """``added`` without the deviations that are not needed; their promises may stay."""
     for each in sorted(added, key=lambda it: it.id):
         without = added - {each}
         choices = [without, without | {each.only_promises}] if each.promises.parts else [without]

@@ -1,10 +1,10 @@
-"""Deliberate departures from the rules, read from files; see ``spec/formats/deviations.md``.
+"""Deliberate deviations from the rules, read from files; see ``spec/formats/deviations.md``.
 
-A profile is a small set of *departures*. Each names a rule, the weaker rule that is kept instead,
+A profile is a small set of *deviations*. Each names a rule, the weaker rule that is kept instead,
 and why Raft stays safe. Properties of the cluster know no profiles: two leaders in one term violate
 Election Safety, whatever is tolerated. The built-in profiles are in ``spec/profiles``.
 
-A departure that is safe among fixed members need not be safe when they change. So a profile names
+A deviation that is safe among fixed members need not be safe when they change. So a profile names
 its variant of membership, is explored with it, and is refused for servers of any other.
 """
 
@@ -25,7 +25,7 @@ from raft_ref.features import MEMBERSHIP
 from raft_ref.files.documents import read_text, read_toml
 from raft_ref.files.errors import InputError
 from spec.monitor.conditions import StepCondition
-from spec.monitor.departures import Departure, departures_in
+from spec.monitor.deviations import Deviation, deviations_in
 from spec.observation.observed_step import ObservedStep
 from spec.rule_forms import Mismatch, NotDecidable, Rule
 
@@ -54,29 +54,29 @@ class ProfileError(ValueError):
 
 
 class UnexploredProfile(ProfileError):
-    """A profile is valid, but no exploration has shown that its departures are safe."""
+    """A profile is valid, but no exploration has shown that its deviations are safe."""
 
 
 @dataclass(frozen=True, slots=True)
 class Profile:
-    """The departures that are tolerated of an implementation."""
+    """The deviations that are tolerated of an implementation."""
 
     name: str
     """The name of a built-in profile, or the path of a file."""
-    departures: tuple[Departure, ...] = ()
+    deviations: tuple[Deviation, ...] = ()
     membership: frozenset[str] | None = None
     """Its variant, as some of `VARIANT_FEATURES`. Empty: only fixed members. None: any variant."""
     other_variants: tuple[frozenset[str], ...] = ()
-    """Those with which its departures were explored as part of another built-in profile."""
+    """Those with which its deviations were explored as part of another built-in profile."""
     is_strict: bool = False
-    """Whether no check adds a departure to it, not even the `DEFAULT_DEPARTURES`."""
-    borrowed: tuple[Departure, ...] = ()
-    """Some of `PROMISES`: those of other departures, beside which its own were explored."""
+    """Whether no check adds a deviation to it, not even the `DEFAULT_DEVIATIONS`."""
+    borrowed: tuple[Deviation, ...] = ()
+    """Some of `PROMISES`: those of other deviations, beside which its own were explored."""
 
     @property
-    def promising(self) -> tuple[Departure, ...]:
-        """The departures whose promises it checks."""
-        return *(each for each in self.departures if each.promises.parts), *self.borrowed
+    def promising(self) -> tuple[Deviation, ...]:
+        """The deviations whose promises it checks."""
+        return *(each for each in self.deviations if each.promises.parts), *self.borrowed
 
     def covers(self, features: frozenset[str]) -> bool:
         """Whether it may be used for servers with these features."""
@@ -87,17 +87,17 @@ class Profile:
             for each in (self.membership, *self.other_variants)
         )
 
-    def includes(self, departures: Iterable[Departure]) -> bool:
+    def includes(self, deviations: Iterable[Deviation]) -> bool:
         """Whether its exploration also shows these to be safe: they tolerate no more, and promise
         no less."""
-        theirs = {each for each in departures if each.concerns_safety}
-        own = {*self.safety_departures}
+        theirs = {each for each in deviations if each.concerns_safety}
+        own = {*self.safety_deviations}
         is_within = theirs <= own.union(each.only_promises for each in own if each.promises.parts)
         return is_within and _promises(own) <= _promises(theirs)
 
     def extends(self, other: Profile) -> bool:
         """Whether every run that obeys ``other`` also obeys this profile."""
-        own, theirs = self.departures, other.departures
+        own, theirs = self.deviations, other.deviations
         return {*own} >= {*theirs} and _promises(self.promising) <= _promises(other.promising)
 
     def require(self, features: frozenset[str]) -> None:
@@ -111,9 +111,9 @@ class Profile:
                 "and run raft-ref rules sufficient --departure on it"
             )
 
-    def departing_from(self, rule: Rule) -> Iterator[Departure]:
-        """The departures from ``rule``."""
-        return (each for each in self.departures if each.rule is rule)
+    def deviating_from(self, rule: Rule) -> Iterator[Deviation]:
+        """The deviations from ``rule``."""
+        return (each for each in self.deviations if each.rule is rule)
 
     def amended(
         self,
@@ -123,12 +123,12 @@ class Profile:
         unobserved: frozenset[str],
         incomplete: frozenset[str] = frozenset(),
     ) -> Mismatch | NotDecidable | None:
-        """The ``verdict`` of ``rule`` on a step, with the departures and their promises."""
+        """The ``verdict`` of ``rule`` on a step, with the deviations and their promises."""
         for each in self.borrowed:
             is_checked = each.rule is rule and not each.observes & unobserved
             if is_checked and (broken := each.broken_promise(step)):
                 return broken
-        for each in self.departing_from(rule):
+        for each in self.deviating_from(rule):
             if hidden := each.observes & unobserved:
                 if verdict is not None and each.keeps.without(hidden)(step):
                     verdict = NotDecidable(tuple(sorted(hidden)))
@@ -141,18 +141,18 @@ class Profile:
         return verdict
 
     def evidence_for(self, rule: Rule) -> frozenset[str]:
-        """The evidence that may allow a step, by ``rule`` or by a departure from it."""
-        return rule.allowed_by.union(*(each.keeps.evidence for each in self.departing_from(rule)))
+        """The evidence that may allow a step, by ``rule`` or by a deviation from it."""
+        return rule.allowed_by.union(*(each.keeps.evidence for each in self.deviating_from(rule)))
 
     @property
     def evidence(self) -> frozenset[str]:
-        """The evidence that the departures read."""
-        return frozenset[str]().union(*(each.keeps.evidence for each in self.departures))
+        """The evidence that the deviations read."""
+        return frozenset[str]().union(*(each.keeps.evidence for each in self.deviations))
 
     @property
     def promised(self) -> frozenset[str]:
-        """The ids of the rules whose departures have promises. Any step may break these."""
-        if not self.departures:
+        """The ids of the rules whose deviations have promises. Any step may break these."""
+        if not self.deviations:
             return frozenset()
         return frozenset(each.rule.id for each in self.promising)
 
@@ -160,43 +160,43 @@ class Profile:
     def replaced_properties(self) -> frozenset[str]:
         """The properties that only restate a rule which it weakens. The rules of `REPLACING` are
         checked in their place."""
-        names = {_RESTATED.get(it.rule.id) for it in self.departures if not it.trusts_redirects}
-        names |= {"LinearizableReads" for each in self.departures if each.answers_from_applied}
+        names = {_RESTATED.get(it.rule.id) for it in self.deviations if not it.trusts_redirects}
+        names |= {"LinearizableReads" for each in self.deviations if each.answers_from_applied}
         return frozenset(filter(None, names))
 
     @property
     def needed_properties(self) -> frozenset[str]:
         """The properties that judge what a weakened rule no longer can."""
-        names = {"ClientRedirection" for each in self.departures if each.trusts_redirects}
+        names = {"ClientRedirection" for each in self.deviations if each.trusts_redirects}
         return frozenset(names - self.replaced_properties)
 
     @property
-    def safety_departures(self) -> tuple[Departure, ...]:
-        """The departures that must be explored; see `Departure.concerns_safety`."""
-        return tuple(each for each in self.departures if each.concerns_safety)
+    def safety_deviations(self) -> tuple[Deviation, ...]:
+        """The deviations that must be explored; see `Deviation.concerns_safety`."""
+        return tuple(each for each in self.deviations if each.concerns_safety)
 
     @property
     def weakened(self) -> frozenset[str]:
-        """The ids of the rules that it departs from, and the `replaced_properties`."""
-        return self.replaced_properties.union(each.rule.id for each in self.departures)
+        """The ids of the rules that it deviates from, and the `replaced_properties`."""
+        return self.replaced_properties.union(each.rule.id for each in self.deviations)
 
     @property
     def digest(self) -> str:
-        """A hash of the `safety_departures`, without ids and reasons, and of the variant."""
+        """A hash of the `safety_deviations`, without ids and reasons, and of the variant."""
         meaning = sorted(
             (
                 each.rule.id,
                 sorted(map(str, each.keeps.parts)),
                 sorted(map(str, each.promises.parts)),
             )
-            for each in (*self.safety_departures, *self.borrowed)
+            for each in (*self.safety_deviations, *self.borrowed)
         )
         variant = sorted(self.membership or ())
         return hashlib.sha256(repr([*meaning, *variant]).encode()).hexdigest()
 
 
-def _promises(departures: Iterable[Departure]) -> set[StepCondition]:
-    return {promise for each in departures for promise in each.promises.parts}
+def _promises(deviations: Iterable[Deviation]) -> set[StepCondition]:
+    return {promise for each in deviations for promise in each.promises.parts}
 
 
 def lock_of(path: Path) -> Path:
@@ -221,18 +221,18 @@ def read_profile(path: Path) -> Profile:
 
 
 def profile_named(name: str) -> Profile:
-    """A built-in profile or departure, or the profile in the file ``name``; or one of these with
-    further built-in departures or `PROMISES`, each after a ``+``.
+    """A built-in profile or deviation, or the profile in the file ``name``; or one of these with
+    further built-in deviations or `PROMISES`, each after a ``+``.
 
     Raises:
-        ProfileError: if there is none, or if its departures were not explored as they now are.
+        ProfileError: if there is none, or if its deviations were not explored as they now are.
     """
     path = BUILT_IN / f"{name}.toml" if name in PROFILES else Path(name)
     if name not in PROFILES and not os.path.exists(path):  # which allows a name of any length
         first, _, last = name.rpartition("+")
         if last not in _BY_NAME:
             raise ProfileError(
-                f"{last!r} is not one of {', '.join(PROFILES)}, nor their departures, nor a file"
+                f"{last!r} is not one of {', '.join(PROFILES)}, nor their deviations, nor a file"
             )
         added = [*_BY_NAME[last]]
         while (parts := first.rpartition("+"))[2] in _BY_NAME:
@@ -240,45 +240,45 @@ def profile_named(name: str) -> Profile:
         if combined := extended(profile_named(first) if first else PAPER, added):
             return combined
         raise ProfileError(
-            f"the departures of {name} were not explored together: list them in a file, as "
+            f"the deviations of {name} were not explored together: list them in a file, as "
             "includes = [...], and run raft-ref rules sufficient --departure on it"
         )
     profile = PROFILES.get(name) or read_profile(path)
     with suppress(OSError, InputError):
-        if not profile.safety_departures or profile.digest in read_text(lock_of(path)):
+        if not profile.safety_deviations or profile.digest in read_text(lock_of(path)):
             return profile
     command = f"raft-ref rules sufficient --departure {shlex.quote(str(path))}"
-    raise UnexploredProfile(f"the departures of {name} were not shown to be safe: run {command}")
+    raise UnexploredProfile(f"the deviations of {name} were not shown to be safe: run {command}")
 
 
-def extended(profile: Profile, added: Iterable[Departure]) -> Profile | None:
-    """``profile`` with further built-in departures or `PROMISES`; None if no exploration shows that
+def extended(profile: Profile, added: Iterable[Deviation]) -> Profile | None:
+    """``profile`` with further built-in deviations or `PROMISES`; None if no exploration shows that
     to be safe.
 
     One from a rule of liveness goes with any other. The name is one that `profile_named` knows.
     """
-    wanted = {*added} - {*profile.departures, *profile.borrowed}
-    new = tuple(each for each in DEPARTURES.values() if each in wanted)
-    departures = *profile.departures, *new
-    ids = {each.id for each in departures}
+    wanted = {*added} - {*profile.deviations, *profile.borrowed}
+    new = tuple(each for each in DEVIATIONS.values() if each in wanted)
+    deviations = *profile.deviations, *new
+    ids = {each.id for each in deviations}
     borrowed = tuple(each for each in PROMISES if each in wanted and each.id not in ids)
     if not (new or borrowed):
         return profile
     names = (*(() if profile == PAPER else (profile.name,)), *(each.id for each in new))
     promises = (*(each for each in profile.borrowed if each.id not in ids), *borrowed)
     name = "+".join((*names, *_names_of_promises(borrowed, ids)))
-    wider = replace(profile, name=name, departures=departures, borrowed=promises)
+    wider = replace(profile, name=name, deviations=deviations, borrowed=promises)
     if not (borrowed or any(each.concerns_safety for each in new)):
         return wider
     for each in PROFILES.values() if profile == PAPER and not borrowed else ():
-        if {*each.departures} == {*new}:
+        if {*each.deviations} == {*new}:
             return each
-    variants = _variants_for((*departures, *promises)) if wider.safety_departures else ()
+    variants = _variants_for((*deviations, *promises)) if wider.safety_deviations else ()
     return replace(wider, membership=variants[0], other_variants=variants[1:]) if variants else None
 
 
-def _names_of_promises(borrowed: tuple[Departure, ...], own: set[str]) -> list[str]:
-    """The names of some `PROMISES`, beside the departures with the ids ``own``: one name, if they
+def _names_of_promises(borrowed: tuple[Deviation, ...], own: set[str]) -> list[str]:
+    """The names of some `PROMISES`, beside the deviations with the ids ``own``: one name, if they
     are those of a built-in profile."""
     for name, promises in _BY_NAME.items() if borrowed else ():
         if {each for each in promises if each.id not in own} == {*borrowed}:
@@ -287,14 +287,14 @@ def _names_of_promises(borrowed: tuple[Departure, ...], own: set[str]) -> list[s
 
 
 def with_defaults(profile: Profile, features: frozenset[str]) -> Profile:
-    """``profile`` with the `DEFAULT_DEPARTURES` that concern servers with these features."""
-    added = [each for each in DEFAULT_DEPARTURES if each.rule.applies_with(features)]
+    """``profile`` with the `DEFAULT_DEVIATIONS` that concern servers with these features."""
+    added = [each for each in DEFAULT_DEVIATIONS if each.rule.applies_with(features)]
     return profile if profile.is_strict else extended(profile, added) or profile
 
 
-def _variants_for(departures: tuple[Departure, ...]) -> tuple[frozenset[str], ...]:
-    """The variants of the built-in profiles that include these departures, the widest first."""
-    variants = (each.membership or frozenset() for each in _FILES if each.includes(departures))
+def _variants_for(deviations: tuple[Deviation, ...]) -> tuple[frozenset[str], ...]:
+    """The variants of the built-in profiles that include these deviations, the widest first."""
+    variants = (each.membership or frozenset() for each in _FILES if each.includes(deviations))
     return tuple(sorted(dict.fromkeys(variants), key=lambda each: -len(each & MEMBERSHIP)))
 
 
@@ -321,40 +321,40 @@ def _profile_in(name: str, data: dict[str, Any]) -> Profile:
             "it must consist of membership = [...], includes = [...], strict = true and tables "
             "such as [departure.my-name]"
         )
-    departures = [*departures_in(tables)]
+    deviations = [*deviations_in(tables)]
     for each in map(str, included):
-        if each not in DEPARTURES:
+        if each not in DEVIATIONS:
             raise ValueError(
-                f"includes: there is no departure {each!r}: see raft-ref rules profiles"
+                f"includes: there is no deviation {each!r}: see raft-ref rules profiles"
             )
-        if any(other.id == each for other in departures):
-            raise ValueError(f"includes: the profile already has a departure {each!r}")
-        departures.append(DEPARTURES[each])
-    variant = _variant(named, [each.rule for each in departures if each.concerns_safety])
-    _require_explorable(departures, variant)
-    return Profile(name, tuple(departures), variant, is_strict=is_strict)
+        if any(other.id == each for other in deviations):
+            raise ValueError(f"includes: the profile already has a deviation {each!r}")
+        deviations.append(DEVIATIONS[each])
+    variant = _variant(named, [each.rule for each in deviations if each.concerns_safety])
+    _require_explorable(deviations, variant)
+    return Profile(name, tuple(deviations), variant, is_strict=is_strict)
 
 
-def _require_explorable(departures: list[Departure], variant: frozenset[str] | None) -> None:
+def _require_explorable(deviations: list[Deviation], variant: frozenset[str] | None) -> None:
     """Refuse what is unsafe only in larger scopes than those that are explored."""
-    needs = {name for each in departures if each.concerns_safety for name in each.keeps.needs}
+    needs = {name for each in deviations if each.concerns_safety for name in each.keeps.needs}
     if variant and "fixed_members" in needs:
         raise ValueError(
             "commit.is_on_all is only for fixed members: otherwise, a server that is no voter for "
             "the leader may be elected, and overwrite the entry"
         )
     for need, (quantity, promised) in _PROMISE_BY_NEED.items():
-        if need in needs and StepCondition(promised, "==", "true") not in _promises(departures):
+        if need in needs and StepCondition(promised, "==", "true") not in _promises(deviations):
             raise ValueError(f'{quantity} needs promises = ["{promised} == true"] to be safe')
-    if "true_snapshots" in needs and any(it.rule.id == "SNAPSHOT-TRUTHFUL" for it in departures):
+    if "true_snapshots" in needs and any(it.rule.id == "SNAPSHOT-TRUTHFUL" for it in deviations):
         raise ValueError(
-            "request.sender cannot go with a departure from SNAPSHOT-TRUTHFUL, with which the "
+            "request.sender cannot go with a deviation from SNAPSHOT-TRUTHFUL, with which the "
             "sender of a snapshot may be no leader: use request.source"
         )
 
 
 def _variant(named: object, of_safety: list[Rule]) -> frozenset[str] | None:
-    """`Profile.membership`: as it is ``named``, or else as the departed rules imply."""
+    """`Profile.membership`: as it is ``named``, or else as the weakened rules imply."""
     if named is None:
         needed = frozenset[str]().union(*(each for rule in of_safety for each in rule.features))
         if needed & VARIANT_FEATURES:
@@ -370,20 +370,20 @@ def _variant(named: object, of_safety: list[Rule]) -> frozenset[str] | None:
 BUILT_IN = Path(__file__).parents[1] / "profiles"
 PAPER = Profile("paper")
 _PATHS = sorted(BUILT_IN.glob("*.toml"))
-DEPARTURES = {
+DEVIATIONS = {
     each.id: each
     for path in _PATHS
-    for each in departures_in(tomllib.loads(path.read_text("utf-8")).get("departure", {}))
+    for each in deviations_in(tomllib.loads(path.read_text("utf-8")).get("departure", {}))
 }
-"""The departures of the built-in profiles, by id."""
+"""The deviations of the built-in profiles, by id."""
 PROMISES = tuple(
     each.only_promises
-    for each in DEPARTURES.values()
+    for each in DEVIATIONS.values()
     if each.promises.parts and each.concerns_safety
 )
-"""The promises of those departures, without the departures."""
-DEFAULT_DEPARTURES = tuple(
-    DEPARTURES[name]
+"""The promises of those deviations, without the deviations."""
+DEFAULT_DEVIATIONS = tuple(
+    DEVIATIONS[name]
     for name in (
         "retries-without-pre-vote",
         "votes-for-its-former-leader",
@@ -394,14 +394,14 @@ DEFAULT_DEPARTURES = tuple(
 nothing."""
 _FILES = [replace(read_profile(path), name=path.stem) for path in _PATHS]
 PROFILES = {PAPER.name: PAPER} | {
-    each.name: replace(each, other_variants=_variants_for(each.departures))
-    if each.safety_departures
+    each.name: replace(each, other_variants=_variants_for(each.deviations))
+    if each.safety_deviations
     else each
     for each in _FILES
 }
 ETCD = PROFILES["etcd"]
-_BY_NAME: dict[str, tuple[Departure, ...]] = {
-    **{name: (each,) for name, each in DEPARTURES.items()},
+_BY_NAME: dict[str, tuple[Deviation, ...]] = {
+    **{name: (each,) for name, each in DEVIATIONS.items()},
     **{f"promises-of-{each.id}": (each,) for each in PROMISES},
     **{
         f"promises-of-{each.name}": tuple(

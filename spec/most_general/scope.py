@@ -52,13 +52,13 @@ class Scope:
     on_apply: bool = False
     """Whether a configuration takes effect when it is applied."""
     direct_replies: bool = False
-    """Whether a reply may depend on the request that has just arrived, as in some departures."""
+    """Whether a reply may depend on the request that has just arrived, as in some deviations."""
     commit_claims: bool = False
-    """Whether vote messages may name a committed entry, which only departures read."""
+    """Whether vote messages may name a committed entry, which only deviations read."""
     read_commits: bool = False
-    """Whether the reply to a ReadIndex may allow a commit, as in a departure."""
+    """Whether the reply to a ReadIndex may allow a commit, as in a deviation."""
     late_applying: bool = False
-    """Whether a server may apply an entry later than it commits it, which a departure reads."""
+    """Whether a server may apply an entry later than it commits it, which a deviation reads."""
     candidates: tuple[NodeId, ...] = ()
     """The only server that may stand for election in term 1, in term 2, ...; in later terms, all
     may."""

@@ -203,7 +203,7 @@ class MostGeneralServer:
             case _:
                 assert_never(event.message)
         if self.scope.direct_replies and isinstance(event.message, RequestVote):
-            # Keep new votes: they may be the only steps that use a departure from VOTE-UP-TO-DATE.
+            # Keep new votes: they may be the only steps that use a deviation from VOTE-UP-TO-DATE.
             spontaneous = frozenset(
                 each
                 for each in spontaneous

@@ -99,7 +99,7 @@ class Evidence:
     late_pre_votes: frozenset[NodeId] | None = _variable(
         ExpiringVariable(frozenset[NodeId](), elections.late_pre_votes)
     )
-    """Those, and the servers whose grant was for its current term. Only departures read it."""
+    """Those, and the servers whose grant was for its current term. Only deviations read it."""
     in_contact: bool | None = _variable(ExpiringVariable(False, elections.in_contact))
     """Whether it has heard from its leader within the minimum election timeout."""
     silent_peers: frozenset[NodeId] | None = _variable(
@@ -114,7 +114,7 @@ class Evidence:
     """Whether it is a leader whose last transfer has timed out."""
     highest_commit: Index | None = None
     """The highest ``leaderCommit`` that a leader has sent it while that leader's term was current,
-    whether or not the log matched. Only departures read it; None unless one does."""
+    whether or not the log matched. Only deviations read it; None unless one does."""
     reported_commit: Index | None = None
     """The same, but outdated requests count too. Likewise."""
     deferred_commit: Index | None = None
@@ -136,14 +136,14 @@ class Evidence:
     unknown_messages: frozenset[UnknownMessage] = frozenset()
     """Messages that the monitor could not read: there may be more evidence than this."""
     in_log_contact: bool | None = _variable(ExpiringVariable(False, elections.in_log_contact))
-    """Whether it is `in_contact` by an AppendEntries. Only departures read it."""
+    """Whether it is `in_contact` by an AppendEntries. Only deviations read it."""
     informed_terms: frozenset[Term] | None = None
     """The terms that it has entered on a rejection, or has left with a known leader, from its
-    durable term on. Only departures read it; None unless one does."""
+    durable term on. Only deviations read it; None unless one does."""
     begun_reads: tuple[BegunRead, ...] | None = field(default=None, hash=False)
     """The pending reads that began while it led. Likewise."""
     contact_expired: bool | None = _variable(ExpiringVariable(False, elections.contact_expired))
-    """Whether a timer has ended its last contact, in any term. Only departures read it."""
+    """Whether a timer has ended its last contact, in any term. Only deviations read it."""
     in_possible_contact: bool | None = _variable(
         ExpiringVariable(False, elections.in_possible_contact)
     )
@@ -151,7 +151,7 @@ class Evidence:
     candidacy: tuple[int, ...] | None = _variable(
         ExpiringVariable(elections.NO_CANDIDACY, elections.candidacy)
     )
-    """The last entry with which it has stood in this term. Only departures read it."""
+    """The last entry with which it has stood in this term. Only deviations read it."""
     unread_terms: frozenset[Term] | None = None
     """The later terms of the replies that have arrived since its last start. A server that awaits
     several replies reads them together. None for a step function, which reads each at once."""

@@ -299,7 +299,7 @@ def _with_arrival(
         message = as_append_entries(message)
         event = Receive(message)
         if evidence.leaders and evidence.leaders.isdisjoint((message.source, before.id)):
-            # A follower has sent its snapshot, as a departure allows. That is no sign of a leader.
+            # A follower has sent its snapshot, as a deviation allows. That is no sign of a leader.
             event, message = Receive(replace(message, source=min(evidence.leaders))), None
     asked = before.members.peers(before.id) if isinstance(event, QuorumCheck) else ()
     removes = evidence.sent_timeout_now is not None and _removes_target(before, after, evidence)

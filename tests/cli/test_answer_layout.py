@@ -8,7 +8,7 @@ from dataclasses import replace
 import pytest
 from rich.cells import cell_len
 
-from model_check.findings.cost import Cost
+from model_check.findings.consequence import Consequence
 from model_check.findings.severity import severity_of
 from model_check.findings.signature import Signature
 from model_check.present.text.allowed import ALLOWED, BUILT_IN, allowed_caveat
@@ -106,7 +106,7 @@ def test_the_reason_for_inconclusive_is_whole():
 def test_every_deviation_has_plain_words():
     assert {each.id for each in BUILT_IN} == ALLOWED.keys()
     own = replace(BUILT_IN[0], statement="A leader naps. That is safe.")
-    assert allowed_caveat(replace(PROFILES["paper"], departures=(own,)))[1].endswith(
+    assert allowed_caveat(replace(PROFILES["paper"], deviations=(own,)))[1].endswith(
         ": A leader naps"
     )
 
@@ -134,7 +134,9 @@ def test_only_a_complete_search_misses_a_known_finding(is_complete):
 
 
 def test_a_safe_cause_comes_after_a_broken_rule_of_safety():
-    safe, unsafe = (Cost(rules=(it,), violated=(), steps=1) for it in ("REJOIN", "VOTE-ONCE"))
+    safe, unsafe = (
+        Consequence(rules=(it,), violated=(), steps=1) for it in ("REJOIN", "VOTE-ONCE")
+    )
     assert unsafe.order < safe.order
 
 
@@ -146,7 +148,7 @@ def test_every_built_in_side_condition_has_plain_words():
 
 def test_a_note_is_kept_unless_it_says_otherwise():
     notes = [
-        Note("tolerates x, a departure from Y"),
+        Note("tolerates x, a deviation from Y"),
         Note("other", "warning"),
         Note("covered", is_verbose_only=True),
         Note("long", caveat=("limits", "short")),

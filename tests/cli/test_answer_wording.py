@@ -2,13 +2,13 @@
 
 from types import SimpleNamespace
 
-from model_check.encoding.messages import ForeignMessage
+from model_check.encoding.messages import AdapterMessage
 from model_check.kernel.actions import Deliver, Occur
 from model_check.plan.notes import notes_on_uncombined
 from model_check.present.text.against import against_caveats, unmeasured_note
 from model_check.present.text.clauses import StepClause, step_clauses
 from model_check.stepped.describe import describe_outputs
-from model_check.stepped.protocol.observed import ForeignSend
+from model_check.stepped.protocol.observed import AdapterSend
 from raft_ref import AppendEntries, Entry, HeartbeatTimeout, NotLeader, Restart
 from spec.monitor.profiles import profile_named
 from tests.support.observed_steps import server
@@ -50,7 +50,7 @@ def test_a_heartbeat_carries_no_entry():
 
 
 def test_a_forwarded_command_is_not_refused():
-    sent = ForeignSend(ForeignMessage(1, 2, "Forward", "{}", ""))
+    sent = AdapterSend(AdapterMessage(1, 2, "Forward", "{}", ""))
     for outputs, words in ((sent, NotLeader(2)), "takes S2 for"), ((NotLeader(2),), "not the"):
         assert words in [*describe_outputs(SimpleNamespace(state=EMPTY, outputs=outputs))][-1]
 

@@ -25,7 +25,7 @@ from model_check.raft.check import Means, Setup, check
 from model_check.stepped.play.campaign import Campaign, run_campaign
 from model_check.stepped.play.selection import RunSelection, ScheduleKind
 from model_check.stepped.protocol.cluster import Adapter
-from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.setup import AdapterSetup
 from spec.property_forms import Renaming
 from tests.support import in_process
 from tests.support.deadlines import interrupted_when, out_of_time_when
@@ -243,10 +243,10 @@ def test_functions_are_compiled_where_nothing_can_be_kept(monkeypatch: pytest.Mo
 # --- implementations -----------------------------------------------------------------------------
 
 
-def setup(bug: str, bounds: Bounds | None = None) -> ForeignSetup:
+def setup(bug: str, bounds: Bounds | None = None) -> AdapterSetup:
     options = (("bug", bug),) if bug else ()
     adapter = Adapter(command=TOY, servers=3, options=options, step_timeout=60)
-    return ForeignSetup(adapter=adapter, space=Setup(bounds=bounds or Bounds(), rules=True))
+    return AdapterSetup(adapter=adapter, space=Setup(bounds=bounds or Bounds(), rules=True))
 
 
 def played(deadline: Deadline, *kinds: ScheduleKind, bug: str = "") -> Campaign:

@@ -1,4 +1,4 @@
-"""Each command takes up the built-in departures that a run needs, and names them."""
+"""Each command takes up the built-in deviations that a run needs, and names them."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ def test_a_trace_that_rolls_a_change_back(capsys: pytest.CaptureFixture[str]) ->
     assert run(["trace", str(ROLLED_BACK), "--profile", "paper"]) == 1
 
 
-def test_a_fault_after_a_departure_is_still_found(tmp_path: Path, capsys) -> None:
+def test_a_fault_after_a_deviation_is_still_found(tmp_path: Path, capsys) -> None:
     lines = gzip.decompress(ROLLED_BACK.read_bytes()).decode().splitlines()
     path, falls = tmp_path / "trace.ndjson", {"current_term": 0}
     last = {"event": "heartbeat_timeout", "server": 2, "state": falls}
@@ -57,7 +57,7 @@ def test_a_single_check(capsys: pytest.CaptureFixture[str]) -> None:
 
 
 @pytest.mark.parametrize(
-    ("bug", "departure"),
+    ("bug", "deviation"),
     [
         ("heartbeat-acknowledges-unwritten-entries", ACKS),
         ("votes-requested-with-earlier-write", "counts-a-late-pre-vote"),
@@ -65,11 +65,11 @@ def test_a_single_check(capsys: pytest.CaptureFixture[str]) -> None:
         ("declined-snapshot-acknowledges-last-index", ACKS),
     ],
 )
-def test_the_unsafe_neighbour_of_a_control_still_breaks_its_rule(bug: str, departure: str) -> None:
+def test_the_unsafe_neighbour_of_a_control_still_breaks_its_rule(bug: str, deviation: str) -> None:
     mutant = MUTANTS[bug]
     kept, checker = (
         run_of_mutant(mutant),
-        replace(mutant.bounds.checker, profile=profile_named(departure)),
+        replace(mutant.bounds.checker, profile=profile_named(deviation)),
     )
     broken = rule_violations(kept.initial, core_steps(kept.moments), checker)
     assert next(broken).rule.id == mutant.breaks
@@ -77,7 +77,7 @@ def test_the_unsafe_neighbour_of_a_control_still_breaks_its_rule(bug: str, depar
 
 @pytest.mark.expensive
 @pytest.mark.parametrize(
-    ("control", "script", "departure"),
+    ("control", "script", "deviation"),
     [
         (
             "candidate-retries-without-pre-vote",
@@ -100,12 +100,12 @@ def test_the_unsafe_neighbour_of_a_control_still_breaks_its_rule(bug: str, depar
 )
 @pytest.mark.usefixtures("adapter_in_process")
 def test_a_schedule_on_a_control(
-    control: str, script: str, departure: str, tmp_path: Path, capsys
+    control: str, script: str, deviation: str, tmp_path: Path, capsys
 ) -> None:
     path = tmp_path / "run.txt"
     path.write_text(script.replace("; ", "\n"))
     assert run(["schedule", str(path), "--mutant", control]) == 0
-    assert f"note: tolerates {departure}" in capsys.readouterr().out
+    assert f"note: tolerates {deviation}" in capsys.readouterr().out
     assert run(["schedule", str(path), "--mutant", control, "--profile", "strict"]) == 1
 
 

@@ -26,7 +26,10 @@ def fail(*_: object, **__: object) -> None:
     ("arguments", "function"),
     [
         (["check", "--servers", "1"], "model_check.cli.check.check"),
-        (["conform", "play", "--", "an", "adapter"], "model_check.conform.single_search.run_campaign"),
+        (
+            ["conform", "play", "--", "an", "adapter"],
+            "model_check.conform.single_search.run_campaign",
+        ),
         (["mutants", "list"], "model_check.cli.mutants.catalogue_table"),
         (["rules"], "model_check.cli.rules.rules_table"),
         (["prove"], "model_check.cli.main.cli.main"),

@@ -18,7 +18,7 @@ from raft_ref.messages import ReadIndex, ReadIndexReply
 from spec.describe import members_text
 from spec.extensions.reads.evidence import ReadEvidence
 from spec.extensions.reads.rules import REPLIED_REQUEST, read_reply
-from spec.monitor.profiles import DEPARTURES, Profile
+from spec.monitor.profiles import DEVIATIONS, Profile
 from spec.observation.evidence import Evidence
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import observe
@@ -37,7 +37,7 @@ def test_an_empty_configuration():
 
 def test_deviations_that_fit_the_same_step_have_one_description():
     names = "refuses-strangers", "non-voter-does-not-vote"
-    first, second = (allowed_by_rule(Profile("", (DEPARTURES[name],))) for name in names)
+    first, second = (allowed_by_rule(Profile("", (DEVIATIONS[name],))) for name in names)
     assert first == second
 
 
@@ -51,7 +51,7 @@ def test_a_reply_with_another_id_is_not_described_by_rounds(replied, is_other_id
 
 
 def test_the_first_line_of_a_crash(monkeypatch):
-    monkeypatch.setattr(ExplainedRun, "_lesser_harm", None)
+    monkeypatch.setattr(ExplainedRun, "_lesser_consequence", None)
     run = SimpleNamespace(violation=Violation(TOTALITY, "panic"), moments=range(3))
     headline = ExplainedRun(run, BlamedBreaches(None)).headline("failed")
     assert headline == "failed: a run of 3 actions crashes a server"

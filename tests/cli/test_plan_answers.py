@@ -47,7 +47,7 @@ def started(monkeypatch, shared_self_tests):
     )
     monkeypatch.setattr(Adapter, "start", start)
     monkeypatch.setattr("model_check.plan.subject.plan_of", lambda *_, **__: searches)
-    monkeypatch.setattr("model_check.plan.costs.STEPS", {"quick": 50})
+    monkeypatch.setattr("model_check.plan.consequences.STEPS", {"quick": 50})
     monkeypatch.setattr("model_check.plan.execution.missed_situations", lambda *_: ())
     return sizes
 
@@ -70,7 +70,7 @@ def test_a_pass_names_what_the_adapter_leaves_out(answer, monkeypatch):
 @pytest.mark.expensive
 def test_no_search_leaves_a_fixed_size(answer, started, monkeypatch):
     monkeypatch.setattr(adapter_subject, "self_test", self_test)
-    monkeypatch.setattr("model_check.plan.costs.STEPS", {"quick": 300})
+    monkeypatch.setattr("model_check.plan.consequences.STEPS", {"quick": 300})
     assert "only 3 servers" in answer(1, f"{TWO_VOTES} --servers 3", *TOY)
     assert started == {3}
 
@@ -108,7 +108,7 @@ def test_nothing_is_searched_if_no_server_sends_a_message(answer, monkeypatch, t
 def test_tolerated_findings_begin_with_the_word_of_the_exit_code(
     answer, monkeypatch, doubt, code, word
 ):
-    monkeypatch.setattr("model_check.findings.cost.Cost.fails", False)
+    monkeypatch.setattr("model_check.findings.consequence.Consequence.fails", False)
     monkeypatch.setattr(PlanResult, "why_worse_may_be_missed", doubt)
     text = answer(code, f"{TWO_VOTES} --fail-on safety", *TOY)
     assert text.startswith(f"{word}: no finding is bad enough for --fail-on safety")
@@ -117,7 +117,7 @@ def test_tolerated_findings_begin_with_the_word_of_the_exit_code(
 
 @pytest.mark.expensive
 def test_ci_output_is_inconclusive_beside_tolerated_findings(monkeypatch, capsys, tmp_path):
-    monkeypatch.setattr("model_check.findings.cost.Cost.fails", False)
+    monkeypatch.setattr("model_check.findings.consequence.Consequence.fails", False)
     monkeypatch.setattr(PlanResult, "why_worse_may_be_missed", "x")
     files = [f"--{kind}={tmp_path / kind}" for kind in ("junit", "html")]
     assert run([*TWO_VOTES.split(), "--fail-on=safety", "--github", *files, *map(str, TOY)]) == 4

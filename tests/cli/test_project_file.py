@@ -78,7 +78,7 @@ def test_a_profile_in_the_same_file_keeps_its_lock(monkeypatch):
     write({"raft-ref.toml": f'{profile.read_text()}\n[conform]\nadapter = "x"', "below/file": ""})
     write({"raft-ref.toml.lock": lock_of(profile).read_text()})
     monkeypatch.chdir("below")
-    assert parsed()["profile"].safety_departures
+    assert parsed()["profile"].safety_deviations
 
 
 def test_a_file_above_the_repository_is_not_read():

@@ -8,8 +8,8 @@ from model_check.cli.main import run
 from spec.monitor.profiles import lock_of, profile_named
 
 
-def test_departures_from_liveness_rules_are_not_explored(tmp_path, capsys, monkeypatch):
-    monkeypatch.delattr("model_check.cli.rules.explore_departures")
+def test_deviations_from_liveness_rules_are_not_explored(tmp_path, capsys, monkeypatch):
+    monkeypatch.delattr("model_check.cli.rules.explore_deviations")
     path, report = tmp_path / "mine.toml", tmp_path / "report.json"
     path.write_text('[departure.silent]\nrule = "REJOIN"\nreason = "It does not answer."\n')
     assert run(["rules", "sufficient", "--departure", str(path), "--json", str(report)]) == 0

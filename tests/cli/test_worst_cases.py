@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from model_check.findings.cost import risks_no_data
+from model_check.findings.consequence import risks_no_data
 from model_check.present.text.severity import risk_of
 from model_check.present.text.worst_cases import WORST_CASES
 from spec.rules import ALL_RULES

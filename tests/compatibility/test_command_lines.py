@@ -204,7 +204,7 @@ def test_no_old_option_is_shown_suggested_or_completed(words, capsys):
 
 
 def test_the_refuted_profile_says_so_unless_it_is_a_file(tmp_path, monkeypatch, capsys):
-    assert parsed("conform play --profile pysyncobj -- x").params["profile"].departures == ()
+    assert parsed("conform play --profile pysyncobj -- x").params["profile"].deviations == ()
     assert "pysyncobj was wrong" in capsys.readouterr().err
     monkeypatch.chdir(tmp_path)
     Path("pysyncobj").touch()

@@ -37,7 +37,7 @@ def test_a_crash_is_one_cause_with_its_consequence(fail_on, status, monkeypatch,
     outcome = checked(sys.executable, str(TOY), options=(("bug", "crashes"),), fail_on=fail_on)
     (cause,) = outcome.causes
     assert (outcome.verdict, outcome.status) == ("failed-step", status)
-    assert (cause.findings, cause.cost.consequence) == (outcome.findings, "crashes a server")
+    assert (cause.findings, cause.consequence.worst_text) == (outcome.findings, "crashes a server")
     assert [part.fails for part in report_of(outcome, "conform").causes] == [status == "failed"]
     assert capsys.readouterr() == ("", "")
 

@@ -19,10 +19,10 @@ from unittest.mock import patch
 import click
 import msgspec
 
-from model_check.findings.cost import DATA_DAMAGE, SAFETY_VIOLATIONS
+from model_check.findings.consequence import DATA_DAMAGE, SAFETY_VIOLATIONS
 from model_check.kernel.deadline import Deadline
 from model_check.plan.adapter.subject import adapter_subject
-from model_check.plan.costs import with_costs
+from model_check.plan.consequences import with_consequences
 from model_check.plan.detection import HARMFUL_MUTANTS
 from model_check.plan.execution import run_plan
 from model_check.plan.plan import plan_of
@@ -39,7 +39,7 @@ from model_check.stepped.protocol import core
 from model_check.stepped.protocol.cluster import Adapter, Cluster
 from model_check.stepped.protocol.process import STEP_TIMEOUT, AdapterFailed, AdapterProcess
 from model_check.stepped.protocol.requests import decode_reply, encode_request
-from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.setup import AdapterSetup
 
 RECORD = Path(__file__).with_name("consequences.ndjson")
 
@@ -82,12 +82,12 @@ class _DirectCluster(Cluster):
         """There is no process to end."""
 
 
-def setup_of(**options: str) -> ForeignSetup:
+def setup_of(**options: str) -> AdapterSetup:
     """What the plain command checks of the core with these options."""
     adapter = DirectAdapter(
         command=core.COMMAND, servers=3, options=(*options.items(),), step_timeout=STEP_TIMEOUT
     )
-    return ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
+    return AdapterSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
 
 
 def first_finding(bug: str) -> PlanResult:
@@ -105,8 +105,12 @@ def measured(bug: str) -> ConsequenceLine:
     def search(depth: Depth, *withheld: str) -> tuple[tuple[str, ...], int]:
         if is_shown(bug, names):
             return names[:1], 0
-        result = with_costs(replace(found, depth=depth), Deadline(), withheld=frozenset(withheld))
-        return result.costs[0].violated if names else (), sum(it.steps for it in result.costs)
+        result = with_consequences(
+            replace(found, depth=depth), Deadline(), withheld=frozenset(withheld)
+        )
+        return result.consequences[0].violated if names else (), sum(
+            it.steps for it in result.consequences
+        )
 
     if_unknown = search("quick", bug) if is_held_out(bug) else ()
     return ConsequenceLine(bug, names, *search("standard"), *if_unknown)

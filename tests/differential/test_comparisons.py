@@ -15,7 +15,7 @@ from model_check.raft.check import Setup
 from model_check.raft.mutants import MUTANTS
 from model_check.raft.runs.stored import recorded_runs
 from model_check.recorded.traces.delivery import Delivery
-from spec.monitor.departures import Departure
+from spec.monitor.deviations import Deviation
 from spec.monitor.profiles import Profile
 from spec.proof.guards import GUARDS
 from spec.rules import RULES_BY_ID
@@ -108,7 +108,7 @@ def test_a_trace_checker_that_misses_a_broken_rule_is_found(
     case = traces.TraceCase(MUTANTS[name].bounds, name, recorded_runs()[name], ())
     assert traces.compare(case)["broken rules"] == 1
     rule = RULES_BY_ID[MUTANTS[name].breaks or ""]
-    lenient = Profile("lenient", (Departure(rule.id, rule, "", lambda _: True),))
+    lenient = Profile("lenient", (Deviation(rule.id, rule, "", lambda _: True),))
     monkeypatch.setattr("tests.support.trace_lines.profile_named", lambda _: lenient)
     with pytest.raises(AssertionError, match="trace: None"):
         traces.compare(case)

@@ -18,8 +18,8 @@ from model_check.raft.runs.stored import recorded_runs
 from model_check.raft.system import RaftAction, RaftNode
 from model_check.recorded.traces.verdict import TraceVerdict
 from model_check.stepped.play.player import Played, Player
-from model_check.stepped.protocol.observed import ForeignReplay
-from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.protocol.observed import AdapterReplay
+from model_check.stepped.setup import AdapterSetup
 from spec.monitor.profiles import PAPER
 from tests.differential.harness import Comparison, assert_equal
 from tests.differential.local_adapter import LocalAdapter
@@ -97,7 +97,7 @@ def play(case: TraceCase) -> Played:
     core = RaftNode(bounds) if case.mutant is None else MutantNode(bounds, ALL_MUTANTS[case.mutant])
     # As on the command line: the options of the core are the adapter's to declare.
     space = Setup(bounds=Bounds(servers=bounds.servers, voters=bounds.voters), rules=True)
-    setup = ForeignSetup(adapter=LocalAdapter.of(core), space=space)
+    setup = AdapterSetup(adapter=LocalAdapter.of(core), space=space)
     return Player(setup.adapter, setup.space, PAPER).play(case.actions)
 
 
@@ -117,7 +117,7 @@ def by_trace(verdict: TraceVerdict, servers: int) -> Accusation | None:
     return Accusation(position - servers + 1, verdict.violation.name)
 
 
-def completed_steps(played: Played) -> ForeignReplay:
+def completed_steps(played: Played) -> AdapterReplay:
     """The run without a last step in which a server failed: that has no line in a trace."""
     if played.finding is not None and played.finding.is_failure:
         return replace(played.run, moments=played.run.moments[:-1])

@@ -72,14 +72,14 @@ def test_a_counterexample_of_check(opened: Opened, tmp_path: Path, option: str) 
     assert "network: fifo" in page
 
 
-def test_a_departure_of_an_adapter_is_taken_up(opened: Opened, tmp_path: Path) -> None:
+def test_a_deviation_of_an_adapter_is_taken_up(opened: Opened, tmp_path: Path) -> None:
     file = tmp_path / "run.txt"
     file.write_text(
         "option mutant=candidate-retries-without-pre-vote\nmanual raft.PreVote raft.PreVoteReply\n"
         "timeout 1\ndeliver raft.PreVote 1 -> 2\ndeliver raft.PreVoteReply 2 -> 1\ntimeout 1\n"
     )
     page = opened("--replay", str(file), "--", *COMMAND)
-    assert "needs the departure retries-without-pre-vote" in page
+    assert "needs the deviation retries-without-pre-vote" in page
     assert "breaks PREVOTE-QUORUM" not in page
     assert "breaks PREVOTE-QUORUM" in opened(f"--replay={file}", "--profile=strict", "--", *COMMAND)
 

@@ -94,7 +94,7 @@ def test_standard_input_is_a_file(monkeypatch):
 def test_the_lock_of_a_profile_may_be_saved_likewise(tmp_path):
     for name in ("etcd.toml", "etcd.toml.lock"):
         (tmp_path / name).write_bytes((RELEASED / name).read_text().encode("utf-16"))
-    assert profile_named(str(tmp_path / "etcd.toml")).safety_departures
+    assert profile_named(str(tmp_path / "etcd.toml")).safety_deviations
 
 
 def test_a_schedule_may_be_spelt_as_results_are_shown():

@@ -7,7 +7,7 @@ import pytest
 
 from model_check.conform import known_bugs
 from model_check.findings.cause import Cause
-from model_check.findings.cost import Cost
+from model_check.findings.consequence import Consequence
 from model_check.findings.signature import RunSignatures
 from model_check.kernel.deadline import Deadline
 from model_check.plan.results import SearchFinding
@@ -64,7 +64,7 @@ def checked(monkeypatch):
     return checked
 
 
-def cause_of(signature=KNOWN, *violated, **cost):
+def cause_of(signature=KNOWN, *violated, **consequence):
     breaches = ((RuleViolation(1, 1, None, None), KNOWN),) * (signature is CRASH)
     found = SearchFinding(
         names=(signature.violates,),
@@ -72,8 +72,8 @@ def cause_of(signature=KNOWN, *violated, **cost):
         counterexample=Fake(run=Fake(initial=())),
         signatures=RunSignatures((signature,), breaches),
     )
-    cost = Cost(**{"rules": ("VOTE-ONCE",), "violated": violated} | cost)
-    return Cause(findings=(found,), cost=cost)
+    consequence = Consequence(**{"rules": ("VOTE-ONCE",), "violated": violated} | consequence)
+    return Cause(findings=(found,), consequence=consequence)
 
 
 def named(checked, *causes):
@@ -123,12 +123,17 @@ def test_an_interrupt_ends_all_confirming_and_keeps_the_findings(checked):
 
 
 def test_a_harmless_deviation_explains_no_real_harm(checked):
-    harm, unseen = "ElectionSafety", (("ElectionSafety", "unseen"),)
-    assert names(checked, cause_of(KNOWN, harm)) == [NAMED]
-    assert names(checked, cause_of(), cause_of(KNOWN, harm, rules=(), lesser=unseen)) == [NAMED] * 2
+    consequence, unseen = "ElectionSafety", (("ElectionSafety", "unseen"),)
+    assert names(checked, cause_of(KNOWN, consequence)) == [NAMED]
+    assert (
+        names(checked, cause_of(), cause_of(KNOWN, consequence, rules=(), lesser=unseen))
+        == [NAMED] * 2
+    )
     checked.bug.kind = "harmless deviation"
-    assert names(checked, cause_of(KNOWN, harm)) == [""]
-    assert names(checked, cause_of(KNOWN, harm, lesser=unseen)) == ["old, harmless deviation"]
+    assert names(checked, cause_of(KNOWN, consequence)) == [""]
+    assert names(checked, cause_of(KNOWN, consequence, lesser=unseen)) == [
+        "old, harmless deviation"
+    ]
 
 
 @pytest.mark.parametrize(("shown_by", "known"), [("2", [NAMED]), ("", [LIKE] * 2)])
@@ -171,13 +176,13 @@ def test_only_a_plain_quick_check_passes_over_known_bugs(checked, case, release)
 
 
 def test_only_a_confirmed_bug_whose_search_was_skipped_shows_its_recorded_harm(checked):
-    def costs(*causes):
-        return [cause.cost for cause in named(checked, *causes)]
+    def consequences(*causes):
+        return [cause.consequence for cause in named(checked, *causes)]
 
     checked.bug.harm, skipped = "loses a committed entry", cause_of(stopped_by=known_bugs.CUT_SHORT)
-    new, known = costs(skipped, cause_of(OTHER))
+    new, known = consequences(skipped, cause_of(OTHER))
     assert (new.recorded_harm, known.violated, known.kind) == ((), (), "unknown")
     assert str(known) == "on record, not searched again: loses a committed entry"
-    assert not costs(cause_of())[0].recorded_harm
+    assert not consequences(cause_of())[0].recorded_harm
     checked.shown_by = ""
-    assert not costs(skipped)[0].recorded_harm
+    assert not consequences(skipped)[0].recorded_harm

@@ -105,7 +105,7 @@ def base_with(*names, has_old=False):
     def shows(signature, _):
         return signature.violates in names
 
-    return Fake(shows=shows, shows_harm=shows, has_old=has_old, copy=lambda: "copy")
+    return Fake(shows=shows, shows_consequence=shows, has_old=has_old, copy=lambda: "copy")
 
 
 @pytest.mark.parametrize(

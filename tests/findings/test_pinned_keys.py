@@ -1,7 +1,7 @@
 """Each place in the source that gives a baseline a word to store still gives the same word.
 
-A new key needs a new line in ``pinned_keys.txt``. If you change a line's word instead, users' known
-findings become new.
+A new key needs a new line in ``pinned_keys.txt``. If you change a line's word instead, users'
+accepted findings become new.
 """
 
 import ast

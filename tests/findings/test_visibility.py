@@ -1,9 +1,10 @@
-"""A violation within one server is a safety bug only if another server or a client can see harm."""
+"""A violation within one server is a safety bug only if another server or a client can see a
+consequence."""
 
 import pytest
 
-from model_check.findings.cost import Cost
-from model_check.findings.harm import lesser_harm
+from model_check.findings.consequence import Consequence
+from model_check.findings.lesser_consequences import lesser_consequence
 from model_check.kernel.monitor import Violation
 from raft_ref import (
     AppendEntries,
@@ -75,20 +76,25 @@ CRASH = step(ReportedState(ONE.persistent), event=Restart())
     ],
 )
 def test_harm_is_seen_only_in_messages(name, steps, reason):
-    harm = lesser_harm(Violation(name, ""), steps)
-    assert harm is None if reason is None else reason in harm.reason
+    lesser = lesser_consequence(Violation(name, ""), steps)
+    assert lesser is None if reason is None else reason in lesser.reason
 
 
 def test_an_unseen_violation_follows_a_stall_and_still_fails():
-    seen = Cost(rules=("VOTE-ONCE",), violated=("VoteOncePerTerm",), fail_on="safety")
-    unseen = Cost(**vars(seen) | {"lesser": (("VoteOncePerTerm", "forgets"),)})
-    stall, rule = Cost(rules=(), violated=("Progress",)), Cost(rules=("VOTE-ONCE",), violated=())
+    seen = Consequence(rules=("VOTE-ONCE",), violated=("VoteOncePerTerm",), fail_on="safety")
+    unseen = Consequence(**vars(seen) | {"lesser": (("VoteOncePerTerm", "forgets"),)})
+    stall, rule = (
+        Consequence(rules=(), violated=("Progress",)),
+        Consequence(rules=("VOTE-ONCE",), violated=()),
+    )
     assert seen.order < stall.order < unseen.order < rule.order
     assert unseen.fails
 
 
 def test_a_crash_heads_a_cause_whose_other_violation_is_unseen():
-    unseen = Cost(rules=(), violated=("CommitStability",), lesser=(("CommitStability", "falls"),))
-    both = unseen.including(Cost(rules=(), violated=("Totality",)))
+    unseen = Consequence(
+        rules=(), violated=("CommitStability",), lesser=(("CommitStability", "falls"),)
+    )
+    both = unseen.including(Consequence(rules=(), violated=("Totality",)))
     assert (both.violated, both.kind) == (("Totality", "CommitStability"), "safety")
-    assert Cost(rules=(), violated=("LogMatching",)).order < both.order < unseen.order
+    assert Consequence(rules=(), violated=("LogMatching",)).order < both.order < unseen.order

@@ -6,8 +6,8 @@ import pytest
 
 from model_check.kernel.explore import Budget
 from model_check.liveness import lasso
+from model_check.liveness.adapter import TimedAdapter
 from model_check.liveness.assumptions import Assumptions
-from model_check.liveness.foreign import TimedAdapter
 from model_check.liveness.search import check_liveness
 from model_check.liveness.servers import TimedCore
 from model_check.stepped.describe import describe_action

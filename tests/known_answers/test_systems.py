@@ -112,7 +112,7 @@ def test_a_vector_suite(known):
         "vote-reply-before-sync",
         "quorum-is-half",
     )
-    with patch("model_check.stepped.vectors.bugs.known_bugs", lambda _: bugs):
+    with patch("model_check.stepped.vectors.bugs.harmful_mutants", lambda _: bugs):
         suite = make_suite(Bounds(servers=2, values=1, max_log=0, restarts=True)).as_of("1")
     known(
         *(

@@ -10,7 +10,7 @@ _EXTENSIONS = ("disk", "elections", "leases", "membership", "reads", "replicatio
 _FINDINGS = ("confirm", "finding", "result")
 _CONFIRMING = ("escalation", "potential_violations", "replay", "witness")
 _LIVENESS_RESULTS = ("known", "mutants", "step_bugs", "table", "report", "text")
-_HARM = ("cost", "harm", "severity")
+_CONSEQUENCES = ("consequence", "lesser_consequences", "severity")
 _PLAN_RESULTS = ("junit", "measure", "plan_table", "report", "text")
 _ACCEPTING = (
     *("findings", "runs/against"),
@@ -30,7 +30,7 @@ OWNERS: dict[str, str | None] = {
     "model_check/raft/mutants": None,  # wrong on purpose
     "model_check/raft/strategies": None,  # inputs of tests
     "model_check/liveness": "system",
-    "model_check/liveness/foreign.py": "learning",
+    "model_check/liveness/adapter.py": "learning",
     **{f"model_check/liveness/{name}.py": None for name in _LIVENESS_RESULTS},
     "spec": "properties",
     "spec/compat": None,  # tables of old names
@@ -74,7 +74,7 @@ OWNERS: dict[str, str | None] = {
     "model_check/runs/healing": "healing",
     "model_check/findings/stall.py": "healing",
     "model_check/runs/consequences": "consequences",
-    **{f"model_check/findings/{name}.py": "consequences" for name in _HARM},
+    **{f"model_check/findings/{name}.py": "consequences" for name in _CONSEQUENCES},
     "model_check/plan": "plan",
     **{f"model_check/plan/{name}.py": None for name in _PLAN_RESULTS},
     "model_check/cli/exit_codes.py": "plan",

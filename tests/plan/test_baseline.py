@@ -52,7 +52,7 @@ def conform(monkeypatch, capsys, known, shared_self_tests):
         lambda *_: [guided("adapter", 200)],
     )
     monkeypatch.setattr("model_check.plan.execution.missed_situations", lambda *_: ())
-    monkeypatch.setattr("model_check.plan.costs.STEPS", {"standard": 50})
+    monkeypatch.setattr("model_check.plan.consequences.STEPS", {"standard": 50})
     bugs = "vote-forgets-voted-for", "vote-not-persisted", "truncate-without-conflict"
     runs = {each: recorded_runs()[each] for each in bugs}
     monkeypatch.setattr("model_check.stepped.play.selection.recorded_runs", lambda: runs)
@@ -74,7 +74,7 @@ def test_a_known_finding_passes_in_every_report_but_does_not_conform(conform, tm
     assert "::warning title=raft-ref passed::nothing new" in out
     assert "::error" not in out
     assert 'failures="0" errors="0"' in junit.read_text()
-    assert "1 of 1 known finding seen again" in junit.read_text()
+    assert "1 of 1 accepted finding seen again" in junit.read_text()
     data = json.loads(report.read_text())
     assert (data["verdict"], data["findings"], data["baseline"][0]["seen"]) == (
         "violates",
@@ -104,7 +104,12 @@ CRASH = "heartbeat 1\ndeliver AppendEntries 1 -> 2\n"
         ('["restart"]', "", 1, "violates: VoteOncePerTerm"),
         ("[]", "expect leader 3\n", 1, "unexpected"),
         ("[]", CRASH, 0, "passed: nothing new"),
-        ("[]", CRASH + "timeout 3\n", 4, "inconclusive: a known finding ends the run at line 8"),
+        (
+            "[]",
+            CRASH + "timeout 3\n",
+            4,
+            "inconclusive: an accepted finding ends the run at line 8",
+        ),
     ],
 )
 @pytest.mark.usefixtures("conform")
@@ -133,7 +138,7 @@ def test_another_cause_of_the_same_rule_is_new(conform, known, other, options):
     known.write_text(KNOWN.replace(*other))
     code, out = conform("votes-twice", *options)
     assert code == 1
-    assert "0 of 1 known finding seen again" in out
+    assert "0 of 1 accepted finding seen again" in out
 
 
 @pytest.mark.expensive

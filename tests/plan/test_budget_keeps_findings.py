@@ -7,14 +7,14 @@ import pytest
 
 from model_check.kernel.deadline import Deadline
 from model_check.plan.adapter.subject import adapter_subject
-from model_check.plan.costs import with_costs
+from model_check.plan.consequences import with_consequences
 from model_check.plan.execution import run_plan
 from model_check.plan.guided import GuidedSearchRunner
 from model_check.plan.variants import with_further_causes
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.stepped.protocol.cluster import Adapter
-from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.setup import AdapterSetup
 from tests.plan.test_plan import search_named
 from tests.support import in_process
 from tests.support.deadlines import alarm_at_call
@@ -28,13 +28,13 @@ def test_the_signal_may_come_in_any_phase(calls, monkeypatch):
     monkeypatch.setattr(Adapter, "start", in_process.start)
     command, bug = (sys.executable, str(PEERS / "toy/adapter.py")), ("bug", "ignores-logs")
     adapter = Adapter(command=command, servers=3, options=(bug,), step_timeout=60)
-    setup = ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
+    setup = AdapterSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
     search = replace(search_named("adapter", "random-1"), steps=300)
     with (
         adapter_subject(setup, Deadline()) as subject,
         alarm_at_call(monkeypatch, GuidedSearchRunner._add_findings, calls) as deadline,
     ):
         result = run_plan(subject, [search], deadline)
-        result = with_costs(with_further_causes(result, deadline), deadline)
+        result = with_consequences(with_further_causes(result, deadline), deadline)
     assert deadline.left == 0
     assert result.causes

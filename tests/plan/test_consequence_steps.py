@@ -5,21 +5,21 @@ from types import SimpleNamespace as Fake
 
 import pytest
 
-from model_check.plan.costs import _ConsequenceAnalysis
+from model_check.plan.consequences import _ConsequenceAnalysis
 from model_check.runs.consequences.search import ConsequenceSearch
 from model_check.runs.goals import GoalDriver, RunEnded
 from model_check.runs.run import RunMove
 from raft_ref import HeartbeatTimeout
 from tests.support.given_runs import run_in
 
-HARM, LOSS, OTHER = "ElectionSafety", "LeaderCompleteness", "COMMIT-QUORUM"
+CONSEQUENCE, LOSS, OTHER = "ElectionSafety", "LeaderCompleteness", "COMMIT-QUORUM"
 
 
 @pytest.mark.parametrize(
     ("name", "breaches", "options", "is_kept", "ends"),
     [
-        (HARM, 1, {}, True, False),
-        (HARM, 0, {}, False, False),
+        (CONSEQUENCE, 1, {}, True, False),
+        (CONSEQUENCE, 0, {}, False, False),
         (LOSS, 0, {}, True, True),
         (LOSS, 0, {"takes_any_damage": False}, False, True),
         (LOSS, 1, {"unwanted": {LOSS}}, False, False),
@@ -48,7 +48,7 @@ def test_only_a_new_finding_of_the_searched_cause_alone_counts(case):
         shortened_finding=lambda *_, is_hasty: "finding",
         with_signatures=lambda finding: finding,
         accepts=lambda _: case == "known",
-        is_accepted_harm=lambda *_: case == "known harm",
+        is_accepted_consequence=lambda *_: case == "known harm",
         would_clear=lambda _: case == "allowed",
     )
     groups = Fake(add=lambda finding: added.append(finding) or causes)

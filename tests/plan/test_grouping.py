@@ -4,14 +4,14 @@ from types import SimpleNamespace as Fake
 
 import pytest
 
-from model_check.findings.harm import LOW_READ_INDEX
+from model_check.findings.lesser_consequences import LOW_READ_INDEX
 from model_check.findings.stall import Stall
 from model_check.plan import grouping
 from model_check.plan.results import SearchFinding
 from model_check.runs.consequences.causes import all_causes
 from tests.runs.test_blame import MINOR, ONCE, SELF, breach
 
-DURABLE, HARM, READS = "VOTE-DURABLE", "ElectionSafety", "LinearizableReads"
+DURABLE, CONSEQUENCE, READS = "VOTE-DURABLE", "ElectionSafety", "LinearizableReads"
 MEMBERS = "MEMBERS-APPLIED"
 CRASH, STALL, PROMISE = "Totality: panic", "Progress: no-leader", "MinorPromise: window"
 
@@ -24,8 +24,8 @@ def needed_breaches(run, _steps, _checker, breaches):
 def _given_runs(monkeypatch):
     monkeypatch.setattr(grouping, "rule_violations", lambda run, *_: run.breaches)
     monkeypatch.setattr(grouping, "needed_breaches", needed_breaches)
-    monkeypatch.setattr(grouping, "earlier_harm", lambda run, *_: run.earlier)
-    monkeypatch.setattr(grouping, "lesser_harm", lambda it, _: getattr(it, "lesser", None))
+    monkeypatch.setattr(grouping, "earlier_corruption", lambda run, *_: run.earlier)
+    monkeypatch.setattr(grouping, "lesser_consequence", lambda it, _: getattr(it, "lesser", None))
     monkeypatch.setattr(grouping, "guide_of", lambda *_: None)
 
 
@@ -52,20 +52,20 @@ def groups_of(*findings):
 @pytest.mark.parametrize(
     ("found", "reported", "blamed"),
     [
-        (finding(HARM, ONCE, SELF), [], [ONCE, SELF]),
-        (finding(HARM, ONCE, SELF), [ONCE], [ONCE, SELF]),
-        (finding(HARM, ONCE, SELF, needless=[ONCE]), [ONCE], [SELF]),
-        (finding(HARM, ONCE, SELF, accepted=1), [], [SELF]),
-        (finding(HARM, MINOR, ONCE, needless=[MINOR]), [MINOR], [ONCE]),
-        (finding(HARM, MEMBERS, ONCE, needless=[MEMBERS]), [MEMBERS], [ONCE, MEMBERS]),
-        (finding(HARM, MEMBERS, ONCE, needless=[MEMBERS]), [MEMBERS, ONCE], [ONCE]),
+        (finding(CONSEQUENCE, ONCE, SELF), [], [ONCE, SELF]),
+        (finding(CONSEQUENCE, ONCE, SELF), [ONCE], [ONCE, SELF]),
+        (finding(CONSEQUENCE, ONCE, SELF, needless=[ONCE]), [ONCE], [SELF]),
+        (finding(CONSEQUENCE, ONCE, SELF, accepted=1), [], [SELF]),
+        (finding(CONSEQUENCE, MINOR, ONCE, needless=[MINOR]), [MINOR], [ONCE]),
+        (finding(CONSEQUENCE, MEMBERS, ONCE, needless=[MEMBERS]), [MEMBERS], [ONCE, MEMBERS]),
+        (finding(CONSEQUENCE, MEMBERS, ONCE, needless=[MEMBERS]), [MEMBERS, ONCE], [ONCE]),
         (finding(DURABLE, ONCE, DURABLE), [ONCE], [ONCE, DURABLE]),
         (finding(CRASH, DURABLE, needless=[DURABLE]), [], [CRASH]),
         (finding(PROMISE, ONCE), [], [PROMISE]),
-        (finding(PROMISE, ONCE, earlier=HARM), [], [ONCE]),
+        (finding(PROMISE, ONCE, earlier=CONSEQUENCE), [], [ONCE]),
         (finding(STALL, ONCE, needless=[ONCE]), [], [STALL]),
         (finding(STALL, ONCE, SELF), [], [ONCE]),
-        (finding(STALL, ONCE, earlier=HARM), [], [ONCE]),
+        (finding(STALL, ONCE, earlier=CONSEQUENCE), [], [ONCE]),
     ],
 )
 def test_what_a_finding_is_blamed_on(found, reported, blamed):
@@ -94,9 +94,9 @@ def test_only_causes_that_concern_safety_are_tried_together(other, combined):
 
 
 def test_a_cause_keeps_the_findings_of_searches_and_the_best_run_to_each_harm():
-    own, best = finding(ONCE, ONCE), finding(HARM, ONCE)
+    own, best = finding(ONCE, ONCE), finding(CONSEQUENCE, ONCE)
     groups = groups_of(own, own, finding(SELF, SELF))
-    added = finding(HARM, ONCE, SELF), finding(HARM, ONCE, lesser="unseen"), best
+    added = finding(CONSEQUENCE, ONCE, SELF), finding(CONSEQUENCE, ONCE, lesser="unseen"), best
     assert [len(groups.add(found)) for found in added] == [2, 1, 1]
     ranked = groups.ranked(groups.causes(all_causes)[0])
     assert [found.reported for found in ranked.findings] == [best, own, own]

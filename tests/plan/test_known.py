@@ -18,7 +18,7 @@ from model_check.runs.stabilize import stabilize
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.core import COMMAND
 from model_check.stepped.servers.adapter import AdapterServers
-from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.setup import AdapterSetup
 from model_check.targets.known_bugs import KnownBug
 from raft_ref import ElectionTimeout, Restart
 from spec.monitor.run import RunMonitor
@@ -86,7 +86,7 @@ def test_a_stored_run_stands_in_only_if_its_age_would_be_saved(tmp_path, term, s
     adapter = Adapter(
         command=COMMAND, servers=3, step_timeout=120, options=(("mutant", "vote-not-persisted"),)
     )
-    setup = ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
+    setup = AdapterSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
     with adapter_subject(setup, Deadline()) as subject, closing(AdapterServers(setup)) as servers:
         run = Run(servers)
         run.checker = ContinuingChecker(servers, set(), RunMonitor)
@@ -102,7 +102,7 @@ TWO_LEADERS = "option settings=default\ntimeout 2\nsettle 2 1\ncrash 1\ntimeout 
     ("rules", "stored", "stands_in"),
     [
         (["RESTART-VOTE"], TWO_LEADERS, True),
-        (["RESTART-VOTE"], TWO_LEADERS.partition("timeout 3")[0], False),  # without the harm
+        (["RESTART-VOTE"], TWO_LEADERS.partition("timeout 3")[0], False),  # without the consequence
         (["RESTART-VOTE", "RESTART-VOTE"], TWO_LEADERS, False),
         (["RESTART-TERM"], TWO_LEADERS, False),
     ],

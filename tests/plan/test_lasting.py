@@ -26,7 +26,7 @@ from model_check.stepped.protocol.custom import check_declarations
 from model_check.stepped.schedules.parser import ScheduleError, parse_text_schedule
 from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.servers.against import comparison_with
-from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.setup import AdapterSetup
 from tests.support import in_process
 from tests.support.clocked_adapter import COMMAND as CLOCKED
 from tests.support.partial_plans import use_only
@@ -52,7 +52,7 @@ def _without_long_waits(monkeypatch):
 
 def finished(command, scenarios, base=None, **options):
     adapter = Adapter(command=command, servers=3, options=(*options.items(),), step_timeout=60)
-    setup = ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
+    setup = AdapterSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
     search = LastingFaultSearch(lambda: None, base)
     with closing(AdapterServers(setup)) as servers:
         return search, [*search.runs([(servers, scenario) for scenario in scenarios])]

@@ -26,7 +26,7 @@ from model_check.stepped.protocol.cluster import Cluster
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.protocol.step_failure import StepFailed
 from model_check.stepped.servers.adapter import AdapterServers
-from tests.plan.test_costs import breaches
+from tests.plan.test_consequences import breaches
 from tests.plan.test_plan import search_named
 from tests.plan.test_surveys import causes_of, guided, with_bugs
 from tests.runs.test_guided import toy
@@ -98,7 +98,7 @@ def test_an_adapter_that_fails_in_one_search_ends_no_other(monkeypatch):
 
     begun = []
     monkeypatch.setattr(ConsequenceSearch, "violating_runs", violating_runs)
-    monkeypatch.setattr("model_check.plan.costs.STEPS", dict.fromkeys(DEPTHS, 30))
+    monkeypatch.setattr("model_check.plan.consequences.STEPS", dict.fromkeys(DEPTHS, 30))
     subject = with_bugs(monkeypatch, "vote-not-persisted", "vote-named-as-leader")
     reasons = [each.stopped_by for each in causes_of(subject, guided("core", 300))]
     assert sorted(reasons, key=bool) == [None, "the adapter has failed: by chance"]
@@ -108,8 +108,11 @@ def test_an_adapter_that_fails_in_one_search_ends_no_other(monkeypatch):
 def test_a_stall_or_failure_after_harm_has_all_culprits_of_the_harm(name):
     run = breaches((1, 1, "ELECT-QUORUM"), (2, 2, "COMMIT-QUORUM"))
     assert rules_to_blame(name, run, run, ()) == ("ELECT-QUORUM",)
-    assert rules_to_blame(name, run, run, (), after_harm=True) == ("ELECT-QUORUM", "COMMIT-QUORUM")
-    assert rules_to_blame(name, run, run, (), [frozenset()], after_harm=True) == ()
+    assert rules_to_blame(name, run, run, (), after_corruption=True) == (
+        "ELECT-QUORUM",
+        "COMMIT-QUORUM",
+    )
+    assert rules_to_blame(name, run, run, (), [frozenset()], after_corruption=True) == ()
 
 
 def test_a_range_of_searches_includes_none_that_is_missing():

@@ -86,7 +86,7 @@ class Prepared(Subject[str]):
     confirmed = observed
 
     def obeys(self, finding: str, profile: Profile) -> bool:
-        return any(each.id == finding for each in profile.departures)
+        return any(each.id == finding for each in profile.deviations)
 
 
 def planned_check(*results: dict[str, Any] | BaseException) -> PlanResult[str]:
@@ -312,7 +312,7 @@ def only(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Callable[..., None]
     search with so many steps of guided runs.
     """
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr("model_check.plan.costs.STEPS", dict.fromkeys(DEPTHS, 60))
+    monkeypatch.setattr("model_check.plan.consequences.STEPS", dict.fromkeys(DEPTHS, 60))
     prepare(Deadline())
 
     def choose(*names: str, steps: int = 0, **scripts: str) -> None:
@@ -488,13 +488,13 @@ def test_a_core_that_changes_members_on_apply_is_not_judged_on_append() -> None:
 
 
 @pytest.mark.expensive
-def test_a_harmless_departure_is_a_note(
+def test_a_harmless_deviation_is_a_note(
     only: Callable[..., None], capsys: pytest.CaptureFixture[str]
 ) -> None:
     only(restarts=COMMIT, votes=TWO_CANDIDATES, steps=300)
     arguments = ["check", "--mutant", "candidate-clears-its-vote", "--budget", "2m", *FILES]
     assert run(arguments) == 0
-    assert "with departures from VOTE-ONCE" in capsys.readouterr().out.splitlines()[0]
+    assert "with deviations from VOTE-ONCE" in capsys.readouterr().out.splitlines()[0]
     report = written("check_report")[0]
     assert report["profile"] == "loser-clears-its-vote+promises-of-harmless"
     assert "vote-cleared-by-append" in report["detection"]["missed"]

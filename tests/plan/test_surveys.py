@@ -10,8 +10,8 @@ import pytest
 
 from model_check.kernel.deadline import Deadline, OutOfTime
 from model_check.plan.adapter.subject import adapter_subject
+from model_check.plan.consequences import with_consequences
 from model_check.plan.core import CoreSubject
-from model_check.plan.costs import with_costs
 from model_check.plan.execution import Workers, run_plan
 from model_check.plan.guided import GuidedSearchRunner
 from model_check.plan.search import DEPTHS
@@ -35,9 +35,9 @@ from model_check.stepped.protocol.cluster import Adapter, Cluster
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.protocol.step_failure import RESET, StepFailed
 from model_check.stepped.servers.adapter import AdapterServers
-from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.setup import AdapterSetup
 from raft_ref import ClientRequest, Restart
-from tests.plan.test_costs import breaches
+from tests.plan.test_consequences import breaches
 from tests.plan.test_plan import TOY, Copying, search_named
 from tests.support import in_process
 
@@ -58,23 +58,24 @@ def with_bugs(monkeypatch, *bugs):
 
 
 def causes_of(subject, *searches):
-    result = with_costs(run_plan(subject, searches, Deadline()), Deadline())
+    result = with_consequences(run_plan(subject, searches, Deadline()), Deadline())
     assert result.unfinished_searches == ()
-    return result.costs
+    return result.consequences
 
 
-def assert_apart(costs, bugs):
+def assert_apart(consequences, bugs):
     """Each bug has a cause of its own, and there is no other."""
     own = [
-        [place for place, it in enumerate(costs) if MUTANTS[bug].breaks in it.rules] for bug in bugs
+        [place for place, it in enumerate(consequences) if MUTANTS[bug].breaks in it.rules]
+        for bug in bugs
     ]
-    assert sorted(own) == [[place] for place in range(len(costs))]
+    assert sorted(own) == [[place] for place in range(len(consequences))]
 
 
 @pytest.mark.expensive
 def test_bugs_that_are_planted_together_stay_apart(monkeypatch):
     bugs = "vote-not-persisted", "vote-without-log-check", "vote-named-as-leader"
-    monkeypatch.setattr("model_check.plan.costs.STEPS", dict.fromkeys(DEPTHS, 60))
+    monkeypatch.setattr("model_check.plan.consequences.STEPS", dict.fromkeys(DEPTHS, 60))
     assert_apart(causes_of(with_bugs(monkeypatch, *bugs), guided("core", 500)), bugs)
 
 
@@ -142,7 +143,7 @@ def toy(monkeypatch, *options):
     monkeypatch.setattr("model_check.stepped.play.selection.recorded_runs", lambda: runs)
     command = sys.executable, str(TOY)
     adapter = Adapter(command=command, servers=3, options=options, step_timeout=60)
-    setup = ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
+    setup = AdapterSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
     with adapter_subject(setup, Deadline()) as subject:
         yield subject
 
@@ -165,9 +166,9 @@ def test_searches_go_on_after_a_failure_and_report_each_kind_once(is_alive, monk
     searches = [search_named("adapter", "known-runs"), guided("adapter", 150)]
     with toy(monkeypatch) as subject:
         failing(monkeypatch, {Restart: "no disk 7", ClientRequest: "full"}, is_alive=is_alive)
-        result = with_costs(run_plan(subject, searches, Deadline()), Deadline())
+        result = with_consequences(run_plan(subject, searches, Deadline()), Deadline())
     assert {it.failure for it in result.search_findings} == {"Totality: no disk", "Totality: full"}
-    assert ([each.kind for each in result.costs], result.unfinished_searches) == (
+    assert ([each.kind for each in result.consequences], result.unfinished_searches) == (
         ["failure"] * 2,
         (),
     )
@@ -235,12 +236,12 @@ def test_a_rule_follows_from_one_that_other_runs_have_broken_before_it_too():
 
 @pytest.mark.expensive
 def test_a_rule_that_is_broken_only_after_a_lost_commit_has_the_cause_of_that(monkeypatch):
-    monkeypatch.setattr("model_check.plan.costs.STEPS", dict.fromkeys(DEPTHS, 0))
+    monkeypatch.setattr("model_check.plan.consequences.STEPS", dict.fromkeys(DEPTHS, 0))
     monkeypatch.setattr(
         "model_check.plan.subject.shortened_within", lambda run, _, is_hasty: (run, False)
     )
-    costs = causes_of(with_bugs(monkeypatch, "commit-on-append"), guided("core", 500))
-    assert {"COMMIT-QUORUM", "COMMIT-STABLE"} <= {*costs[0].rules}
+    consequences = causes_of(with_bugs(monkeypatch, "commit-on-append"), guided("core", 500))
+    assert {"COMMIT-QUORUM", "COMMIT-STABLE"} <= {*consequences[0].rules}
 
 
 def test_a_run_with_two_bugs_goes_to_the_first_unless_the_other_does_as_much_harm_alone():

@@ -7,7 +7,7 @@ from types import SimpleNamespace as Fake
 import pytest
 
 from model_check.findings.cause import Cause
-from model_check.findings.cost import Cost
+from model_check.findings.consequence import Consequence
 from model_check.plan import verdict
 from model_check.plan.results import SearchFinding, SearchResult
 from model_check.plan.search import (
@@ -83,17 +83,17 @@ def test_each_gap_alone_prevents_a_pass(result, reason):
 
 
 def test_findings_are_tolerated_only_if_none_is_bad_enough():
-    mild = Cost(rules=("VOTE-SELF",), violated=(), fail_on="safety", stopped_by="a limit")
+    mild = Consequence(rules=("VOTE-SELF",), violated=(), fail_on="safety", stopped_by="a limit")
     found = SearchFinding(("VOTE-ONCE",), 1, "run")
-    harm = replace(found, counterexample="other")
-    tolerated = Cause(findings=(found,), cost=mild)
-    harmful = Cause(findings=(harm,), cost=replace(mild, violated=("LogMatching",)))
+    consequence = replace(found, counterexample="other")
+    tolerated = Cause(findings=(found,), consequence=mild)
+    harmful = Cause(findings=(consequence,), consequence=replace(mild, violated=("LogMatching",)))
     unjudged = dict.fromkeys(("VOTE-ONCE", "VOTE-SELF", "ACK-TERM"), ())
     result = plan(searched(findings=(found,), unjudged=unjudged), causes=(tolerated,))
     assert (result.outcome, result.is_tolerated) == ("failed", True)
     assert (result.why_worse_may_be_missed, [*result.unjudged]) == ("a limit", ["ACK-TERM"])
     assert not replace(result, causes=(harmful, tolerated)).is_tolerated
-    assert [*map(result.is_found_by_search, (found, harm))] == [True, False]
+    assert [*map(result.is_found_by_search, (found, consequence))] == [True, False]
 
 
 def test_coverage_adds_up_and_a_milestone_has_its_shortest_run():

@@ -72,7 +72,7 @@ def test_a_harmless_finding_is_reported_only_if_nothing_worse_is_found(restarts,
     assert (report.verdict, report.runs, report.wire.findings[0].rule) == ("violates", 4, rule)
     report = lab(harmless | {3: GivenRun(two_leaders())})
     assert (report.run.seed, report.wire.findings[0].rule) == (3, "ElectionSafety")
-    assert f"breaks {rule}, but does no harm" in report.notes[0]
+    assert f"breaks {rule}, but is harmless" in report.notes[0]
 
 
 def test_within_a_run_a_harmless_finding_comes_last(lab):

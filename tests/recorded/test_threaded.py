@@ -366,7 +366,7 @@ def test_a_known_finding_hides_no_new_cause(checked):
     options = "--baseline known.toml"
     checked(0, *known, options=f"{options} --update-baseline")
     report = checked(0, *known, given(after=[RACE], script=two_leaders), options=options)
-    assert report["reason"] == "nothing new; the baseline accepts 2 known findings"
+    assert report["reason"] == "nothing new; the baseline accepts 2 findings"
     for new, name in [
         (given(finding("MonotonicTerm")), "MonotonicTerm"),
         (given(finding("COMMIT-STABLE"), after=[SNAPSHOT]), f"COMMIT-STABLE ({SNAPSHOT})"),
@@ -404,7 +404,7 @@ def test_an_entry_has_the_rate_of_all_the_runs_that_it_fits(checked, monkeypatch
 def test_the_annotation_of_a_pass_says_so(harness, capsys):
     harness(given(finding("Progress")))
     assert run(shlex.split(f"{CONFORM} --baseline known.toml --update-baseline --github")) == 0
-    passed = "::warning title=raft-ref passed::nothing new; the baseline accepts 1 known finding\n"
+    passed = "::warning title=raft-ref passed::nothing new; the baseline accepts 1 finding\n"
     assert capsys.readouterr().out.endswith(passed)
 
 

@@ -56,7 +56,7 @@ def test_only_the_needed_settings_stay_although_most_runs_lack_the_finding(neede
 
 
 def test_a_setting_stays_if_the_harm_needs_it():
-    harmful = replace(FINDING, harm=("LeaderCompleteness", 2))
+    harmful = replace(FINDING, consequence=("LeaderCompleteness", 2))
     assert reduced(lambda _, options: [harmful if "d" in options else FINDING]) == "d"
 
 

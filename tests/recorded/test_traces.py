@@ -20,7 +20,7 @@ from raft_ref import (
     Receive,
 )
 from spec import formats
-from spec.monitor.departures import Departure
+from spec.monitor.deviations import Deviation
 from spec.monitor.profiles import Profile
 from spec.properties import PROPERTY_NAMES
 from spec.rules import ALL_RULES
@@ -112,7 +112,7 @@ BY_PROPERTY = {
     sorted({*BY_PROPERTY.values(), "candidacy-in-the-same-term", "conflict-appended-not-replaced"}),
 )
 def test_no_profile_tolerates_a_violated_property(name: str) -> None:
-    everything = tuple(Departure(rule.id, rule, "", lambda _: True) for rule in ALL_RULES)
+    everything = tuple(Deviation(rule.id, rule, "", lambda _: True) for rule in ALL_RULES)
     found = judge_trace(reader.read(placed(lines_of(name))), Profile("lenient", everything))
     assert found.violation is not None
     assert found.violation.name in (*PROPERTY_NAMES, NEVER_SENT)

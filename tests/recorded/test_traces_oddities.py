@@ -54,7 +54,7 @@ FOUR = {"servers": [1, 2, 3, 4]}
 
 
 @pytest.mark.expensive
-def test_a_departure_that_shows_under_another_rule_is_taken_up():
+def test_a_deviation_that_shows_under_another_rule_is_taken_up():
     lines = [*HAS_ENTRY, acknowledged(2, 1), showing(BEAT, role="leader"), applies(1)]
     assert judged(*lines, **FOUR)[1] == "even-quorum"
     assert judged(*lines, showing(BEAT, current_term=0), **FOUR)[0] == "TERM-MONOTONIC"
@@ -62,12 +62,12 @@ def test_a_departure_that_shows_under_another_rule_is_taken_up():
 
 
 @pytest.mark.expensive
-def test_a_trace_is_not_checked_again_for_a_departure_that_cannot_help(monkeypatch):
+def test_a_trace_is_not_checked_again_for_a_deviation_that_cannot_help(monkeypatch):
     profiles, judge = [], fallbacks.judge_trace
     monkeypatch.setattr(fallbacks, "judge_trace", lambda *it: profiles.append(it[1]) or judge(*it))
     lines = [*HAS_ENTRY, showing(BEAT, role="leader", commit_index=1)]
     assert judged(*lines, **FOUR) == ("COMMIT-QUORUM", "paper")
-    assert not any("half-commits" in {it.id for it in each.departures} for each in profiles)
+    assert not any("half-commits" in {it.id for it in each.deviations} for each in profiles)
 
 
 @pytest.mark.expensive

@@ -217,7 +217,7 @@ def test_only_a_promise_about_replication_ends_routine_steps(name, is_routine, m
     assert (checked_by_rules(monkeypatch, lines, PROFILES[name]) < 63) == is_routine
 
 
-def test_the_evidence_that_only_a_departure_reads_is_kept_up_to_date():
+def test_the_evidence_that_only_a_deviation_reads_is_kept_up_to_date():
     lines = [
         json.dumps(it).encode()
         for it in (header([1, 2, 3]), *follower(2, ("a", 0), ("b", 1), ("c", 2)))

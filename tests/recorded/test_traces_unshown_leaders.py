@@ -1,4 +1,4 @@
-"""Votes that a departure may have changed on a leader's request which no earlier line shows."""
+"""Votes that a deviation may have changed on a leader's request which no earlier line shows."""
 
 from __future__ import annotations
 
@@ -76,7 +76,7 @@ def test_such_a_message_excuses_only_what_it_may_have_changed():
     assert judged(*VOTED, UNKNOWN_MESSAGE, lost, **FIVE)[0] == "RESTART-VOTE"
 
 
-def test_the_departure_must_be_allowed():
+def test_the_deviation_must_be_allowed():
     lines = encoded([SPARSE | LOSSY, START, *CLEARED])
     assert verdict_on(lines, "harmless").verdict == "inconclusive"
     assert verdict_on(lines, "paper").verdict == "violates"
@@ -153,7 +153,7 @@ def under(profile, *lines, **header):
     ],
 )
 @each_value_once
-def test_a_departure_excuses_only_its_own_changes_of_a_vote_without_lines(
+def test_a_deviation_excuses_only_its_own_changes_of_a_vote_without_lines(
     profile, candidates, leader, verdict, order
 ):
     heard = [arrives(HEARS, leader, 1)] if leader else []
@@ -186,7 +186,7 @@ keeps = ["before.role == candidate", "after.role == follower"]
 """
 
 
-def test_only_the_lines_of_the_voter_decide_a_departure_of_the_user():
+def test_only_the_lines_of_the_voter_decide_a_deviation_of_the_user():
     own = *STANDS, voting(asks(2), 2), grants(2)
     assert under(GIVES_UP, *own) == "conforms"
     assert under(GIVES_UP, *own, synchronous=False) == "inconclusive"

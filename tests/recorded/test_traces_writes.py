@@ -167,7 +167,7 @@ def test_a_restart_without_a_state_keeps_what_is_written_and_may_lose_the_rest()
 
 @pytest.mark.expensive
 @pytest.mark.parametrize("claims", ["all-writes", "some-writes-synchronous"])
-def test_a_departure_may_change_what_is_stored(claims):
+def test_a_deviation_may_change_what_is_stored(claims):
     header = {"synchronous": False} | HEADERS[claims]
     cleared = (showing(it, current_term=1, voted_for=None) for it in (request(1, [], 0), RESTART))
     stands = TIMEOUT, persists(current_term=1, voted_for=1)
@@ -196,7 +196,7 @@ VOTES = [asks(1), persists(current_term=1, voted_for=3)]
 RESUMES = showing(voted(RESTART, 1), role="follower", **NOTHING)
 GRANTS = sends("RequestVoteReply", 3, term=1, vote_granted=True)
 
-HIDDEN_DEPARTURES = {
+HIDDEN_DEVIATIONS = {
     "cleared": [*STANDS, HEARS, voted(RESTART, None)],
     "cleared-without-writes": [*CAMPAIGNS, HEARS, voted(RESTART, None)],
     "cleared-and-given-again": [*STANDS, HEARS, *VOTES, GRANTS],
@@ -217,10 +217,10 @@ LOST_VOTES = {
 
 @pytest.mark.expensive
 @pytest.mark.parametrize("synchronous", [True, False])
-@pytest.mark.parametrize("name", HIDDEN_DEPARTURES)
+@pytest.mark.parametrize("name", HIDDEN_DEVIATIONS)
 @each_value_once
-def test_a_departure_may_change_a_vote_that_its_step_hides(name, synchronous):
-    verdict, profile = judged(*HIDDEN_DEPARTURES[name], synchronous=synchronous)
+def test_a_deviation_may_change_a_vote_that_its_step_hides(name, synchronous):
+    verdict, profile = judged(*HIDDEN_DEVIATIONS[name], synchronous=synchronous)
     assert verdict == "conforms"
     assert profile != "paper"
 
@@ -229,7 +229,7 @@ def test_a_departure_may_change_a_vote_that_its_step_hides(name, synchronous):
 @pytest.mark.parametrize("synchronous", [True, False])
 @pytest.mark.parametrize("name", LOST_VOTES)
 @each_value_once
-def test_a_hidden_departure_excuses_no_other_loss_of_a_vote(name, synchronous):
+def test_a_hidden_deviation_excuses_no_other_loss_of_a_vote(name, synchronous):
     assert judged(*LOST_VOTES[name], synchronous=synchronous)[0] == "RESTART-VOTE"
 
 

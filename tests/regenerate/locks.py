@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import sys
 
-from model_check.rules.departures import explore_departures, scopes_for
+from model_check.rules.deviations import explore_deviations, scopes_for
 from spec.monitor.profiles import BUILT_IN, PROFILES, lock_of
 from tests.regenerate import Files, require_known
 from tests.support.locks import (
@@ -31,7 +31,7 @@ def files(*names: str) -> Files:
         implied = {it: by for it, by in implied_scopes(profile).items() if it not in known}
         for scope in scopes_for(profile):
             if scope not in implied and scope not in known:
-                verdict = explore_departures(profile, scope).exploration.verdict
+                verdict = explore_deviations(profile, scope).exploration.verdict
                 if verdict != "holds":
                     sys.exit(f"{name}: {verdict} in {scope}")
         yield lock_of(BUILT_IN / f"{name}.toml"), built_in_lock_text(profile, implied)

@@ -44,7 +44,7 @@ from model_check.liveness.report import (
     LivenessBugsReport,
     LivenessReport,
 )
-from model_check.plan.report import CorePlanReport, ForeignPlanReport
+from model_check.plan.report import AdapterPlanReport, CorePlanReport
 from model_check.present.json.check import CheckReport, ReplayReport
 from model_check.present.json.conform import (
     CampaignReport,
@@ -79,7 +79,7 @@ from model_check.recorded.traces.report import MalformedTraceReport, TraceReport
 from model_check.recorded.wire.format import WireRecord
 from model_check.recorded.wire.report import WireReport
 from model_check.rules.report import (
-    DeparturesReport,
+    DeviationsReport,
     MembershipReport,
     NecessityReport,
     ProfilesReport,
@@ -169,12 +169,12 @@ SCHEMAS: Mapping[str, Schema] = {
     "check_report": Schema("Report of raft-ref check", (CheckReport, CorePlanReport)),
     "claims_report": Schema(
         "Report of raft-ref rules sufficient, necessary, or membership",
-        (SufficiencyReport, DeparturesReport, NecessityReport, MembershipReport),
+        (SufficiencyReport, DeviationsReport, NecessityReport, MembershipReport),
     ),
     "conform_report": Schema(
         "Report of raft-ref conform",
         (
-            ForeignPlanReport,
+            AdapterPlanReport,
             ExploredReport,
             CampaignReport,
             ScheduleReport,

@@ -18,7 +18,7 @@ from model_check.runs.against.inputs import InputReplay
 from model_check.runs.against.similar import FIRST_STEPS, NEARBY_STEPS, SimilarRuns
 
 BREACH, CRASH = Signature("VOTE-ONCE", "a"), Signature("Totality", "panic")
-HARM, STUCK = Signature("ElectionSafety"), Signature("Progress", "no-leader")
+CONSEQUENCE, STUCK = Signature("ElectionSafety"), Signature("Progress", "no-leader")
 STALL = Stall("Progress", "", begins=1, timeouts=1, key="no-leader")
 ALL_MEANS = "replay, near, short replay, short near"
 
@@ -81,7 +81,7 @@ class ScriptedComparison(BaseComparison):
 
     def repeated(self, occurrence):
         known = Fake(base=Fake(last_new=replace(occurrence, moves=[])))
-        run = Fake(label="short", moves=occurrence.moves, checker=Fake(known=known))
+        run = Fake(label="short", moves=occurrence.moves, checker=Fake(baseline_monitor=known))
         return run if self.repeats_itself else None
 
     def begun_run(self, shown_by=None):
@@ -145,7 +145,7 @@ def test_a_literal_replay_gets_all_steps_at_once(compared, is_literal, first):
         (BREACH, [needing(BREACH, "restart")], False, "new"),
         (needing(BREACH, "restart", "after RESTART-VOTE"), [], False, "same inputs"),
         (needing(CRASH, "after RESTART-VOTE"), [], False, "new"),
-        (HARM, [HARM], False, "new"),
+        (CONSEQUENCE, [CONSEQUENCE], False, "new"),
     ],
 )
 def test_one_server_excuses_only_what_is_expected_of_it(
@@ -205,9 +205,9 @@ def test_no_variation_is_tried_for_an_ignored_rule_or_while_shortening(compared)
 def test_repetitions_are_shortened_at_powers_of_two(compared, presumes, is_literal, presumed):
     compared.begin(Deadline(), presumes=presumes)
     compared.is_literal = is_literal
-    found = [compared.ask(needing(HARM, "restart"), "short near")[0] for _ in range(9)]
+    found = [compared.ask(needing(CONSEQUENCE, "restart"), "short near")[0] for _ in range(9)]
     assert [number for number, it in enumerate(found) if it != "similar run"] == presumed
-    assert compared.ask(HARM)[0] == "new"
+    assert compared.ask(CONSEQUENCE)[0] == "new"
 
 
 def test_a_breach_with_another_effect_is_no_repetition(compared):
@@ -236,7 +236,7 @@ def test_harm_is_presumed_old_only_after_old_breaches(
 ):
     compared.begin(Deadline(), presumes=presumes)
     compared.is_literal = is_literal
-    assert compared.begun_run().shows_harm(HARM, causes) == is_old
+    assert compared.begun_run().shows_consequence(CONSEQUENCE, causes) == is_old
 
 
 def test_a_new_breach_stays_new_in_its_run_and_so_does_its_harm(compared):
@@ -244,8 +244,12 @@ def test_a_new_breach_stays_new_in_its_run_and_so_does_its_harm(compared):
     fork = run.copy()
     assert not run.shows(BREACH)
     compared.shown_by = "replay"
-    assert (run.shows(BREACH), run.shows_harm(HARM, [BREACH]), run.has_old) == (False,) * 3
-    assert (fork.shows(BREACH), fork.shows_harm(HARM, [BREACH]), fork.has_old) == (True,) * 3
+    assert (run.shows(BREACH), run.shows_consequence(CONSEQUENCE, [BREACH]), run.has_old) == (
+        False,
+    ) * 3
+    assert (fork.shows(BREACH), fork.shows_consequence(CONSEQUENCE, [BREACH]), fork.has_old) == (
+        True,
+    ) * 3
 
 
 def test_an_old_broken_promise_corrupts_no_state(compared):
@@ -290,7 +294,9 @@ def test_only_an_unexpected_kind_is_shortened_without_the_base(
     compared, monkeypatch, is_known, asks_base
 ):
     def shortened(run, _):
-        compared.is_old(run.checker.known.base.last_new, compared.of_new_run(), follows_old=False)
+        compared.is_old(
+            run.checker.baseline_monitor.base.last_new, compared.of_new_run(), follows_old=False
+        )
         compared.tried.append("shortened")
         return run, True
 

@@ -270,8 +270,8 @@ def test_the_base_may_show_the_violation_sooner_and_a_property_at_any_server():
     servers = build(failing(commits))
     occurrence = occurrence_in(servers, COMMITTED)
     assert is_found_near(occurrence, build(failing(gets(ElectionTimeout))))
-    harm = replace(occurrence, signature=Signature("LogMatching"))
-    assert NearbySearch(harm, servers, lambda: None).is_in_place(3)
+    consequence = replace(occurrence, signature=Signature("LogMatching"))
+    assert NearbySearch(consequence, servers, lambda: None).is_in_place(3)
 
 
 @pytest.mark.parametrize(

@@ -8,7 +8,7 @@ from random import Random
 import pytest
 
 from model_check.encoding.decoding import AdapterProtocolError
-from model_check.encoding.messages import RELAYED_READ, ForeignMessage
+from model_check.encoding.messages import RELAYED_READ, AdapterMessage
 from model_check.raft.situations import unmatched
 from model_check.runs.choosers import backlogs
 from model_check.runs.choosers.backlogs import BacklogEnvironment, environment_for
@@ -81,7 +81,7 @@ def test_a_server_crashes_between_two_writes_and_then_campaigns(monkeypatch):
 
 
 def relayed(fields):
-    return observed_event(Arrival(ForeignMessage(1, 2, RELAYED_READ, fields, "")))
+    return observed_event(Arrival(AdapterMessage(1, 2, RELAYED_READ, fields, "")))
 
 
 def test_a_relayed_read_arrives_as_a_request_of_its_origin():

@@ -4,7 +4,7 @@ import pytest
 
 from model_check.runs.consequences import causes
 from model_check.runs.consequences.causes import Blame
-from model_check.runs.consequences.dependence import earlier_harm
+from model_check.runs.consequences.dependence import earlier_corruption
 from model_check.runs.consequences.monitor import ConsequenceChecker
 from raft_ref import HeartbeatTimeout, Receive, Send
 from spec.monitor.run import RuleViolation
@@ -50,12 +50,14 @@ def test_the_fault_free_run_has_a_command_and_a_read_at_one_leader():
 
 def test_harm_is_earlier_only_before_the_last_step():
     servers, steps = build(), [step(3, server(log=(A,))), None, step(2, server(log=(B,))), None]
-    found = [earlier_harm(servers.initial, steps[:end], servers.checks.checker) for end in (3, 4)]
+    found = [
+        earlier_corruption(servers.initial, steps[:end], servers.checks.checker) for end in (3, 4)
+    ]
     assert found == [None, (3, "LogMatching")]
 
 
 @pytest.mark.parametrize(
-    ("name", "first", "routine", "elsewhere", "after_harm", "blamed"),
+    ("name", "first", "routine", "elsewhere", "after_corruption", "blamed"),
     [
         ("LogMatching", ONCE, [ONCE], [], False, [SELF]),
         ("LogMatching", ONCE, [ONCE, SELF], [], False, [ONCE, SELF]),
@@ -69,10 +71,12 @@ def test_harm_is_earlier_only_before_the_last_step():
         (SELF, ONCE, [], [], True, [ONCE, SELF]),
     ],
 )
-def test_which_of_two_servers_is_blamed(name, first, routine, elsewhere, after_harm, blamed):
+def test_which_of_two_servers_is_blamed(name, first, routine, elsewhere, after_corruption, blamed):
     breaches, others = [breach(first), breach(SELF, 2, node=2)], [*map(frozenset, elsewhere)]
     assert [
-        *causes.rules_to_blame(name, breaches, breaches, routine, others, after_harm=after_harm)
+        *causes.rules_to_blame(
+            name, breaches, breaches, routine, others, after_corruption=after_corruption
+        )
     ] == blamed
 
 

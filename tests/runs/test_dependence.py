@@ -11,7 +11,7 @@ import pytest
 from model_check.conform import stepped
 from model_check.conform.output.text import details_of
 from model_check.findings.cause import Cause
-from model_check.findings.cost import Cost
+from model_check.findings.consequence import Consequence
 from model_check.kernel.counterexample import Moment, Replay
 from model_check.kernel.monitor import Violation
 from model_check.kernel.node import Outcome
@@ -116,7 +116,7 @@ def tolerant(servers):
     return servers
 
 
-def explained(servers, script, violated=None, cost=None):
+def explained(servers, script, violated=None, consequence=None):
     """Explain the run of ``script``, which ends in ``violated``, or else stalls once it is healed.
     ``1t`` is an event at S1, ``12`` delivers the last message from S1 to S2, and ``**`` all."""
     run, sent = Run(servers, violated or "Progress"), {}
@@ -137,8 +137,10 @@ def explained(servers, script, violated=None, cost=None):
         outcome = step and Outcome(step.after, step.outputs, messages)
         moments.append(Moment(move.action, move.node, before, outcome))
     replay = Replay(servers.initial, tuple(moments), run.stall or Violation(violated, ""), None)
-    blamed = blamed_breaches(replay, steps, servers.checks.checker, cost and cost.rules)
-    return ExplainedRun(replay, blamed, cost)
+    blamed = blamed_breaches(
+        replay, steps, servers.checks.checker, consequence and consequence.rules
+    )
+    return ExplainedRun(replay, blamed, consequence)
 
 
 def place(breach):
@@ -154,7 +156,10 @@ def test_a_lost_entry_is_blamed_on_the_vote_and_not_on_breaches_before_and_after
     assert (place(run.breach), run.blamed.candidates) == (("VOTE-UP-TO-DATE", 9), [])
     cause = run.cause()
     assert dict(cause.rows)["rule"].startswith("VOTE-UP-TO-DATE")
-    assert ("also breaks", "VOTE-ONCE in step 3, which this harm does not need") in cause.rows
+    assert (
+        "also breaks",
+        "VOTE-ONCE in step 3, which this consequence does not need",
+    ) in cause.rows
 
 
 def test_a_cleared_vote_is_blamed_where_the_harm_needs_it():
@@ -213,7 +218,7 @@ def test_a_breach_that_only_sets_the_scene_is_named_as_a_second_candidate():
     run = explained(servers, script, "LeaderCompleteness")
     assert place(run.breach) == ("COMMIT-QUORUM", 7)
     assert ("or", "VOTE-ONCE in step 4, which this run needs too") in run.cause().rows
-    other_runs_say = Cost(rules=("VOTE-ONCE",), violated=("LeaderCompleteness",))
+    other_runs_say = Consequence(rules=("VOTE-ONCE",), violated=("LeaderCompleteness",))
     run = explained(servers, script, "LeaderCompleteness", other_runs_say)
     assert [run.breach.rule.id, run.blamed.candidates[0].rule.id] == ["VOTE-ONCE", "COMMIT-QUORUM"]
 
@@ -230,8 +235,8 @@ def test_a_rule_that_an_earlier_search_has_reported_is_still_marked(monkeypatch)
     run, record = recorded(ALL_MUTANTS["vote-without-log-check"])
     monkeypatch.setattr(stepped, "monitored_steps", lambda _: record.steps)
     setup = Fake(space=Fake(rules=True), checker_of=lambda *_: record.checker)
-    cost = Cost(rules=("VOTE-UP-TO-DATE",), violated=("LeaderCompleteness",))
-    cause = Cause(findings=(Finding(run, None),), cost=cost)
+    consequence = Consequence(rules=("VOTE-UP-TO-DATE",), violated=("LeaderCompleteness",))
+    cause = Cause(findings=(Finding(run, None),), consequence=consequence)
     outcome = stepped.SteppedOutcome(search_verdict="violates", setup=setup, causes=(cause,))
     blamed, details = outcome.blamed(cause.worst).breach, details_of(outcome, cause.worst)
     assert f"cause        VOTE-UP-TO-DATE by action {blamed.action}" in details

@@ -30,7 +30,7 @@ from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.servers.confirmation import confirmed
 from model_check.stepped.servers.shortcuts import Shortcuts
-from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.setup import AdapterSetup
 from raft_ref import (
     ChangeRequest,
     ClientRequest,
@@ -360,7 +360,7 @@ def toy(monkeypatch):
         command = sys.executable, str(PEERS / "toy/adapter.py")
         options = (("bug", bug),) if bug else ()
         adapter = Adapter(command=command, servers=3, options=options, step_timeout=60)
-        return ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
+        return AdapterSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
 
     return setup
 

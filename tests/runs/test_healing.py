@@ -43,7 +43,7 @@ from model_check.stepped.schedules.parser import ScheduleError, parse_text_sched
 from model_check.stepped.schedules.writer import core_schedule_text
 from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.servers.confirmation import confirmed
-from model_check.stepped.setup import ForeignSetup, schedule_of
+from model_check.stepped.setup import AdapterSetup, schedule_of
 from raft_ref import (
     ChangeRequest,
     ClientRequest,
@@ -284,7 +284,7 @@ def adapter(monkeypatch, tmp_path):
     def setup(**options):
         named = tuple((name, value) for name, value in options.items() if value)
         started = Adapter(command=COMMAND, servers=3, options=named, step_timeout=60)
-        return ForeignSetup(adapter=started, space=Setup(bounds=Bounds(), rules=True))
+        return AdapterSetup(adapter=started, space=Setup(bounds=Bounds(), rules=True))
 
     return setup
 

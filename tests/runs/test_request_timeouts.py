@@ -7,8 +7,8 @@ from dataclasses import replace
 import pytest
 
 from model_check.findings.signature import Signature
+from model_check.liveness.adapter import TimedAdapter
 from model_check.liveness.assumptions import Assumptions
-from model_check.liveness.foreign import TimedAdapter
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.runs.goals import GoalDriver
@@ -20,8 +20,8 @@ from model_check.runs.healing.phase import heal
 from model_check.runs.healing.symptoms import symptom_of
 from model_check.runs.run import Run, RunMove
 from model_check.runs.stabilize import Stabilized, retrying, stabilize, take_moves
-from model_check.stepped.exploring.foreign_node import ForeignNode
 from model_check.stepped.exploring.learner import Learner
+from model_check.stepped.exploring.learnt_node import LearntNode
 from model_check.stepped.play.campaign import run_campaign
 from model_check.stepped.play.selection import RunSelection
 from model_check.stepped.protocol.cluster import Adapter
@@ -29,7 +29,7 @@ from model_check.stepped.schedules.interpreter import play_once
 from model_check.stepped.schedules.parser import parse_text_schedule
 from model_check.stepped.self_test.checks import self_test
 from model_check.stepped.servers.adapter import AdapterServers
-from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.setup import AdapterSetup
 from raft_ref import ElectionTimeout, RequestTimeout
 from raft_ref.adapter import _reports
 from tests.runs.test_guided import core
@@ -42,7 +42,7 @@ def setup_with(habits="", style="", **space):
     command = sys.executable, retrying_adapter.__file__
     options = ("habits", habits), ("style", style)
     adapter = Adapter(command=command, servers=3, options=options, step_timeout=60)
-    return ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True, **space))
+    return AdapterSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True, **space))
 
 
 @pytest.fixture(autouse=True)
@@ -196,7 +196,7 @@ def test_guided_runs_commit_despite_endless_fetches(start):
 def test_explorations_and_liveness_checks_time_out_requests():
     with Learner(setup_with().adapter, 1) as learner:
         for heartbeats in (False, True):
-            node = ForeignNode(learner, Bounds(heartbeats=heartbeats))
+            node = LearntNode(learner, Bounds(heartbeats=heartbeats))
             assert (RequestTimeout() in node.events(1, node.initial(1))) == heartbeats
         assert RequestTimeout() in timed_events(TimedAdapter(learner), Assumptions(servers=3))
 

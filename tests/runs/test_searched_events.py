@@ -19,8 +19,8 @@ from model_check import adapter_machine
 from model_check.kernel.actions import Occur
 from model_check.kernel.explore import Budget
 from model_check.kernel.network import Replayable
+from model_check.liveness.adapter import TimedAdapter
 from model_check.liveness.assumptions import Assumptions
-from model_check.liveness.foreign import TimedAdapter
 from model_check.liveness.search import check_liveness
 from model_check.liveness.servers import TIMED_FEATURES, TimedCore
 from model_check.plan.features import ALL_FEATURES
@@ -34,8 +34,8 @@ from model_check.runs.core import bounds_with
 from model_check.runs.guided.search import GuidedSearch
 from model_check.runs.run import Run
 from model_check.runs.stabilize import take_moves
-from model_check.stepped.exploring.foreign_node import ForeignNode
 from model_check.stepped.exploring.learner import Learner
+from model_check.stepped.exploring.learnt_node import LearntNode
 from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.stateful.rules import TIMERS
 from raft_ref import (
@@ -107,7 +107,7 @@ def exhaustive_on_the_core():
 
 def exhaustive_on_an_adapter():
     with Learner(ADAPTER.adapter, 1) as learner:
-        node = ForeignNode(learner, BOUNDS)
+        node = LearntNode(learner, BOUNDS)
         for step in guided_steps(of_core=False):
             yield from node.events(step.node, step.after)
 

@@ -8,7 +8,7 @@ on *faulty* servers. Correct servers violate nothing, so they cannot show what a
 | `RunChecker` and its subclasses skip unaffected properties | `test_properties` |
 | fast forms of properties; long logs and sorted sets | `test_properties`, `spec.test_fast_paths` |
 | properties look only at what a step has changed | `test_properties` |
-| `ForeignMonitor` caches its observations | `test_properties` |
+| `AdapterMonitor` caches its observations | `test_properties` |
 | the compiled engine tabulates steps, views and memories | `test_engines` |
 | `RuleChecker` skips the rules that a step does not concern | `test_rules`, `spec.test_aspects` |
 | `RunMonitor` records evidence only on demand | `test_rules` |

@@ -11,7 +11,7 @@ from model_check.raft.disk import DiskMonitor
 from model_check.runs.consequences.monitor import ConsequenceChecker
 from model_check.runs.run_checker import PropertyChecker
 from model_check.runs.servers import Checks
-from model_check.stepped.confirming.servers import ForeignMonitor
+from model_check.stepped.confirming.servers import AdapterMonitor
 from raft_ref import Entry, Log, PersistentState, Restart
 from raft_ref.disk import AsyncDisk
 from spec.extensions.disk.evidence import ReportedState, from_durable_state
@@ -106,7 +106,7 @@ class OfEngines:
 @pytest.mark.parametrize("shape", SHAPES, ids=str)
 def test_every_checker_agrees_with_the_definitions(shape, seed):
     checkers = [History, Unabridged, OfConsequences, OfRuns]
-    checkers += (partial(OfEngines, kind(EXPLORED)) for kind in (DiskMonitor, ForeignMonitor))
+    checkers += (partial(OfEngines, kind(EXPLORED)) for kind in (DiskMonitor, AdapterMonitor))
     seen = Counter()
     count = sized(250, full=2500) * (1 if shape.shared else 3)
     for step, (defined, whole, listed, *first) in compared_steps(seed, shape, checkers, count):

@@ -1,4 +1,4 @@
-"""Checking steps with messages that cannot be read, several steps at once, and departures."""
+"""Checking steps with messages that cannot be read, several steps at once, and deviations."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ from raft_ref import (
 )
 from raft_ref.types import Members
 from spec.monitor.checker import STRICT, RuleChecker, atomic_steps
-from spec.monitor.profiles import DEPARTURES, PROFILES, Profile
+from spec.monitor.profiles import DEVIATIONS, PROFILES, Profile
 from spec.monitor.run import RunMonitor
 from spec.observation.events import UnknownMessage
 from spec.observation.evidence import APPLY_EVIDENCE, MESSAGE_EVIDENCE, Evidence
@@ -36,7 +36,7 @@ from spec.property_forms import Renaming, Step
 from spec.renaming import rename
 from spec.rule_forms import Mismatch, NotDecidable, Rule
 from spec.rules import RULES, RULES_BY_ID
-from tests.support.departing_steps import STEPS, pre_vote
+from tests.support.deviating_steps import STEPS, pre_vote
 from tests.support.observed_steps import (
     BREACHES,
     CANDIDATE,
@@ -441,7 +441,7 @@ TOLERATED = {
         ),
     ),
 }
-"""By departure: a step that it tolerates, and one that breaks the same rule otherwise."""
+"""By deviation: a step that it tolerates, and one that breaks the same rule otherwise."""
 
 
 @pytest.mark.parametrize(("term", "is_tolerated"), [(2, True), (1, False)])
@@ -464,16 +464,16 @@ def test_a_pre_vote_commits_only_the_entry_that_it_names(rule, claim) -> None:
         assert isinstance(verdict, Mismatch) == (claim != CommitClaim(1, 1))
 
 
-def test_every_departure_is_tried() -> None:
+def test_every_deviation_is_tried() -> None:
     """These three are in test_profile_variants.py."""
     others = {"removed-leader-stays", "refuses-strangers", "non-voter-does-not-vote"}
-    assert {*DEPARTURES} == {*TOLERATED, *STEPS, *others}
+    assert {*DEVIATIONS} == {*TOLERATED, *STEPS, *others}
 
 
 @pytest.mark.parametrize("profile", PROFILES.values(), ids=PROFILES)
-def test_a_profile_tolerates_its_departures_and_nothing_else(profile: Profile) -> None:
-    own = {each.id: each.rule for each in profile.departures}
-    rules = {each.id: each.rule for p in PROFILES.values() for each in p.departures}
+def test_a_profile_tolerates_its_deviations_and_nothing_else(profile: Profile) -> None:
+    own = {each.id: each.rule for each in profile.deviations}
+    rules = {each.id: each.rule for p in PROFILES.values() for each in p.deviations}
     for name, (tolerated, forbidden) in TOLERATED.items():
         rule = rules[name]
         strict = RuleChecker(features=frozenset({"pre_vote"}))

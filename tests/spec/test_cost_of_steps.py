@@ -171,7 +171,7 @@ def lines_of(scenario, size):
     parts, lines = scenario(size), Counter()
     sized = next(parts)
     sized.looks = True
-    sized.run.checker.known.of_property("")  # or it may work off earlier steps
+    sized.run.checker.baseline_monitor.of_property("")  # or it may work off earlier steps
     with counting(lines):
         next(parts, None)
     return lines

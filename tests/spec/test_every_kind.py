@@ -62,7 +62,7 @@ ARROW = "an arrow is drawn from the one to the other"
 ONE_SERVER = "they are messages to one server"
 EITHER = "either value may stand in any message"
 LIVENESS = "no rule of safety reads it"
-DEPARTURE = "only a departure reads it, in the step in which it arrives"
+DEVIATION = "only a deviation reads it, in the step in which it arrives"
 REFUSED = "what refuses lets its receiver do nothing that it may not do anyway"
 OWN_STEP = "it is a step of its own: see spec.most_general.reads"
 FOLLOWER_READS = dict.fromkeys(("ReadIndex", "ReadIndexReply"), "it has no reads at followers")
@@ -70,7 +70,7 @@ MEMBERS = "members do not change; SNAPSHOT-TRUTHFUL checks them at the sender"
 
 LEFT_OUT: Mapping[str, Reasons] = {
     "drawing": {"*.source": ARROW, "*.destination": ARROW},
-    "generated": {"*.destination": ONE_SERVER, "*.committed": DEPARTURE},
+    "generated": {"*.destination": ONE_SERVER, "*.committed": DEVIATION},
     "malformed": {
         "RequestVote.by_transfer": EITHER,
         "*.vote_granted": EITHER,
@@ -78,7 +78,7 @@ LEFT_OUT: Mapping[str, Reasons] = {
     },
     "monitor": {
         "*.members": "they are in the log after the step, where SNAPSHOT-MEMBERS compares them",
-        "*.committed": DEPARTURE,
+        "*.committed": DEVIATION,
         "RequestVote": "that a server asks for votes says nothing of who has given one",
         "PreVote": "rules read it only in the step in which it arrives",
         "TimeoutNow": "rules read it only in the step in which it arrives",
@@ -88,7 +88,7 @@ LEFT_OUT: Mapping[str, Reasons] = {
         "ReadIndexReply": "it is evidence only for a read that waits",
     },
     "most_general": {
-        "*.committed": DEPARTURE,
+        "*.committed": DEVIATION,
         "*.vote_granted": REFUSED,
         "PreVote.last_log_index": "it may claim any log, and the longest subsumes the others",
         "*.members": MEMBERS,
@@ -99,11 +99,11 @@ LEFT_OUT: Mapping[str, Reasons] = {
         "AppendEntriesReply.hint": REFUSED,
     },
     "proof": {
-        "*.committed": DEPARTURE,
+        "*.committed": DEVIATION,
         "AppendEntriesReply.hint": "no rule says anything of hints",
         **FOLLOWER_READS,
     },
-    "tla": {"*.committed": DEPARTURE, **FOLLOWER_READS},
+    "tla": {"*.committed": DEVIATION, **FOLLOWER_READS},
     "wire": dict.fromkeys(
         ("InstallSnapshot.round", "PreVote.committed", "PreVoteReply.committed"),
         "the core never sends one",

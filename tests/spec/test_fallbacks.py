@@ -1,4 +1,4 @@
-"""Built-in departures: what each tolerates, which go together, and how a check chooses them."""
+"""Built-in deviations: what each tolerates, which go together, and how a check chooses them."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from spec.monitor.fallbacks import (
 )
 from spec.monitor.profiles import (
     BUILT_IN,
-    DEPARTURES,
+    DEVIATIONS,
     PAPER,
     PROFILES,
     VARIANT_FEATURES,
@@ -29,7 +29,7 @@ from spec.monitor.profiles import (
 )
 from spec.rule_forms import Mismatch
 from spec.rules.vote import vote_once
-from tests.support.departing_steps import NEAR_MISSES, STEPS, after_joint, answer, pre_vote, stays
+from tests.support.deviating_steps import NEAR_MISSES, STEPS, after_joint, answer, pre_vote, stays
 from tests.support.observed_steps import server, step
 from tests.support.targets import BARE_COMMAND, library_target
 
@@ -37,13 +37,13 @@ ACKS, STAYS = "acknowledges-what-is-committed", "removed-leader-stays"
 
 
 def verdict(profile: Profile, name: str, taken):
-    rule = DEPARTURES[name].rule
+    rule = DEVIATIONS[name].rule
     return profile.amended(rule, taken, rule.check(taken), frozenset())
 
 
 @pytest.mark.parametrize("name", STEPS)
-def test_a_departure_tolerates_its_step_but_not_the_neighbour(name: str) -> None:
-    (tolerated, forbidden), profile = STEPS[name], Profile(name, (DEPARTURES[name],))
+def test_a_deviation_tolerates_its_step_but_not_the_neighbour(name: str) -> None:
+    (tolerated, forbidden), profile = STEPS[name], Profile(name, (DEVIATIONS[name],))
     assert isinstance(verdict(PAPER, name, tolerated), Mismatch)
     assert verdict(profile, name, tolerated) is None
     assert isinstance(verdict(profile, name, forbidden), Mismatch)
@@ -64,14 +64,14 @@ def test_a_departure_tolerates_its_step_but_not_the_neighbour(name: str) -> None
         )
     ],
 )
-def test_a_bug_just_outside_a_departure_is_allowed_by_no_other(bug: str, name: str) -> None:
+def test_a_bug_just_outside_a_deviation_is_allowed_by_no_other(bug: str, name: str) -> None:
     assert isinstance(verdict(Profile("all", (*FALLBACKS,)), name, NEAR_MISSES[bug]), Mismatch)
 
 
-def test_a_shipped_library_gets_no_departure_beyond_its_profile() -> None:
+def test_a_shipped_library_gets_no_deviation_beyond_its_profile() -> None:
     assert fallbacks_for(library_target("etcd-raft").limiting_profile) == ()
     assert fallbacks_for(BARE_COMMAND.limiting_profile) == FALLBACKS
-    assert DEPARTURES[STAYS] in fallbacks_for(PROFILES["etcd"])
+    assert DEVIATIONS[STAYS] in fallbacks_for(PROFILES["etcd"])
 
 
 def test_whoever_may_roll_back_must_also_wait_before_going_forward() -> None:
@@ -89,8 +89,8 @@ def test_stale_leaders_may_be_ignored_only_where_pre_votes_spread_the_term() -> 
 
 
 def needing(name: str, features: frozenset[str] = frozenset()) -> ViolatingRun:
-    wanted = DEPARTURES[name]
-    return ViolatingRun(wanted.rule.id, lambda it: wanted in it.departures and fits(it, features))
+    wanted = DEVIATIONS[name]
+    return ViolatingRun(wanted.rule.id, lambda it: wanted in it.deviations and fits(it, features))
 
 
 def chosen(*names: str, features: frozenset[str] = frozenset()) -> set[str] | None:
@@ -98,30 +98,30 @@ def chosen(*names: str, features: frozenset[str] = frozenset()) -> set[str] | No
     if profile is None:
         return None
     assert profile_named(profile.name) == profile
-    return {each.id for each in profile.departures}
+    return {each.id for each in profile.deviations}
 
 
-ON_REQUEST = {"reads-at-the-applied-index", *(name for name in DEPARTURES if "reported" in name)}
+ON_REQUEST = {"reads-at-the-applied-index", *(name for name in DEVIATIONS if "reported" in name)}
 
 
 @pytest.mark.expensive
-@pytest.mark.parametrize("name", sorted({*DEPARTURES} - ON_REQUEST))
-def test_every_built_in_departure_is_a_fallback_and_goes_with_those_of_liveness(name: str) -> None:
+@pytest.mark.parametrize("name", sorted({*DEVIATIONS} - ON_REQUEST))
+def test_every_built_in_deviation_is_a_fallback_and_goes_with_those_of_liveness(name: str) -> None:
     wanted = {name, STAYS, "names-an-earlier-leader"}
     assert chosen(*sorted(wanted)) == wanted
 
 
-def test_a_departure_that_assumes_something_of_clients_must_be_asked_for() -> None:
+def test_a_deviation_that_assumes_something_of_clients_must_be_asked_for() -> None:
     assert chosen("reads-at-the-applied-index") is None
 
 
-def test_only_the_departures_that_are_needed_are_taken() -> None:
+def test_only_the_deviations_that_are_needed_are_taken() -> None:
     assert chosen(ACKS, STAYS, features=VARIANT_FEATURES) == {ACKS, STAYS}
     both = {ACKS, "nonvoter-keeps-its-vote"}
     assert chosen(*both, features=MEMBERSHIP) == both
 
 
-def test_a_departure_comes_with_the_promises_beside_which_it_was_explored() -> None:
+def test_a_deviation_comes_with_the_promises_beside_which_it_was_explored() -> None:
     profile = clearing(PAPER, FALLBACKS, [needing("vote-confirms-the-log")])
     assert profile.name == "vote-confirms-the-log+promises-of-vote-claims-a-commit"
     assert profile.promised == PROFILES["raft-rs"].promised
@@ -138,10 +138,10 @@ def test_a_borrowed_promise_is_checked_and_tolerates_nothing() -> None:
     assert f"the promise of {name}" in str(verdict(profile, name, forward))
 
 
-def test_two_departures_that_one_step_needs_are_taken_together() -> None:
-    both = {DEPARTURES["keeps-an-old-vote"], DEPARTURES["keeps-an-old-vote-while-refusing"]}
-    run = ViolatingRun("VOTE-REQUESTED", lambda it: both <= {*it.departures})
-    assert {*clearing(PAPER, FALLBACKS, [run]).departures} == both
+def test_two_deviations_that_one_step_needs_are_taken_together() -> None:
+    both = {DEVIATIONS["keeps-an-old-vote"], DEVIATIONS["keeps-an-old-vote-while-refusing"]}
+    run = ViolatingRun("VOTE-REQUESTED", lambda it: both <= {*it.deviations})
+    assert {*clearing(PAPER, FALLBACKS, [run]).deviations} == both
 
 
 def test_nothing_is_chosen_that_was_not_explored() -> None:
@@ -153,15 +153,15 @@ def test_nothing_is_chosen_that_was_not_explored() -> None:
 
 
 def test_an_earlier_choice_gives_way_to_one_that_goes_with_a_later() -> None:
-    clears, forgets = DEPARTURES["loser-clears-its-vote"], DEPARTURES["loser-forgets-its-vote"]
-    either = ViolatingRun(vote_once.id, lambda it: bool({clears, forgets} & {*it.departures}))
-    assert clears in clearing(PAPER, FALLBACKS, [either]).departures
+    clears, forgets = DEVIATIONS["loser-clears-its-vote"], DEVIATIONS["loser-forgets-its-vote"]
+    either = ViolatingRun(vote_once.id, lambda it: bool({clears, forgets} & {*it.deviations}))
+    assert clears in clearing(PAPER, FALLBACKS, [either]).deviations
     broken_promise = ViolatingRun("VOTE-SELF", lambda it: "VOTE-SELF" not in it.promised)
     for later in (needing("empty-request-truncates"), broken_promise):
-        assert forgets in clearing(PAPER, FALLBACKS, [either, later]).departures
+        assert forgets in clearing(PAPER, FALLBACKS, [either, later]).deviations
 
 
-def test_a_bug_in_a_weakened_rule_does_not_keep_another_departure_from_clearing_a_run() -> None:
+def test_a_bug_in_a_weakened_rule_does_not_keep_another_deviation_from_clearing_a_run() -> None:
     profile = profile_named(f"{ACKS}+{STAYS}")
     assert rules_behind("REMOVED-LEADER", profile) == {"REMOVED-LEADER"}
     promised = {"COMMIT-CONFIRMED", "COMMIT-CLAIMED"}
@@ -173,7 +173,7 @@ def test_a_commit_by_vote_is_tolerated_in_every_variant(features) -> None:
     assert "vote-claims-a-commit" in chosen("vote-claims-a-commit", ACKS, features=features)
 
 
-def test_a_users_profile_gets_only_departures_of_liveness(tmp_path: Path) -> None:
+def test_a_users_profile_gets_only_deviations_of_liveness(tmp_path: Path) -> None:
     path = tmp_path / "c++.toml"
     for suffix in ("", ".lock"):
         Path(f"{path}{suffix}").write_bytes((BUILT_IN / f"even-quorum.toml{suffix}").read_bytes())
@@ -187,7 +187,7 @@ def test_a_users_profile_gets_only_departures_of_liveness(tmp_path: Path) -> Non
 @pytest.mark.parametrize(
     ("included", "words"),
     [
-        ('["nothing"]', "no departure 'nothing'"),
+        ('["nothing"]', "no deviation 'nothing'"),
         (f'["{ACKS}", "{ACKS}"]', "already"),
         ("1", "must"),
     ],

@@ -5,7 +5,7 @@ import pytest
 from raft_ref import PreVote, PreVoteReply
 from spec.monitor.checker import RuleChecker
 from spec.observation.evidence import Evidence
-from tests.support.departing_steps import voters
+from tests.support.deviating_steps import voters
 from tests.support.observed_steps import (
     CANDIDATE,
     FOLLOWER,

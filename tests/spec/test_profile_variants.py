@@ -10,11 +10,11 @@ from model_check.cli.main import run
 from model_check.kernel.explore import Exploration
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
-from model_check.rules.departures import ExploredProfile, scopes_for
+from model_check.rules.deviations import ExploredProfile, scopes_for
 from model_check.rules.necessity import Explored
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.core import COMMAND
-from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.setup import AdapterSetup
 from raft_ref import HeartbeatTimeout, Log, Members, NodeState
 from raft_ref.features import MEMBERSHIP
 from spec.extensions.membership.rules import removed_leader, vote_stranger
@@ -79,7 +79,7 @@ def test_a_lock_for_fixed_members_does_not_count_for_a_variant() -> None:
     assert parse_profile("", SINGLE + EVEN).digest != PROFILES["even-quorum"].digest
 
 
-def test_a_departure_must_be_used_among_changing_members() -> None:
+def test_a_deviation_must_be_used_among_changing_members() -> None:
     profile = parse_profile("", SINGLE + EVEN)
     fixed, *_, changing = scopes_for(profile)
     used = Explored(fixed, Exploration(reached={"half-commits": 1}), None)
@@ -94,7 +94,7 @@ def test_a_departure_must_be_used_among_changing_members() -> None:
         ("paper-single --membership both", 2),
         ("paper-joint --membership joint --effective apply", 2),
         ("etcd --membership joint --effective apply", 0),
-        ("etcd --membership joint", 0),  # its departure was explored as part of common
+        ("etcd --membership joint", 0),  # its deviation was explored as part of common
         ("hashicorp --membership joint --effective apply", 2),
         ("even-quorum --membership single", 2),
     ],
@@ -109,7 +109,7 @@ def test_another_variant_is_refused(
 def test_another_variant_is_refused_as_soon_as_an_adapter_declares_it() -> None:
     adapter = Adapter(command=COMMAND, servers=3, step_timeout=60)
     space = Setup(bounds=Bounds(), rules=True)
-    setup = ForeignSetup(adapter=adapter, space=space, profile=PROFILES["paper-single"])
+    setup = AdapterSetup(adapter=adapter, space=space, profile=PROFILES["paper-single"])
     assert setup.declaring(["single_server_changes"]).features == {"single_server_changes"}
     with pytest.raises(ProfileError, match="is only for single_server_changes"):
         setup.declaring(["joint_consensus"])

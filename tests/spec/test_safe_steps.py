@@ -20,7 +20,7 @@ from spec.extensions.disk.evidence import Released
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import observe
 from spec.rules import RULES_BY_ID
-from tests.support.departing_steps import OLD, hand_over, voters
+from tests.support.deviating_steps import OLD, hand_over, voters
 from tests.support.observed_steps import (
     CANDIDATE,
     LEADER,

@@ -12,9 +12,9 @@ from msgspec import UNSET, UnsetType
 
 from model_check.cli.main import run
 from model_check.encoding.decoding import AdapterProtocolError
-from model_check.stepped.confirming.servers import ForeignServers
+from model_check.stepped.confirming.servers import AdapterNode
 from model_check.stepped.exploring.table import Table
-from model_check.stepped.protocol.observed import ForeignEvent, ObservedState
+from model_check.stepped.protocol.observed import AdapterEvent, ObservedState
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.protocol.replies import InitialState, InitOk
 from model_check.stepped.protocol.reported_state import observed_state
@@ -132,8 +132,8 @@ def test_a_new_field_is_required_only_of_adapters_that_list_it() -> None:
         observed_state(with_zones, "", old)
 
 
-class Servers(ForeignServers):
-    def events(self, node: int, state: ObservedState) -> tuple[ForeignEvent, ...]:
+class Servers(AdapterNode):
+    def events(self, node: int, state: ObservedState) -> tuple[AdapterEvent, ...]:
         return ()
 
 

@@ -14,7 +14,7 @@ from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.core import COMMAND
 from model_check.stepped.schedules.writer import schedule_text
 from model_check.stepped.servers.adapter import AdapterServers
-from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.setup import AdapterSetup
 from raft_ref import ChangeRequest, ClientRequest, ElectionTimeout, Members
 from spec.observation.observed_step import ShutDown
 from tests.spec.test_feature_rules import violations
@@ -67,7 +67,7 @@ def test_a_leader_may_commit_as_it_shuts_down(acknowledged: int, broken: list[st
 def test_guided_runs_add_a_removed_server_only_if_they_may(option: str) -> None:
     name, value = option.split("=")
     adapter = Adapter(command=COMMAND, servers=3, options=((name, value),), step_timeout=60)
-    setup = ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(membership="single")))
+    setup = AdapterSetup(adapter=adapter, space=Setup(bounds=Bounds(membership="single")))
     with closing(AdapterServers(setup)) as servers:
         run = Run(servers)
         removal = ChangeRequest(Members.all_voting({1, 2}))

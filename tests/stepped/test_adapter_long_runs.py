@@ -9,7 +9,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from model_check.encoding.decoding import AdapterProtocolError
-from model_check.encoding.messages import ForeignMessage
+from model_check.encoding.messages import AdapterMessage
 from model_check.encoding.number_sets import lowest_absent, numbers_in
 from model_check.stepped.confirming.reader import StepReader
 from model_check.stepped.protocol.cluster import Adapter
@@ -98,5 +98,5 @@ def test_a_long_history_is_repeated_and_a_known_step_is_still_taken() -> None:
         assert [outcome.state.current_term for outcome, _ in steps] == [1, 2]
 
         with pytest.raises(StepFailed) as failed:
-            cluster.repeat(2, [(1, Arrival(ForeignMessage(2, 1, "k", "{}", "no payload")))])
+            cluster.repeat(2, [(1, Arrival(AdapterMessage(2, 1, "k", "{}", "no payload")))])
         assert "failed on an event of its history" in str(failed.value.as_adapters_fault())

@@ -30,7 +30,7 @@ from model_check.stepped.schedules.parser import ScheduleError, parse_text_sched
 from model_check.stepped.schedules.writer import schedule_text
 from model_check.stepped.self_test.checks import self_test
 from model_check.stepped.self_test.recording import RunRecorder
-from model_check.stepped.setup import ForeignSetup, schedule_of, with_features
+from model_check.stepped.setup import AdapterSetup, schedule_of, with_features
 from raft_ref import ChangeRequest, Log, Members
 from raft_ref.extensions.membership import is_adjacent
 from tests.support.paths import PEERS
@@ -43,11 +43,11 @@ SINGLE, JOINT, ON_APPLY = "single_server_changes", "joint_consensus", "members_o
 TWO_OF_THREE = Bounds(voters=2)
 
 
-def setup_of(command: tuple[str, ...], options: str, bounds: Bounds = TWO_OF_THREE) -> ForeignSetup:
+def setup_of(command: tuple[str, ...], options: str, bounds: Bounds = TWO_OF_THREE) -> AdapterSetup:
     adapter = Adapter(
         command=command, servers=bounds.servers, options=options_in(options), step_timeout=30
     )
-    return ForeignSetup(adapter=adapter, space=Setup(bounds=bounds, rules=True), confirmed_walks=1)
+    return AdapterSetup(adapter=adapter, space=Setup(bounds=bounds, rules=True), confirmed_walks=1)
 
 
 # --- the protocol and schedules ------------------------------------------------------------------

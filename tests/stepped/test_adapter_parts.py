@@ -18,7 +18,7 @@ from model_check.stepped import coverage
 from model_check.stepped.coverage import Coverage
 from model_check.stepped.protocol import core, process
 from model_check.stepped.protocol.cluster import Adapter
-from model_check.stepped.protocol.observed import ForeignMessage
+from model_check.stepped.protocol.observed import AdapterMessage
 from model_check.stepped.protocol.process import AdapterFailed, AdapterProcess, Unanswered
 from model_check.stepped.protocol.requests import CrashRequest, DeliverRequest
 from model_check.stepped.protocol.schedule import (
@@ -136,7 +136,7 @@ def test_a_full_cache_begins_again():
 
 def naming(server):
     """An action for each place in which a schedule names a server."""
-    inward, outward = (ForeignMessage(*it, "Hello", "{}", "x") for it in ((server, 1), (1, server)))
+    inward, outward = (AdapterMessage(*it, "Hello", "{}", "x") for it in ((server, 1), (1, server)))
     members = Members(frozenset({1}), learners=frozenset({server}))
     events = TransferRequest(server), ChangeRequest(members)
     messages = (verb(each) for verb in (Deliver, Lose) for each in (inward, outward))

@@ -20,7 +20,7 @@ from model_check.encoding.entries import EntryRun
 from model_check.encoding.messages import MessagePart
 from model_check.raft.bounds import Bounds
 from model_check.stepped.protocol.declarations import BASIC_NAMES
-from model_check.stepped.protocol.observed import foreign_message
+from model_check.stepped.protocol.observed import adapter_message
 from model_check.stepped.protocol.process import AdapterFailed, AdapterProcess
 from model_check.stepped.protocol.replies import DeliverOk, ErrorReply, ImpossibleReply
 from model_check.stepped.protocol.reported_state import observed_state
@@ -229,7 +229,7 @@ def test_a_field_of_a_message_is_not_taken_for_the_number_of_the_request() -> No
 
 def test_the_order_of_its_fields_does_not_distinguish_a_message() -> None:
     def sent(fields: dict[str, Any]) -> object:
-        return foreign_message(decoded(changed("messages.0.fields", fields), 7).messages[0], 2)
+        return adapter_message(decoded(changed("messages.0.fields", fields), 7).messages[0], 2)
 
     first = sent({"a": [{"x": 1, "y": 2}], "b": 1})
     assert sent({"a": [{"x": 1, "y": 2}], "b": True}) != first  # it replaces the first in the cache
@@ -246,7 +246,7 @@ def test_long_commands_count_towards_the_size_of_the_known_states() -> None:
 def test_a_known_payload_or_fingerprint_does_not_hide_a_difference() -> None:
     replies = [REPLY, changed("messages.0.fields.a", 2), changed("state.commit_index", 1)]
     parts = [decoded(each, 7) for each in replies]
-    assert [foreign_message(each.messages[0], 2).fields for each in parts[:2]] == [
+    assert [adapter_message(each.messages[0], 2).fields for each in parts[:2]] == [
         '{"a":[1]}',
         '{"a":2}',
     ]

@@ -16,13 +16,13 @@ from model_check.raft.check import Setup, check
 from model_check.stepped.exploring.exploration import conform
 from model_check.stepped.exploring.replay import replay_schedule
 from model_check.stepped.protocol.cluster import Adapter
-from model_check.stepped.protocol.observed import ForeignReplay
+from model_check.stepped.protocol.observed import AdapterReplay
 from model_check.stepped.protocol.replies import InitOk
 from model_check.stepped.protocol.schedule import parse_schedule, write_schedule
 from model_check.stepped.schedules.interpreter import PlayedSchedule
 from model_check.stepped.schedules.writer import schedule_text
 from model_check.stepped.self_test.checks import self_test
-from model_check.stepped.setup import ForeignSetup, schedule_of, with_features
+from model_check.stepped.setup import AdapterSetup, schedule_of, with_features
 from raft_ref import Compact, Entry, Log, NodeState, ReadLost, ReadReady, Restart, Restore
 from spec.properties import RaftStep, SnapshotsAreCommitted
 from spec.property_forms import Step
@@ -46,7 +46,7 @@ def adapter(command: tuple[str, ...], options: str, servers: int = 3) -> Adapter
     return Adapter(command=command, servers=servers, options=options_in(options), step_timeout=30)
 
 
-def outputs(run: ForeignReplay) -> list[object]:
+def outputs(run: AdapterReplay) -> list[object]:
     made = (each for moment in run.moments if moment.outcome for each in moment.outcome.outputs)
     return [each for each in made if isinstance(each, Restore | ReadReady | ReadLost)]
 
@@ -204,7 +204,7 @@ def test_runs_without_snapshots_and_reads_say_so() -> None:
 def test_the_counts_are_those_of_the_core(feature: str, bounds: Bounds, tmp_path: Path) -> None:
     bounds = replace(bounds, values=1)
     behind = adapter(REFERENCE, feature, bounds.servers)
-    setup = ForeignSetup(adapter=behind, space=Setup(bounds=bounds, rules=True), confirmed_walks=1)
+    setup = AdapterSetup(adapter=behind, space=Setup(bounds=bounds, rules=True), confirmed_walks=1)
     own = check(Setup(bounds=with_features(bounds, [feature]))).exploration
     for has_table in (False, True):
         result = conform(setup, table=tmp_path / "table")

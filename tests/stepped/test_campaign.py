@@ -13,7 +13,7 @@ import pytest
 from model_check.cli.main import run
 from model_check.conform.output.details import show_details
 from model_check.conform.stepped import outcome_of_search
-from model_check.encoding.messages import ForeignMessage
+from model_check.encoding.messages import AdapterMessage
 from model_check.kernel.actions import Deliver, Occur
 from model_check.kernel.counterexample import replay
 from model_check.kernel.deadline import Deadline
@@ -38,7 +38,7 @@ from model_check.stepped.play.shortening import confirmed_finding
 from model_check.stepped.play.similarity import most_similar
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.process import AdapterFailed
-from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.setup import AdapterSetup
 from model_check.stepped.vectors.bugs import BUGS
 from raft_ref import AppendEntries, ElectionTimeout, Entry, RequestVoteReply
 from spec.monitor.profiles import PAPER
@@ -62,10 +62,10 @@ RUNS = sum(
 
 def setup(
     command: tuple[str, ...], network: NetworkName = "replayable", **options: str
-) -> ForeignSetup:
+) -> AdapterSetup:
     adapter = Adapter(command=command, servers=3, options=tuple(options.items()), step_timeout=60)
     space = Setup(bounds=Bounds(), network=network, max_in_flight=9, rules=True)
-    return ForeignSetup(adapter=adapter, space=space)
+    return AdapterSetup(adapter=adapter, space=space)
 
 
 def play_runs(
@@ -141,11 +141,11 @@ def test_a_recorded_run_exposes_its_mutant(name: str) -> None:
 # --- similar messages ----------------------------------------------------------------------------
 
 
-def sent(kind: str, fields: dict[str, object], payload: str = "") -> ForeignMessage:
-    return ForeignMessage(1, 2, kind, json.dumps(fields), payload)
+def sent(kind: str, fields: dict[str, object], payload: str = "") -> AdapterMessage:
+    return AdapterMessage(1, 2, kind, json.dumps(fields), payload)
 
 
-def ballot(*, granted: bool, payload: str = "") -> ForeignMessage:
+def ballot(*, granted: bool, payload: str = "") -> AdapterMessage:
     return sent("RequestVoteReply", {"term": 2, "vote_granted": granted}, payload)
 
 

@@ -18,7 +18,7 @@ from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.schedules.interpreter import play_schedule
 from model_check.stepped.schedules.parser import parse_text_schedule
-from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.setup import AdapterSetup
 from raft_ref import ElectionTimeout
 from tests.stepped.test_conform import MISBEHAVING, TOY
 from tests.stepped.test_findings import with_last_outcome
@@ -28,7 +28,7 @@ TIMEOUT = Occur(1, ElectionTimeout())
 
 def setup_of(*fault):
     adapter = Adapter(command=(*MISBEHAVING, *fault), servers=3, step_timeout=30)
-    return ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds()))
+    return AdapterSetup(adapter=adapter, space=Setup(bounds=Bounds()))
 
 
 def player_of(setup):

@@ -15,14 +15,14 @@ from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.stepped.confirming.confirm import confirm
 from model_check.stepped.confirming.difference import AROUND, MOST_PATHS, difference
-from model_check.stepped.confirming.servers import foreign_system
-from model_check.stepped.confirming.step import ForeignStep
+from model_check.stepped.confirming.servers import adapter_system
+from model_check.stepped.confirming.step import AdapterStep
 from model_check.stepped.describe import describe_action, describe_event
-from model_check.stepped.exploring.foreign_node import ScheduledNode
 from model_check.stepped.exploring.learner import Learner
+from model_check.stepped.exploring.learnt_node import ScheduledNode
 from model_check.stepped.exploring.table import Table
 from model_check.stepped.exploring.table_file import TableError
-from model_check.stepped.protocol.observed import ForeignReplay
+from model_check.stepped.protocol.observed import AdapterReplay
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.protocol.schedule import local_event
 from raft_ref import Apply, Entry, NotLeader, ReadReady, Restore
@@ -40,16 +40,16 @@ def learner() -> Iterator[Learner]:
         yield started
 
 
-def learnt_run(learner: Learner) -> ForeignReplay:
+def learnt_run(learner: Learner) -> AdapterReplay:
     actions = [each.action for each in played(TEXT, REFERENCE).replay.run.moments]
     node = ScheduledNode(learner, SPACE.bounds, actions)
-    run = replay(foreign_system(node, SPACE, ()), actions)
+    run = replay(adapter_system(node, SPACE, ()), actions)
     assert len(run.moments) == len(actions) > 8
     return run
 
 
 @pytest.fixture(scope="module")
-def run(learner: Learner) -> ForeignReplay:
+def run(learner: Learner) -> AdapterReplay:
     return learnt_run(learner)
 
 
@@ -110,7 +110,7 @@ def test_different_steps_have_a_difference_that_names_few_fields() -> None:
     states = [observed(state, n % 3 or None) for n, (_, state, _) in enumerate(cases()[:25])]
     states += [replace(states[1], role=each.role) for each in states[:12]]
     for one, other in product(states, repeat=2):
-        text = difference(ForeignStep(one), ForeignStep(other))
+        text = difference(AdapterStep(one), AdapterStep(other))
         shown = [
             (
                 s.persistent,
@@ -135,7 +135,7 @@ def test_two_strings_are_quoted_around_their_first_difference(length: int) -> No
     for at, is_cut in product({0, length // 2, length - 1}, (False, True)):
         other = whole[:at] + ("" if is_cut else f"#{whole[at + 1 :]}")
         text = difference(
-            *(ForeignStep(replace(state, fingerprint=each)) for each in (other, whole))
+            *(AdapterStep(replace(state, fingerprint=each)) for each in (other, whole))
         )
         start = max(0, at - AROUND // 3) if length > AROUND else 0
         quoted = '"{}", before: "{}"'.format(*(each[start:][:AROUND] for each in (whole, other)))

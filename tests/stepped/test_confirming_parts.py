@@ -81,7 +81,7 @@ def test_a_failed_step_keeps_its_place_but_is_not_judged(result):
     ],
 )
 def test_a_state_keeps_only_the_evidence_of_its_rules(rule, features, added, monkeypatch):
-    monkeypatch.setattr(potential_violations, "MonitoredForeignNode", lambda *given: given[-1])
+    monkeypatch.setattr(potential_violations, "MonitoredLearntNode", lambda *given: given[-1])
     checker = RuleChecker(features=frozenset(features))
     kept = potential_violations.monitored_node(None, [RULES_BY_ID[rule]], checker)
     assert kept == checker.profile.evidence_for(RULES_BY_ID[rule]) | added

@@ -19,13 +19,13 @@ from model_check.stepped.confirming.confirm import confirm
 from model_check.stepped.confirming.finding import Finding, first_rule_violation, verdict_on
 from model_check.stepped.confirming.reader import StepReader
 from model_check.stepped.confirming.result import ReplayResult
-from model_check.stepped.confirming.servers import foreign_system
-from model_check.stepped.exploring.foreign_node import ForeignNode
+from model_check.stepped.confirming.servers import adapter_system
 from model_check.stepped.exploring.learner import Learner
+from model_check.stepped.exploring.learnt_node import LearntNode
 from model_check.stepped.exploring.potential_violations import check_rules, monitored_node
 from model_check.stepped.exploring.replay import replay_schedule
 from model_check.stepped.exploring.witness import find_witness
-from model_check.stepped.protocol.observed import ForeignSend
+from model_check.stepped.protocol.observed import AdapterSend
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.setup import schedule_of
 from raft_ref import ElectionTimeout, Restart
@@ -102,7 +102,7 @@ def test_hidden_state_is_shown_by_both_histories_of_that_server(
 
 def test_a_difference_that_no_reply_shows_is_one_too(run):
     first, *others = run.moments[-1].outcome.outputs
-    forged = ForeignSend(replace(first.message, source=3))
+    forged = AdapterSend(replace(first.message, source=3))
     with pytest.raises(AdapterFailed, match=r"the replies differ$"):
         confirm(TOY.adapter, reader_of(TOY), with_last_outcome(run, outputs=(forged, *others)))
 
@@ -174,8 +174,8 @@ def learnt():
     bounds = Bounds(servers=2, max_log=0, restarts=True, only_timeout=(1,), heartbeats=False)
     setup = setup_of("toy bug=forgets-vote", bounds)
     with Learner(setup.adapter, 1) as learner:
-        node = ForeignNode(learner, bounds)
-        explore(foreign_system(node, setup.space, ()))
+        node = LearntNode(learner, bounds)
+        explore(adapter_system(node, setup.space, ()))
         yield node, learner.table, setup.space
 
 

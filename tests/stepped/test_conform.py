@@ -14,7 +14,7 @@ from types import SimpleNamespace
 import pytest
 from jsonschema import Draft202012Validator
 
-from model_check.encoding.messages import ForeignMessage
+from model_check.encoding.messages import AdapterMessage
 from model_check.kernel.means import EngineName
 from model_check.present.json.conform import conform_report
 from model_check.present.json.report import Report, as_json
@@ -22,14 +22,14 @@ from model_check.raft.bounds import Bounds, following
 from model_check.raft.check import Means, Setup, check
 from model_check.raft.setup import NetworkName
 from model_check.stepped.confirming.difference import difference
-from model_check.stepped.confirming.step import ForeignStep
+from model_check.stepped.confirming.step import AdapterStep
 from model_check.stepped.exploring.exploration import Conformance, conform
 from model_check.stepped.exploring.table import TableError
 from model_check.stepped.protocol import process
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.observed import ObservedState
 from model_check.stepped.protocol.process import AdapterFailed, AdapterProcess
-from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.setup import AdapterSetup
 from raft_ref import Entry, IndexMap, Leader, Log, PersistentState
 from spec import formats
 from tests.support.paths import SUPPORT, TESTS
@@ -57,7 +57,7 @@ def explore(
         options=tuple(options.items()),
         step_timeout=step_timeout,
     )
-    setup = ForeignSetup(adapter=adapter, space=Setup(bounds=bounds, network=network))
+    setup = AdapterSetup(adapter=adapter, space=Setup(bounds=bounds, network=network))
     return conform(setup, means=means, table=table)
 
 
@@ -206,14 +206,14 @@ def test_an_invalid_reply_is_not_taken_for_debug_output(fault: str) -> None:
 STATE = ObservedState(
     PersistentState(log=Log((Entry(1, "v1"), Entry(1, "v2")))), fingerprint="x" * 100
 )
-MESSAGE = ForeignMessage(1, 2, "hello", '{"is": true}', "p")
+MESSAGE = AdapterMessage(1, 2, "hello", '{"is": true}', "p")
 
 
 @pytest.mark.parametrize(
     ("now", "words"),
     [
         (
-            ForeignStep(
+            AdapterStep(
                 replace(
                     STATE, persistent=PersistentState(log=Log((Entry(1, "v1"), Entry(2, "v2"))))
                 )
@@ -221,15 +221,15 @@ MESSAGE = ForeignMessage(1, 2, "hello", '{"is": true}', "p")
             "state.log[1].term: 2, before: 1; messages[0]: nothing, before: hello to S2",
         ),
         (
-            ForeignStep(STATE, (replace(MESSAGE, fields='{"is": 1}'),)),
+            AdapterStep(STATE, (replace(MESSAGE, fields='{"is": 1}'),)),
             "messages[0].fields.is: 1, before: true",
         ),
         (
-            ForeignStep(replace(STATE, fingerprint="x" * 90 + "y"), (MESSAGE,)),
+            AdapterStep(replace(STATE, fingerprint="x" * 90 + "y"), (MESSAGE,)),
             f'fingerprint: from character 71 on "{"x" * 20}y", before: "{"x" * 30}"',
         ),
         (
-            ForeignStep(
+            AdapterStep(
                 replace(
                     STATE, role=Leader(IndexMap(), IndexMap()), persistent=PersistentState(1, 2)
                 )
@@ -239,8 +239,8 @@ MESSAGE = ForeignMessage(1, 2, "hello", '{"is": true}', "p")
         ),
     ],
 )
-def test_a_difference_is_described_by_the_paths_of_the_fields(now: ForeignStep, words: str) -> None:
-    assert difference(ForeignStep(STATE, (MESSAGE,)), now) == words
+def test_a_difference_is_described_by_the_paths_of_the_fields(now: AdapterStep, words: str) -> None:
+    assert difference(AdapterStep(STATE, (MESSAGE,)), now) == words
 
 
 def test_an_adapter_that_does_not_start_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:

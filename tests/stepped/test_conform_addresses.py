@@ -7,7 +7,7 @@ import sys
 import pytest
 
 from model_check.encoding.decoding import AdapterProtocolError
-from model_check.encoding.messages import ForeignMessage
+from model_check.encoding.messages import AdapterMessage
 from model_check.kernel.actions import Deliver
 from model_check.present.json.conform import campaign_report, conform_report
 from model_check.present.text.campaign import text_of_campaign
@@ -41,7 +41,7 @@ def test_they_may_be_of_any_kind() -> None:
 
 
 def test_a_schedule_cannot_deliver_one() -> None:
-    message = ForeignMessage(1, 9, "hello", "{}", "")
+    message = AdapterMessage(1, 9, "hello", "{}", "")
     text = write_schedule(Schedule(3, {}, NetworkPart(name="once"), "", (Deliver(message),)))
     with pytest.raises(AdapterProtocolError, match="there is no server 9: the cluster has 3"):
         parse_schedule(text.encode())

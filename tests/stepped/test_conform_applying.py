@@ -17,7 +17,7 @@ from model_check.encoding.decoding import AdapterProtocolError
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.raft.runs.stored import recorded_runs
-from model_check.stepped.confirming.step import ForeignStep
+from model_check.stepped.confirming.step import AdapterStep
 from model_check.stepped.exploring.table import Table
 from model_check.stepped.play.player import Player
 from model_check.stepped.protocol.cluster import Adapter
@@ -31,7 +31,7 @@ from model_check.stepped.protocol.replies import (
     ResetOk,
 )
 from model_check.stepped.protocol.states import StatePart
-from model_check.stepped.setup import ForeignSetup, unjudged
+from model_check.stepped.setup import AdapterSetup, unjudged
 from raft_ref import Apply, Entry
 from spec.monitor.profiles import PAPER
 from tests.support.paths import TESTS
@@ -43,9 +43,9 @@ RUNS = ("log-applied-in-restart", "last-entry-applied-again", "vote-named-as-lea
 
 
 @contextmanager
-def playing(adapter: Path, **options: str) -> Iterator[tuple[ForeignSetup, Player]]:
+def playing(adapter: Path, **options: str) -> Iterator[tuple[AdapterSetup, Player]]:
     command = (sys.executable, str(adapter))
-    setup = ForeignSetup(
+    setup = AdapterSetup(
         adapter=Adapter(
             command=command, servers=3, options=tuple(options.items()), step_timeout=60.0
         ),
@@ -97,7 +97,7 @@ def test_a_client_sends_a_command_to_non_leaders_at_the_end_of_a_run(
     """In runs of the core it does not, so no redirection would be observed."""
     report = tmp_path / "report.json"
     options = ["--schedules", "mutants", "--workers", "1", "--json", str(report)]
-    options += ["--profile", "paper"]  # a built-in departure tolerates a former leader
+    options += ["--profile", "paper"]  # a built-in deviation tolerates a former leader
     options += ["--option", f"fault={fault}", "--", sys.executable, str(adapter)]
     assert run(["conform", *options]) == (verdict == "violates")
     data = json.loads(report.read_text())
@@ -152,7 +152,7 @@ def test_applied_entries_and_redirections_are_decoded() -> None:
 
 
 def test_a_reset_applies_nothing() -> None:
-    assert table("applied").read(1, reply_of(ResetOk)) == ForeignStep(table().initial[0])
+    assert table("applied").read(1, reply_of(ResetOk)) == AdapterStep(table().initial[0])
 
 
 @pytest.mark.parametrize(

@@ -14,7 +14,7 @@ from jsonschema import Draft202012Validator
 
 from model_check.cli.main import run
 from model_check.kernel.monitor import Violation
-from model_check.present.pytest_file import Redoing, as_foreign_pytest
+from model_check.present.pytest_file import Redoing, as_adapter_pytest
 from spec import formats
 from tests.stepped.test_conform import MISBEHAVING, TOY, valid
 from tests.support.paths import SUPPORT
@@ -156,7 +156,7 @@ def test_several_findings_become_one_file_with_several_tests(tmp_path: Path) -> 
         Redoing(Violation("VoteOnce", died), "1", "etcd"),
         Redoing(Violation("Totality", died), "0", "etcd"),
     ]
-    text = as_foreign_pytest(runs, ("--", "an", "adapter"))
+    text = as_adapter_pytest(runs, ("--", "an", "adapter"))
     code, out = run_pytest_on(
         text.replace("os.path.dirname(sys.executable)", repr(str(tmp_path))), tmp_path
     )

@@ -9,13 +9,13 @@ from pathlib import Path
 import pytest
 
 from model_check.cli.main import run
-from model_check.encoding.messages import ForeignMessage, understood
+from model_check.encoding.messages import AdapterMessage, understood
 from model_check.present.json.conform import conform_report
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup, check
 from model_check.raft.mutants import MUTANTS
 from model_check.runs.choosers.phases.kinds import SeededRun
-from model_check.stepped.confirming.step import ForeignStep, in_core_terms, outcome_of
+from model_check.stepped.confirming.step import AdapterStep, in_core_terms, outcome_of
 from model_check.stepped.exploring.exploration import conform
 from model_check.stepped.play.player import Player
 from model_check.stepped.protocol.core import COMMAND
@@ -61,11 +61,11 @@ def test_the_core_has_the_same_states_behind_an_adapter(
     bounds = Bounds(servers=2, values=1, restarts=True, max_writes=writes, **limits)
     chosen = setup(COMMAND, disk="async")
     adapter = replace(chosen.adapter, servers=2)
-    foreign = conform(replace(chosen, adapter=adapter, space=Setup(bounds=bounds, rules=True)))
+    of_adapter = conform(replace(chosen, adapter=adapter, space=Setup(bounds=bounds, rules=True)))
     ours = check(Setup(bounds=replace(bounds, disk="async"))).exploration
-    assert foreign.verdict == "conforms"
-    assert valid(conform_report(foreign))
-    found = foreign.exploration
+    assert of_adapter.verdict == "conforms"
+    assert valid(conform_report(of_adapter))
+    found = of_adapter.exploration
     assert (found.states, found.transitions, found.reached) == (
         ours.states,
         ours.transitions,
@@ -91,16 +91,16 @@ def test_a_finding_is_explored_shown_and_replayed(
     assert run(["conform", "replay", saved, "--", *COMMAND]) == 1
 
 
-VOTE = ForeignMessage(1, 2, "RequestVoteReply", '{"term":1,"vote_granted":true}', "")
-ACK = ForeignMessage(1, 2, "AppendEntriesReply", '{"term":1,"success":true,"match_index":1}', "")
+VOTE = AdapterMessage(1, 2, "RequestVoteReply", '{"term":1,"vote_granted":true}', "")
+ACK = AdapterMessage(1, 2, "AppendEntriesReply", '{"term":1,"success":true,"match_index":1}', "")
 
 
-def writing(stored: PersistentState, *waiting: ForeignMessage) -> ObservedState:
+def writing(stored: PersistentState, *waiting: AdapterMessage) -> ObservedState:
     write = Write(stored, tuple(filter(None, map(understood, waiting))))
     return ObservedState(stored, disk=AsyncDisk(writes=(write,)), waiting=waiting)
 
 
-def broken_rules(before: ObservedState, learnt: ForeignStep) -> list[str]:
+def broken_rules(before: ObservedState, learnt: AdapterStep) -> list[str]:
     outputs = outcome_of(before, HeartbeatTimeout(), learnt, 3).outputs
     step = in_core_terms(Step(1, before, HeartbeatTimeout(), learnt.state, outputs))
     return [rule.id for rule, _ in RunMonitor((before,) * 3).observe(step)]
@@ -109,8 +109,8 @@ def broken_rules(before: ObservedState, learnt: ForeignStep) -> list[str]:
 def test_a_message_that_waits_may_be_dropped_but_not_copied() -> None:
     voted = PersistentState(1, 2)
     before = writing(voted, VOTE)
-    assert broken_rules(before, ForeignStep(writing(voted))) == []
-    assert broken_rules(before, ForeignStep(before, (VOTE,))) == ["VOTE-DURABLE"]
+    assert broken_rules(before, AdapterStep(writing(voted))) == []
+    assert broken_rules(before, AdapterStep(before, (VOTE,))) == ["VOTE-DURABLE"]
 
 
 @pytest.mark.parametrize(("term", "broken"), [(2, []), (1, ["ACK-DURABLE"])])
@@ -119,4 +119,4 @@ def test_a_write_may_lack_an_acknowledged_entry_only_in_a_later_term(
 ) -> None:
     stored = PersistentState(term)
     written = ObservedState(stored, disk=AsyncDisk(stored))
-    assert broken_rules(writing(stored, ACK), ForeignStep(written, (ACK,))) == broken
+    assert broken_rules(writing(stored, ACK), AdapterStep(written, (ACK,))) == broken

@@ -19,13 +19,13 @@ from model_check.stepped.confirming.confirm import confirm
 from model_check.stepped.exploring import exploration as exploring
 from model_check.stepped.exploring import witness
 from model_check.stepped.exploring.exploration import Conformance, conform
-from model_check.stepped.exploring.foreign_node import ForeignNode
 from model_check.stepped.exploring.learner import Learner
+from model_check.stepped.exploring.learnt_node import LearntNode
 from model_check.stepped.exploring.potential_violations import PotentialViolation, check_rules
 from model_check.stepped.exploring.witness import find_witness
 from model_check.stepped.protocol.cluster import Adapter
-from model_check.stepped.protocol.observed import ForeignReplay, ObservedState
-from model_check.stepped.setup import ForeignSetup, reported_rules
+from model_check.stepped.protocol.observed import AdapterReplay, ObservedState
+from model_check.stepped.setup import AdapterSetup, reported_rules
 from raft_ref import ElectionTimeout, Restart
 from spec.monitor.checker import RuleChecker
 from spec.monitor.profiles import ETCD, PAPER, Profile
@@ -66,7 +66,7 @@ def explore(
     if properties is not None:
         space = replace(space, properties=properties)
     behind = replace(adapter(command, **options), servers=bounds.servers)
-    setup = ForeignSetup(adapter=behind, space=space, profile=profile)
+    setup = AdapterSetup(adapter=behind, space=space, profile=profile)
     result = conform(setup, budget, Means(eager=True, workers=1))
     assert valid(conform_report(result))
     return result
@@ -115,7 +115,7 @@ def test_the_escalation_of_a_broken_rule_goes_beyond_the_bounds(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """Within one term it violates no property; the shortest run that violates one has two."""
-    confirmed: list[ForeignReplay] = []
+    confirmed: list[AdapterReplay] = []
 
     def recording(adapter, table, run, *arguments, **keywords):
         confirmed.append(run)
@@ -173,7 +173,7 @@ def test_a_profile_does_not_hide_violated_properties() -> None:
     everything = Profile(
         "everything",
         tuple(
-            replace(ETCD.departures[0], rule=rule, tolerates=lambda _: True)
+            replace(ETCD.deviations[0], rule=rule, tolerates=lambda _: True)
             for rule in RULES_BY_ID.values()
         ),
     )
@@ -187,7 +187,7 @@ def test_a_profile_does_not_hide_violated_properties() -> None:
 def test_a_search_for_a_witness_may_find_none_or_run_out_of_budget() -> None:
     with Learner(adapter(TOY), 1) as learner:
         space = Setup(bounds=following("timeout 1"))
-        node = ForeignNode(learner, space.bounds)
+        node = LearntNode(learner, space.bounds)
 
         def search(budget: Budget) -> witness.WitnessResult:
             event = next(iter(node.events(1, node.initial(1))))
@@ -261,7 +261,7 @@ def test_separate_passes_find_what_a_single_pass_finds(monkeypatch) -> None:
 
 def test_a_learnt_step_is_checked_once_or_once_for_each_group_of_rules(monkeypatch) -> None:
     with Learner(adapter(TOY), 1) as learner:
-        node = ForeignNode(learner, Bounds(values=1))
+        node = LearntNode(learner, Bounds(values=1))
         assert check_rules(node, learner.table, RuleChecker()).steps == 0
         node.step(1, node.initial(1), next(iter(node.events(1, node.initial(1)))))
         assert check_rules(node, learner.table, RuleChecker()).steps == 1
@@ -285,7 +285,7 @@ def test_a_cut_exploration_never_conforms_and_still_finds_bugs() -> None:
     def cut(**options: str) -> Conformance:
         space = Setup(bounds=replace(ONE_TERM, restarts=True), rules=True)
         behind = replace(adapter(TOY, **options), servers=2)
-        setup = ForeignSetup(adapter=behind, space=space, escalates=False)
+        setup = AdapterSetup(adapter=behind, space=space, escalates=False)
         return conform(setup, means=Means(eager=True, workers=1), max_steps=15)
 
     assert cut().verdict == "inconclusive"

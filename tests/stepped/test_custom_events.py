@@ -36,7 +36,7 @@ from model_check.stepped.schedules.writer import event_words, schedule_text
 from model_check.stepped.self_test.checks import self_test
 from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.servers.confirmation import confirmed
-from model_check.stepped.setup import ForeignSetup, schedule_of
+from model_check.stepped.setup import AdapterSetup, schedule_of
 from model_check.web.explorer.address import ClusterAddress
 from model_check.web.explorer.answers import ExplorerPages
 from model_check.web.explorer.moves import move_of, parse_moves
@@ -53,16 +53,16 @@ LONG_BATCH = f"{LED}custom 1 Batch 3 as request v1\n"
 BARRIER = f"{LED}request 1\ncustom 1 Barrier\ncustom 1 StepDown\ntimeout 2\nsettle 2 3\nheal"
 
 
-def setup_with(bugs: str) -> ForeignSetup:
+def setup_with(bugs: str) -> AdapterSetup:
     adapter = Adapter(command=COMMAND, servers=3, step_timeout=30, options=(("bugs", bugs),))
-    return ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
+    return AdapterSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
 
 
 def play(bugs: str, text: str):
     return played(f"option bugs={bugs}\n{text}", COMMAND)
 
 
-def searched(setup: ForeignSetup, steps: int, until: str = "") -> ContinuingSearch:
+def searched(setup: AdapterSetup, steps: int, until: str = "") -> ContinuingSearch:
     with closing(AdapterServers(setup)) as servers:
         search = ContinuingSearch(servers, "0", lambda: None)
         any(until in labels for labels in search.discoveries(steps))
@@ -118,7 +118,7 @@ def test_a_known_promise_is_accepted_and_hides_no_other():
         setup_with("silent,long-batch"), baseline=(Signature("MinorPromise", "notifies"),)
     )
     search = searched(setup, 5000, until="MinorPromise: batch-limit")
-    assert ([*search.witnesses], search.coverage.known) == (["MinorPromise: batch-limit"], {0})
+    assert ([*search.witnesses], search.coverage.accepted) == (["MinorPromise: batch-limit"], {0})
 
 
 def test_a_promise_is_checked_in_the_fault_free_phase():

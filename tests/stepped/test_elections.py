@@ -22,7 +22,7 @@ from model_check.stepped.protocol.schedule import parse_schedule, write_schedule
 from model_check.stepped.schedules.interpreter import PlayedSchedule
 from model_check.stepped.schedules.writer import schedule_text
 from model_check.stepped.self_test.checks import self_test
-from model_check.stepped.setup import ForeignSetup, schedule_of, with_features
+from model_check.stepped.setup import AdapterSetup, schedule_of, with_features
 from raft_ref import NodeState, Receive, step
 from raft_ref.features import events_of
 from spec.properties import RaftStep
@@ -123,10 +123,12 @@ def test_the_counts_are_those_of_the_core(
 ) -> None:
     bounds = Bounds(servers=2, max_term=terms, max_log=0, only_timeout=(1,), leader_timeouts=True)
     adapter = Adapter(command=command, servers=2, options=switched_on(features), step_timeout=30)
-    foreign = conform(ForeignSetup(adapter=adapter, space=Setup(bounds=bounds), confirmed_walks=1))
+    of_adapter = conform(
+        AdapterSetup(adapter=adapter, space=Setup(bounds=bounds), confirmed_walks=1)
+    )
     own = check(Setup(bounds=with_features(bounds, features))).exploration
-    found = foreign.exploration
-    assert foreign.verdict == "conforms"
+    found = of_adapter.exploration
+    assert of_adapter.verdict == "conforms"
     assert (found.states, found.transitions, found.depth) == (
         own.states,
         own.transitions,

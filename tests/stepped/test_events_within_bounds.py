@@ -13,8 +13,8 @@ import pytest
 from model_check.kernel.actions import Occur
 from model_check.raft.bounds import Bounds
 from model_check.raft.system import RaftNode
-from model_check.stepped.confirming.step import ForeignStep, can_occur
-from model_check.stepped.exploring.foreign_node import ForeignNode, ScheduledNode
+from model_check.stepped.confirming.step import AdapterStep, can_occur
+from model_check.stepped.exploring.learnt_node import LearntNode, ScheduledNode
 from model_check.stepped.protocol.observed import Arrival, ObservedState
 from model_check.stepped.protocol.states import ReadProgress
 from raft_ref import events as e
@@ -102,7 +102,7 @@ def observed(state: NodeState, writes: int | None = None) -> ObservedState:
     )
 
 
-def learner(provided: frozenset[str], step: ForeignStep | None = None):
+def learner(provided: frozenset[str], step: AdapterStep | None = None):
     """Stands for a learner whose adapter answers every event with ``step``."""
     table = SimpleNamespace(
         initial=(ObservedState(),) * 3, init=SimpleNamespace(provided=provided, requires=())
@@ -181,7 +181,7 @@ def test_a_learnt_server_gets_the_events_of_its_bounds_that_its_adapter_provides
             **{e.Compact(n): log.snapshot_index < n for n in range(last + 1)},
         }
         expected = {each for each in allowed if allowed[each] and NAMES[type(each)] in provided}
-        node = ForeignNode(learner(provided), bounds)
+        node = LearntNode(learner(provided), bounds)
         events = set(node.events(1, seen))
         changes = {each for each in events if isinstance(each, e.ChangeRequest)}
         assert events - changes == expected, (bounds, state, provided)
@@ -244,12 +244,12 @@ def test_a_learnt_step_is_left_out_only_if_it_goes_beyond_a_bound(grows: str, re
         )
 
     for old, new, leads, event in product(range(3), range(3), (False, True), STEPS):
-        before, taught = state(old, leads), learner(frozenset(), ForeignStep(state(new, leads)))
+        before, taught = state(old, leads), learner(frozenset(), AdapterStep(state(new, leads)))
         is_bound = {
             "rounds": event == e.HeartbeatTimeout(),
             "entries": event == PING and leads and redirects,
             "writes": event not in (e.Restart(), WriteCompleted()),
         }
         is_left_out = (is_bound[grows] and 1 <= old < new) or (event == CHANGE and old == new)
-        assert len(ForeignNode(taught, bounds).outcomes(1, before, event)) == (not is_left_out)
+        assert len(LearntNode(taught, bounds).outcomes(1, before, event)) == (not is_left_out)
         assert len(ScheduledNode(taught, bounds, ()).outcomes(1, before, event)) == 1

@@ -13,14 +13,14 @@ from model_check.raft.bounds import Bounds
 from model_check.raft.check import Means, Setup, explore_system
 from model_check.stepped.confirming.confirm import confirm
 from model_check.stepped.confirming.finding import first_rule_violation
-from model_check.stepped.confirming.servers import foreign_system
-from model_check.stepped.exploring.foreign_node import ForeignNode, ScheduledNode
+from model_check.stepped.confirming.servers import adapter_system
 from model_check.stepped.exploring.learner import Learner
+from model_check.stepped.exploring.learnt_node import LearntNode, ScheduledNode
 from model_check.stepped.exploring.potential_violations import PotentialViolation
 from model_check.stepped.exploring.witness import find_witness
-from model_check.stepped.protocol.observed import ForeignReplay
+from model_check.stepped.protocol.observed import AdapterReplay
 from model_check.stepped.protocol.process import AdapterFailed
-from model_check.stepped.protocol.schedule import ForeignAction
+from model_check.stepped.protocol.schedule import AdapterAction
 from raft_ref import ElectionTimeout, Restart
 from spec.monitor.checker import RuleChecker
 from spec.rule_forms import Mismatch
@@ -29,14 +29,14 @@ from tests.stepped.test_conform import MISBEHAVING
 from tests.stepped.test_conform_rules import TOY, adapter
 from tests.support.schedules import played
 
-TWO_TIMEOUTS: list[ForeignAction] = [Occur(1, ElectionTimeout()), Occur(1, ElectionTimeout())]
+TWO_TIMEOUTS: list[AdapterAction] = [Occur(1, ElectionTimeout()), Occur(1, ElectionTimeout())]
 
 
 def test_a_witness_leads_to_the_very_step_that_was_suspected() -> None:
     """A restart after the first timeout would break the same rule sooner."""
     space = Setup(bounds=Bounds(max_term=2, max_log=0, restarts=True, only_timeout=(1,)))
     with Learner(adapter(TOY, bug="forgets-vote"), 1) as learner:
-        node = ForeignNode(learner, space.bounds)
+        node = LearntNode(learner, space.bounds)
         before = node.initial(1)
         for _ in TWO_TIMEOUTS:
             before = node.step(1, before, ElectionTimeout()).state
@@ -83,13 +83,13 @@ def test_a_step_that_fails_on_only_one_of_two_processes_is_not_confirmed(
     space = Setup(bounds=Bounds())
     with Learner(adapter((*MISBEHAVING, first)), 1) as learner:
         node = ScheduledNode(learner, space.bounds, TWO_TIMEOUTS)
-        run = replay(foreign_system(node, space, ()), TWO_TIMEOUTS)
+        run = replay(adapter_system(node, space, ()), TWO_TIMEOUTS)
         table = learner.table
         with pytest.raises(AdapterFailed, match=words):
             confirm(adapter((*MISBEHAVING, second)), table, run, histories=table.events_to)
 
 
-def with_last_outcome(run: ForeignReplay, **changes: object) -> ForeignReplay:
+def with_last_outcome(run: AdapterReplay, **changes: object) -> AdapterReplay:
     *earlier, last = run.moments
     return replace(run, moments=(*earlier, replace(last, outcome=replace(last.outcome, **changes))))
 
@@ -99,7 +99,7 @@ def test_failures_are_the_same_if_their_first_lines_are() -> None:
     space = Setup(bounds=Bounds())
     with Learner(adapter((*MISBEHAVING, "error-13")), 1) as learner:
         node = ScheduledNode(learner, space.bounds, TWO_TIMEOUTS)
-        run = replay(foreign_system(node, space, ()), TWO_TIMEOUTS)
+        run = replay(adapter_system(node, space, ()), TWO_TIMEOUTS)
         failure = run.moments[-1].outcome.failure
         learner.confirm(with_last_outcome(run, failure=f"{failure}\nat line 3"))
         with pytest.raises(AdapterFailed, match=r"it fails now: .*not today"):

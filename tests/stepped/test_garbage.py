@@ -14,7 +14,7 @@ from model_check.stepped.play.campaign import run_campaign
 from model_check.stepped.play.selection import RunSelection
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.process import AdapterFailed
-from model_check.stepped.setup import ConformanceVerdict, ForeignSetup
+from model_check.stepped.setup import AdapterSetup, ConformanceVerdict
 from tests.support.paths import SUPPORT
 
 GARBAGE = str(SUPPORT / "garbage.py")
@@ -23,13 +23,13 @@ GARBAGE = str(SUPPORT / "garbage.py")
 BOUNDS = Bounds(values=1)
 
 
-def setup(kind: str, seed: int, share: float, bounds: Bounds = BOUNDS) -> ForeignSetup:
+def setup(kind: str, seed: int, share: float, bounds: Bounds = BOUNDS) -> AdapterSetup:
     adapter = Adapter(
         command=(sys.executable, GARBAGE, kind, str(seed), str(share)),
         servers=3,
         step_timeout=10.0,
     )
-    return ForeignSetup(adapter=adapter, space=Setup(bounds=bounds, rules=True))
+    return AdapterSetup(adapter=adapter, space=Setup(bounds=bounds, rules=True))
 
 
 def explored(kind: str, seed: int, share: float, bounds: Bounds = BOUNDS) -> ConformanceVerdict:

@@ -12,7 +12,7 @@ import pytest
 from model_check.cli.main import run
 from model_check.encoding.decoding import AdapterProtocolError
 from model_check.stepped.protocol.cluster import Adapter
-from model_check.stepped.protocol.observed import foreign_message
+from model_check.stepped.protocol.observed import adapter_message
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.protocol.replies import DeliverOk, ImpossibleReply
 from model_check.stepped.protocol.requests import ResetRequest, decode_reply
@@ -99,7 +99,7 @@ def test_a_wrong_shape_is_the_adapters_fault(reply: dict[str, Any], complaint: s
 def test_a_wrong_type_in_a_message_is_the_adapters_fault() -> None:
     (message,) = decoded(sending("raft.TimeoutNow", {"term": "-1"})).messages
     with pytest.raises(AdapterProtocolError, match="Expected `int`, got `str`"):
-        foreign_message(message, 2)
+        adapter_message(message, 2)
 
 
 def test_the_initial_state_is_the_adapters_responsibility() -> None:

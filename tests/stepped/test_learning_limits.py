@@ -13,21 +13,21 @@ import msgspec
 import pytest
 
 from model_check.kernel.explore import Budget, Exploration
+from model_check.liveness.adapter import TimedAdapter
 from model_check.liveness.assumptions import Assumptions
-from model_check.liveness.foreign import TimedAdapter
 from model_check.liveness.servers import OutsideModel
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Means
 from model_check.stepped.confirming.difference import difference
 from model_check.stepped.confirming.reader import StepReader, _describe
-from model_check.stepped.confirming.step import ForeignStep, outcome_of, step_in_outcome
+from model_check.stepped.confirming.step import AdapterStep, outcome_of, step_in_outcome
 from model_check.stepped.exploring import exploration, learner
 from model_check.stepped.exploring.learner import Learner
 from model_check.stepped.exploring.table_file import TableError
 from model_check.stepped.play import campaign
 from model_check.stepped.play.selection import RunSelection
 from model_check.stepped.protocol.cluster import Cluster
-from model_check.stepped.protocol.observed import ForeignMessage, ObservedState
+from model_check.stepped.protocol.observed import AdapterMessage, ObservedState
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.protocol.states import ReadProgress
 from model_check.stepped.protocol.step_failure import RESET, StepFailed
@@ -299,7 +299,7 @@ BASE = ObservedState(PersistentState(log=Log((Entry(1, "a"),))), disk=AsyncDisk(
     ],
 )
 def test_a_difference_is_named_by_its_path_in_the_reply(state, text):
-    found = difference(ForeignStep(BASE), ForeignStep(replace(BASE, **state)))
+    found = difference(AdapterStep(BASE), AdapterStep(replace(BASE, **state)))
     assert found.startswith(text) if text.endswith("{") else found == text
 
 
@@ -315,7 +315,7 @@ def test_states_with_one_fingerprint_are_told_apart():
 def test_an_outcome_has_all_of_a_step_and_a_snapshot_among_the_entries(restored):
     applied = tuple(Apply(index, Entry(1, "a")) for index in (2, 3, 4))
     before = replace(BASE, reads=ReadProgress(pending=frozenset({7}), round=1))
-    step = ForeignStep(BASE, (), applied, 2, Restore(restored, 1), (ReadReady(7, 4),))
+    step = AdapterStep(BASE, (), applied, 2, Restore(restored, 1), (ReadReady(7, 4),))
     outcome = outcome_of(before, HeartbeatTimeout(), step, 3)
     assert step_in_outcome(outcome) == step
     assert outcome.outputs.index(step.restored) == sum(it.index <= restored for it in applied)
@@ -326,9 +326,9 @@ def test_an_outcome_has_all_of_a_step_and_a_snapshot_among_the_entries(restored)
 )
 def test_a_leader_must_count_the_rounds_that_it_sends(role, term, begun):
     fields = message_part(replace(append(source=1), round=2))["fields"]
-    sent = ForeignMessage(1, 2, "AppendEntries", json.dumps(fields), "")
+    sent = AdapterMessage(1, 2, "AppendEntries", json.dumps(fields), "")
     reads = ReadProgress(pending=frozenset(), round=begun)
-    step = ForeignStep(ObservedState(PersistentState(term), role, reads=reads), (sent,))
+    step = AdapterStep(ObservedState(PersistentState(term), role, reads=reads), (sent,))
     is_wrong = (role, term, begun) == (LEADER, 1, 1)
     with pytest.raises(AdapterFailed, match="sent round 2") if is_wrong else nullcontext():
         assert outcome_of(BASE, HeartbeatTimeout(), step, 2).messages == (sent,)

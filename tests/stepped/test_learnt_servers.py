@@ -11,22 +11,22 @@ from threading import Event
 
 import pytest
 
-from model_check.encoding.messages import ForeignMessage
+from model_check.encoding.messages import AdapterMessage
 from model_check.kernel.actions import Deliver, Occur
 from model_check.kernel.counterexample import Moment
 from model_check.kernel.deadline import Deadline, OutOfTime
 from model_check.kernel.node import Outcome
-from model_check.liveness.foreign import TimedAdapter
+from model_check.liveness.adapter import TimedAdapter
 from model_check.raft.bounds import Bounds
-from model_check.stepped.confirming.step import ForeignStep
-from model_check.stepped.exploring.foreign_node import ForeignNode
+from model_check.stepped.confirming.step import AdapterStep
 from model_check.stepped.exploring.learner import Learner
+from model_check.stepped.exploring.learnt_node import LearntNode
 from model_check.stepped.protocol.cluster import Cluster
 from model_check.stepped.protocol.observed import (
-    ForeignEvent,
-    ForeignMoment,
-    ForeignOutcome,
-    ForeignSend,
+    AdapterEvent,
+    AdapterMoment,
+    AdapterOutcome,
+    AdapterSend,
     ObservedState,
 )
 from model_check.stepped.protocol.replies import EventReply
@@ -69,10 +69,10 @@ def test_each_server_starts_in_its_own_state(
     """The fingerprints of many implementations contain the server's id."""
     initial = tuple(ObservedState(fingerprint=f"S{node}") for node in (1, 2, 3))
     monkeypatch.setattr(learner.table, "initial", initial)
-    assert tuple(map(ForeignNode(learner, Bounds()).initial, (1, 2, 3))) == initial
+    assert tuple(map(LearntNode(learner, Bounds()).initial, (1, 2, 3))) == initial
 
 
-def offered(node: ForeignNode, state: ObservedState, kind: type) -> list[ForeignEvent]:
+def offered(node: LearntNode, state: ObservedState, kind: type) -> list[AdapterEvent]:
     return [each for each in node.events(1, state) if isinstance(each, kind)]
 
 
@@ -82,7 +82,7 @@ def test_a_limit_on_compactions_is_used_only_for_committed_entries(
 ) -> None:
     log = Log((Entry(1, "v1"),) * 3, snapshot_index=1, snapshot_term=1)
     state = ObservedState(PersistentState(current_term=1, log=log), commit_index=3)
-    node = ForeignNode(learner, Bounds(snapshots=True, max_compactions=most))
+    node = LearntNode(learner, Bounds(snapshots=True, max_compactions=most))
     assert offered(node, state, Compact) == [*map(Compact, indexes)]
 
 
@@ -101,7 +101,7 @@ def test_a_further_read_begins_only_within_the_bounds(
     learner: Learner, state: ObservedState, bounds: Bounds, reads: list[int]
 ) -> None:
     state = replace(state, reads=ReadProgress(pending=frozenset({1}), round=1))
-    assert offered(ForeignNode(learner, bounds), state, ReadRequest) == [*map(ReadRequest, reads)]
+    assert offered(LearntNode(learner, bounds), state, ReadRequest) == [*map(ReadRequest, reads)]
 
 
 @pytest.mark.parametrize(
@@ -112,25 +112,25 @@ def test_the_leases_of_a_leader_expire_one_by_one(
     learner: Learner, state: ObservedState, expired: int, rounds: list[int]
 ) -> None:
     state = replace(state, reads=ReadProgress(pending=frozenset(), round=2, expired=expired))
-    node = ForeignNode(learner, Bounds())
+    node = LearntNode(learner, Bounds())
     assert offered(node, state, LeaseExpired) == [*map(LeaseExpired, rounds)]
 
 
 def test_an_event_without_effect_is_a_step(learner: Learner) -> None:
     """It may change state that the adapter hides."""
-    node = ForeignNode(learner, Bounds())
+    node = LearntNode(learner, Bounds())
     assert node.outcomes(1, node.initial(1), HeartbeatTimeout()) == (Outcome(node.initial(1)),)
 
 
 def test_a_server_waits_for_its_disk_at_the_bound_on_writes() -> None:
     careless = (sys.executable, str(SUPPORT / "careless_adapter.py"))
     with Learner(adapter(careless, "mistake=slow-disk"), 1) as slow:
-        one, two = (ForeignNode(slow, Bounds(max_writes=most)) for most in (1, 2))
+        one, two = (LearntNode(slow, Bounds(max_writes=most)) for most in (1, 2))
         (writing,) = one.outcomes(1, one.initial(1), ElectionTimeout())
         assert writing.state.outstanding_writes == 1
         assert not one.outcomes(1, writing.state, ElectionTimeout())
         assert two.outcomes(1, writing.state, ElectionTimeout())
-        enabled: list[ForeignEvent] = [HeartbeatTimeout(), WriteCompleted(), Restart()]
+        enabled: list[AdapterEvent] = [HeartbeatTimeout(), WriteCompleted(), Restart()]
         for event in enabled:
             assert one.outcomes(1, writing.state, event), event
 
@@ -140,12 +140,12 @@ def test_a_server_waits_for_its_disk_at_the_bound_on_writes() -> None:
 
 def moment(
     before: ObservedState,
-    arriving: ForeignMessage | None,
+    arriving: AdapterMessage | None,
     after: ObservedState,
-    *made: ForeignMessage,
-) -> ForeignMoment:
+    *made: AdapterMessage,
+) -> AdapterMoment:
     """A step in which a message arrives, or else a heartbeat timer fires."""
-    outcome: ForeignOutcome = Outcome(after, tuple(map(ForeignSend, made)), made)
+    outcome: AdapterOutcome = Outcome(after, tuple(map(AdapterSend, made)), made)
     if arriving is None:
         return Moment(Occur(2, HeartbeatTimeout()), 2, before, outcome)
     return Moment(Deliver(arriving), 2, before, outcome)
@@ -155,7 +155,7 @@ def follower(term: int, vote: int | None) -> ObservedState:
     return ObservedState(PersistentState(current_term=term, voted_for=vote))
 
 
-def heartbeat(term: int) -> ForeignMessage:
+def heartbeat(term: int) -> AdapterMessage:
     empty = {"prev_log_index": 0, "prev_log_term": 0, "entries": [], "leader_commit": 0}
     return sent("AppendEntries", {"term": term, **empty})
 
@@ -182,7 +182,7 @@ ASKS = sent("RequestVote", {"term": 2, "last_log_index": 0, "last_log_term": 0})
     ],
 )
 def test_an_election_timer_is_reset_as_in_figure_2(
-    learner: Learner, step: ForeignMoment, resets: bool
+    learner: Learner, step: AdapterMoment, resets: bool
 ) -> None:
     assert TimedAdapter(learner).resets_timer(step) == resets
 
@@ -201,16 +201,16 @@ def test_an_unknown_message_resets_the_timer_if_the_leader_of_the_term_sent_it(
 @pytest.mark.parametrize(
     ("on_timeout", "has_timer"),
     [
-        pytest.param(ForeignStep(LEADER), True, id="ignores"),
-        pytest.param(ForeignStep(LEADER, (heartbeat(2),)), True, id="sends-heartbeats"),
-        pytest.param(ForeignStep(follower(2, 1)), True, id="steps-down"),
-        pytest.param(ForeignStep(follower(2, 1), (sent("Poll", {}),)), False, id="campaigns"),
-        pytest.param(ForeignStep(follower(3, 1)), False, id="raises-term"),
-        pytest.param(ForeignStep(LEADER, failure="no such timer"), False, id="fails"),
+        pytest.param(AdapterStep(LEADER), True, id="ignores"),
+        pytest.param(AdapterStep(LEADER, (heartbeat(2),)), True, id="sends-heartbeats"),
+        pytest.param(AdapterStep(follower(2, 1)), True, id="steps-down"),
+        pytest.param(AdapterStep(follower(2, 1), (sent("Poll", {}),)), False, id="campaigns"),
+        pytest.param(AdapterStep(follower(3, 1)), False, id="raises-term"),
+        pytest.param(AdapterStep(LEADER, failure="no such timer"), False, id="fails"),
     ],
 )
 def test_a_leader_checks_its_quorum_on_an_election_timeout_unless_it_campaigns_or_fails(
-    learner: Learner, monkeypatch: pytest.MonkeyPatch, on_timeout: ForeignStep, has_timer: bool
+    learner: Learner, monkeypatch: pytest.MonkeyPatch, on_timeout: AdapterStep, has_timer: bool
 ) -> None:
     monkeypatch.setattr(learner, "step", lambda _: on_timeout)
     servers = TimedAdapter(learner)
@@ -227,7 +227,7 @@ def test_no_further_step_is_asked_for_after_the_deadline(monkeypatch: pytest.Mon
     has_passed, perform = Event(), Cluster.perform
 
     def slowly(
-        cluster: Cluster, node: int, events: Sequence[ForeignEvent], *, from_start: bool
+        cluster: Cluster, node: int, events: Sequence[AdapterEvent], *, from_start: bool
     ) -> Sequence[EventReply]:
         asked.append(node)
         has_passed.wait(60)

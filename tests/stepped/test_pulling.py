@@ -6,7 +6,7 @@ import sys
 import pytest
 
 from model_check.encoding.decoding import AdapterProtocolError
-from model_check.encoding.messages import ForeignMessage, understood
+from model_check.encoding.messages import AdapterMessage, understood
 from model_check.present.text.clauses import send_clause
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
@@ -16,7 +16,7 @@ from model_check.stepped.play.campaign import run_campaign
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.observed import Arrival, ObservedState, observed_event
 from model_check.stepped.schedules.writer import schedule_text
-from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.setup import AdapterSetup
 from model_check.web.pages.captions import kind_of
 from tests.support import pulling_adapter
 from tests.support.schedules import played
@@ -27,12 +27,12 @@ POSITION = {"term": 2, "last_log_index": 3, "last_log_term": 1}
 
 def campaign(kinds=("mutants",), **options):
     adapter = Adapter(command=COMMAND, servers=3, options=(*options.items(),), step_timeout=30)
-    setup = ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True), escalates=False)
+    setup = AdapterSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True), escalates=False)
     return run_campaign(setup, selection.RunSelection(kinds=kinds, walks=50, workers=1))
 
 
 def message(kind, **fields):
-    return ForeignMessage(1, 2, kind, json.dumps(fields), "")
+    return AdapterMessage(1, 2, kind, json.dumps(fields), "")
 
 
 @pytest.mark.expensive

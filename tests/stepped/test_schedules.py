@@ -12,7 +12,7 @@ from jsonschema import Draft202012Validator
 from model_check.cli.main import run
 from model_check.kernel.actions import Deliver
 from model_check.kernel.counterexample import Moment
-from model_check.stepped.protocol.observed import ForeignMoment
+from model_check.stepped.protocol.observed import AdapterMoment
 from model_check.stepped.schedules.parser import ScheduleError, parse_text_schedule
 from model_check.stepped.schedules.writer import schedule_text
 from spec import formats
@@ -99,7 +99,7 @@ def test_messages_with_equal_fields_are_written_with_their_position() -> None:
     alike = tuple(replace(timeout.outcome.messages[0], payload=str(each)) for each in range(114))
     sending = replace(timeout, outcome=replace(timeout.outcome, messages=alike))
     for position in ["2nd", "3rd", "4th", "11th", "12th", "13th", "21st", "22nd", "23rd", "111th"]:
-        delivery: ForeignMoment = Moment(Deliver(alike[int(position[:-2]) - 1]), None, None, None)
+        delivery: AdapterMoment = Moment(Deliver(alike[int(position[:-2]) - 1]), None, None, None)
         text = schedule_text(result.setup, replace(result.run, moments=(sending, delivery)))
         assert f"deliver {position} RequestVote 1 -> 2" in text
 

@@ -96,7 +96,7 @@ def test_a_broken_rule_comes_with_its_statement_unless_it_is_ignored() -> None:
     vote_for_an_outdated_log(ignore=["VOTE-UP-TO-DATE"])
 
 
-def test_a_harmless_departure_is_tolerated_unless_a_profile_is_given() -> None:
+def test_a_harmless_deviation_is_tolerated_unless_a_profile_is_given() -> None:
     assert "commit" in run(mutant_machine("vote-kept-in-higher-term", servers=3), 8, 20)
     with pytest.raises(AssertionError, match="violated"):
         run(mutant_machine("vote-kept-in-higher-term", servers=3, profile="paper"), 8, 20)

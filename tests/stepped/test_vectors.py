@@ -56,7 +56,7 @@ FEW = (
 
 @contextmanager
 def with_bugs(*names: str) -> Iterator[None]:
-    with patch("model_check.stepped.vectors.bugs.known_bugs", lambda _: names):
+    with patch("model_check.stepped.vectors.bugs.harmful_mutants", lambda _: names):
         yield
 
 

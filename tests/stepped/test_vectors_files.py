@@ -22,7 +22,7 @@ TINY = Bounds(servers=2, max_term=1, max_log=0, values=1)
 def suite() -> Iterator[Suite]:
     """Without the known bugs, which take most of the time."""
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("model_check.stepped.vectors.bugs.known_bugs", lambda _: ())
+        patch.setattr("model_check.stepped.vectors.bugs.harmful_mutants", lambda _: ())
         yield make_suite(TINY)
 
 

@@ -18,7 +18,7 @@ import msgspec
 import pytest
 from hypothesis import strategies as st
 
-from model_check.encoding.messages import ForeignMessage, understood
+from model_check.encoding.messages import AdapterMessage, understood
 from model_check.raft import strategies
 from model_check.raft.strategies.malformed import _faults
 from model_check.recorded.traces.native.lines import ObservedMessagePart
@@ -234,8 +234,8 @@ def adapters(kind: type, samples: Samples) -> list[str]:
         _, source, destination = (text.pop(key) for key in ("type", "source", "destination"))
         assert isinstance(source, int)
         assert isinstance(destination, int)
-        foreign = ForeignMessage(source, destination, kind_name(kind), json.dumps(text), "")
-        return understood(foreign)
+        of_adapter = AdapterMessage(source, destination, kind_name(kind), json.dumps(text), "")
+        return understood(of_adapter)
 
     return unread(again, samples)
 

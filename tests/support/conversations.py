@@ -13,7 +13,7 @@ from model_check.raft.check import Setup
 from model_check.stepped.protocol import core
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.requests import encode_request
-from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.setup import AdapterSetup
 from tests.support import in_process
 from tests.support.paths import PEERS, SUPPORT
 
@@ -30,7 +30,7 @@ PROGRAMS = {
 }
 
 
-def setup_of(words: str, bounds: Bounds | None = None, **space) -> ForeignSetup:
+def setup_of(words: str, bounds: Bounds | None = None, **space) -> AdapterSetup:
     """``words`` are ``core`` or one of `PROGRAMS`, its arguments, and options: ``toy bug=x``."""
     name, *rest = words.split()
     program = core.COMMAND if name == "core" else (sys.executable, str(PROGRAMS[name]))
@@ -41,7 +41,7 @@ def setup_of(words: str, bounds: Bounds | None = None, **space) -> ForeignSetup:
         options=tuple(tuple(each.split("=")) for each in rest if "=" in each),
         step_timeout=60,
     )
-    return ForeignSetup(adapter=adapter, space=Setup(bounds=bounds, **{"rules": True} | space))
+    return AdapterSetup(adapter=adapter, space=Setup(bounds=bounds, **{"rules": True} | space))
 
 
 @dataclass

@@ -69,7 +69,7 @@ def report():
 @cache
 def suite():
     """The texts of a tiny suite of vectors."""
-    with patch("model_check.stepped.vectors.bugs.known_bugs", lambda _: ()):
+    with patch("model_check.stepped.vectors.bugs.harmful_mutants", lambda _: ()):
         return make_suite(Bounds(servers=2, max_term=1, max_log=0, values=1)).texts
 
 

@@ -23,9 +23,9 @@ from model_check.encoding.messages import message_in
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.stepped.protocol.cluster import Adapter
-from model_check.stepped.protocol.observed import Arrival, ForeignEvent
+from model_check.stepped.protocol.observed import AdapterEvent, Arrival
 from model_check.stepped.schedules.interpreter import PlayedSchedule, play_once
-from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.setup import AdapterSetup
 from model_check.targets.build import TOOLCHAINS, adapter_variants, built
 from model_check.targets.cache import BuildCache
 from model_check.targets.catalogue import choose
@@ -78,7 +78,7 @@ def played_on(
     """Play a shipped schedule or a file, without the searches by which a command explains it."""
     target, command = library_target(library), adapter_command(library, source)
     schedule = read_schedule(schedule_path(Path(run), target))
-    setup = ForeignSetup(
+    setup = AdapterSetup(
         adapter=Adapter(command=command, servers=3, options=(*options.items(),), step_timeout=60),
         space=Setup(bounds=Bounds(), rules=True),
         profile=target.first_profile(),
@@ -92,7 +92,7 @@ def answers_of(library: str) -> list[tuple[str | None, str, int | None]]:
     answers = []
     with closing(adapter.start()) as cluster:
         for first in (ClientRequest("v1"), ElectionTimeout(), ClientRequest("v2")):
-            events: list[tuple[int, ForeignEvent]] = [(1, first)]
+            events: list[tuple[int, AdapterEvent]] = [(1, first)]
             while events:
                 node, event = events.pop()
                 (reply,) = cluster.perform(node, [event], from_start=False)

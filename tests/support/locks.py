@@ -1,7 +1,7 @@
 """The locks of the built-in profiles, in which one exploration may stand for another.
 
 In a scope, a profile allows the most general server no more than another one does, if the other has
-all its departures that can apply there, and promises no more. Then each of its runs is one of the
+all its deviations that can apply there, and promises no more. Then each of its runs is one of the
 other profile, and need not be explored again.
 """
 
@@ -12,27 +12,27 @@ from collections.abc import Mapping
 from functools import cache
 from typing import Any
 
-from model_check.rules.departures import scopes_for
+from model_check.rules.deviations import scopes_for
 from model_check.rules.necessity import SearchScope
 from spec.monitor.conditions import StepCondition
-from spec.monitor.departures import Departure
+from spec.monitor.deviations import Deviation
 from spec.monitor.profiles import BUILT_IN, PROFILES, Profile, lock_of
 from spec.most_general.server import matters
 from spec.observation.aspects import ASPECTS
 
-LOCKED = [profile for profile in PROFILES.values() if profile.safety_departures]
+LOCKED = [profile for profile in PROFILES.values() if profile.safety_deviations]
 """The built-in profiles that need a lock."""
 
 
-def can_apply(departure: Departure, scope: SearchScope) -> bool:
-    """Whether a step within ``scope`` may use the departure: its rule binds the servers, and the
+def can_apply(deviation: Deviation, scope: SearchScope) -> bool:
+    """Whether a step within ``scope`` may use the deviation: its rule binds the servers, and the
     scope has the disks, the changes or the messages that its conditions are about."""
-    needs = departure.keeps.needs
+    needs = deviation.keeps.needs
     lacks_changes = needs & {"configurations", "joint"} and not scope.configurations
-    if departure.rule.group == "disk" and not scope.asynchronous_disks:
+    if deviation.rule.group == "disk" and not scope.asynchronous_disks:
         return False
     lacks_replies = "read_commits" in needs and not scope.requests
-    return matters(departure.rule, scope) and not (lacks_changes or lacks_replies)
+    return matters(deviation.rule, scope) and not (lacks_changes or lacks_replies)
 
 
 def _promises(profile: Profile, scope: SearchScope) -> set[StepCondition]:
@@ -41,18 +41,18 @@ def _promises(profile: Profile, scope: SearchScope) -> set[StepCondition]:
     aspects = ASPECTS if scope.requests else ASPECTS - {"sends_ReadIndexReply"}
     return {
         promise
-        for departure in profile.safety_departures
-        for promise in departure.promises.parts
+        for deviation in profile.safety_deviations
+        for promise in deviation.promises.parts
         if promise.may_apply(aspects)
     }
 
 
 def implies(other: Profile, profile: Profile, scope: SearchScope) -> bool:
     """Whether the properties hold of ``profile`` within ``scope``, if they hold of ``other``."""
-    used = {each for each in profile.safety_departures if can_apply(each, scope)}
+    used = {each for each in profile.safety_deviations if can_apply(each, scope)}
     own, theirs = _promises(profile, scope), _promises(other, scope)
     checks_as_much = other.replaced_properties <= profile.replaced_properties
-    return used <= {*other.safety_departures} and theirs <= own and checks_as_much
+    return used <= {*other.safety_deviations} and theirs <= own and checks_as_much
 
 
 def _lock(profile: Profile) -> dict[str, Any]:
@@ -84,7 +84,7 @@ def implied_scopes(profile: Profile) -> dict[SearchScope, str]:
     return {
         scope: other.name
         for other in reversed(PROFILES.values())
-        if other.name != profile.name and other.safety_departures
+        if other.name != profile.name and other.safety_deviations
         for scope in explored_scopes(other)
         if scope in own and implies(other, profile, scope)
     }

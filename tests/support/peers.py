@@ -18,8 +18,8 @@ from model_check.stepped.play.campaign import Campaign, run_campaign
 from model_check.stepped.play.player import Player
 from model_check.stepped.play.selection import RunSelection, ScheduleKind, named_runs
 from model_check.stepped.protocol.cluster import Adapter
-from model_check.stepped.protocol.observed import ForeignReplay
-from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.protocol.observed import AdapterReplay
+from model_check.stepped.setup import AdapterSetup
 from raft_ref import Leader, ReadRequest
 from spec.monitor.profiles import PROFILES
 from spec.properties import PROPERTY_NAMES
@@ -75,7 +75,7 @@ def explore(
         options=options,
         step_timeout=60,
     )
-    setup = ForeignSetup(adapter=adapter, space=space, profile=PROFILES[profile])
+    setup = AdapterSetup(adapter=adapter, space=space, profile=PROFILES[profile])
     return conform(setup, means=Means(eager=eager, reduce=reduce))
 
 
@@ -105,7 +105,7 @@ def play(
     bounds = Bounds(servers=servers, voters=voters)
     space = Setup(bounds=bounds, network=network, max_in_flight=9, rules=True, ignored=ignored)
     adapter = Adapter(command=command, servers=servers, options=options, step_timeout=60)
-    setup = ForeignSetup(
+    setup = AdapterSetup(
         adapter=adapter, space=space, profile=PROFILES[profile], escalates=escalates
     )
     workers = 1 if walks <= 100 else None  # they take longer to start than a few runs to play
@@ -143,7 +143,7 @@ def situations(
     return +found
 
 
-def _reads_at_stale_leader(run: ForeignReplay) -> bool:
+def _reads_at_stale_leader(run: AdapterReplay) -> bool:
     """Whether a read begins at a leader after an entry of a later term is committed."""
     committed_term = 0
     for moment in run.moments:

@@ -15,7 +15,7 @@ _ON_COMMIT = "    def _advance_commit(self) -> None:\n"
 
 
 class HarmfulBug(NamedTuple):
-    """An edit of the skeleton, with the rule that its harm needs and the edited function."""
+    """An edit of the skeleton, with the rule that its consequence needs and the edited function."""
 
     old: str
     new: str

@@ -18,7 +18,7 @@ from model_check.raft.monitored import step_of
 from model_check.raft.system import RaftAction
 from model_check.stepped.play.player import Player
 from model_check.stepped.protocol.cluster import Adapter
-from model_check.stepped.protocol.observed import ForeignReplay
+from model_check.stepped.protocol.observed import AdapterReplay
 from model_check.stepped.protocol.process import STEP_TIMEOUT
 from model_check.stepped.protocol.schedule import local_event
 from spec.monitor.profiles import PAPER
@@ -41,13 +41,13 @@ def record(command: tuple[str, ...], actions: list[RaftAction]) -> Iterator[byte
 
 
 def trace_of(
-    run: ForeignReplay, hidden: frozenset[str], features: Iterable[str]
+    run: AdapterReplay, hidden: frozenset[str], features: Iterable[str]
 ) -> Iterator[bytes]:
     """The lines of the trace of a run behind an adapter."""
     return recorded(run.initial, _steps(run), hidden, sorted(features))
 
 
-def _steps(run: ForeignReplay) -> Iterator[AnyStep]:
+def _steps(run: AdapterReplay) -> Iterator[AnyStep]:
     for moment in run.moments:
         happened = local_event(moment.action)
         if happened is not None:

@@ -1,4 +1,4 @@
-"""Functions in place of the core's, for ``--mutant``: rewrites that do no harm, and bugs that no
+"""Functions in place of the core's, for ``--mutant``: rewrites that are harmless, and bugs that no
 exploration reaches. Each is in a file of its own, under the name of the function that it replaces.
 """
 

@@ -7,12 +7,12 @@ from typing import TypeAlias
 
 import msgspec
 
-from model_check.encoding.messages import ForeignMessage
+from model_check.encoding.messages import AdapterMessage
 from model_check.stepped.protocol.observed import (
+    AdapterEvent,
+    AdapterOutput,
+    AdapterSend,
     Arrival,
-    ForeignEvent,
-    ForeignOutput,
-    ForeignSend,
     ObservedState,
 )
 from raft_ref import (
@@ -43,7 +43,7 @@ from spec.observation.shared_log import differences
 from spec.property_forms import Step
 
 AnyStep: TypeAlias = (
-    Step[NodeState, Event, Output] | Step[ObservedState, ForeignEvent, ForeignOutput]
+    Step[NodeState, Event, Output] | Step[ObservedState, AdapterEvent, AdapterOutput]
 )
 
 
@@ -83,13 +83,13 @@ def _lines(
             shown = {**shown, "members": encode(reported)}
         yield _event_line(step.node, step.event, _without(shown, unobservable))
         for output in step.outputs:
-            if isinstance(output, ForeignSend):
+            if isinstance(output, AdapterSend):
                 yield send_line(step.node, _message_part(output.message))
             elif not isinstance(output, ClientAnswer):
                 yield from output_lines(step.node, output)
 
 
-def _event_line(server: NodeId, event: Event | ForeignEvent, state: TracePart) -> TracePart:
+def _event_line(server: NodeId, event: Event | AdapterEvent, state: TracePart) -> TracePart:
     if isinstance(event, Arrival):
         return receive_line(server, _message_part(event.message), state)
     assert not isinstance(event, WriteCompleted), "these traces claim synchronous steps"
@@ -110,7 +110,7 @@ def _first_change(before: Log, after: Log) -> Index:
     return max(min(changed, after.last_index + 1), after.snapshot_index + 1)
 
 
-def _message_part(message: ForeignMessage) -> TracePart:
+def _message_part(message: AdapterMessage) -> TracePart:
     return {
         "from": message.source,
         "to": message.destination,

@@ -69,7 +69,7 @@ def of_fork():
 @pytest.mark.expensive
 @pytest.mark.parametrize("library", libraries().values(), ids=libraries())
 def test_a_shipped_adapter_is_complete_and_listed(library, capsys):
-    assert library.has_threads or profile_named(library.profile).departures
+    assert library.has_threads or profile_named(library.profile).deviations
     assert library.marker
     for files in adapter_variants(library):
         assert files.keys() & {"go.sum", "Cargo.lock", "pom.xml"}

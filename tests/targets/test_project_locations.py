@@ -25,7 +25,7 @@ pytestmark = pytest.mark.usefixtures("repository")
 @pytest.mark.expensive
 def test_a_changed_function_comes_first_and_coverage_is_written(monkeypatch):
     use_only(monkeypatch, lambda plan: [search for search in plan if search.name == "known-runs"])
-    monkeypatch.setattr("model_check.plan.costs.STEPS", {"quick": 0})
+    monkeypatch.setattr("model_check.plan.consequences.STEPS", {"quick": 0})
     monkeypatch.setattr("model_check.stepped.self_test.checks.RANDOM_RUNS", 0)
     file = "src/myraft.py"
     keys = project_file(adapter=f"PYTHONPATH=src:$PYTHONPATH {COMMAND}", adapter_files=["*ter.py"])

@@ -18,7 +18,7 @@ from model_check.raft.setup import Setup
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.process import STEP_TIMEOUT, AdapterFailed
 from model_check.stepped.servers.adapter import AdapterServers
-from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.setup import AdapterSetup
 from model_check.stepped.simulation.requests import SimulationRequests
 from model_check.stepped.simulation.search import REQUEST_STEPS, SUSPECT, drawn_request
 from model_check.targets.build import built
@@ -115,7 +115,7 @@ class _Meter:
     def __init__(self, command: Sequence[str]) -> None:
         others = psutil.Process().children(recursive=True)
         adapter = Adapter(command=tuple(command), servers=3, step_timeout=STEP_TIMEOUT)
-        self._servers = AdapterServers(ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds())))
+        self._servers = AdapterServers(AdapterSetup(adapter=adapter, space=Setup(bounds=Bounds())))
         self._processes = {*psutil.Process().children(recursive=True)}.difference(others)
         self._requests, self._chance = SimulationRequests(), Random(0)  # noqa: S311
         self._steps = self._memory = 0

@@ -16,7 +16,7 @@ from model_check.bench.real_bugs.project import SimulationSpeed
 
 def corpus_table(bugs: Sequence[tuple[str, RealBug]]) -> Table:
     """Return a table with a row for each bug."""
-    table = Table("library", "fix", "bug", "harm")
+    table = Table("library", "fix", "bug", "consequence")
     for library, bug in bugs:
         table.add_row(library, bug.commit, bug.mechanism, bug.harm)
     return table
@@ -24,7 +24,9 @@ def corpus_table(bugs: Sequence[tuple[str, RealBug]]) -> Table:
 
 def results_table(results: Sequence[BugResult]) -> Table:
     """Return a table of the findings beside each bug, so that a reader can compare the causes."""
-    table = Table("library", "fix", "bug", "harm", "result", "findings or reason", show_lines=True)
+    table = Table(
+        "library", "fix", "bug", "consequence", "result", "findings or reason", show_lines=True
+    )
     for result in results:
         bug, details = result.bug, "\n".join(result.details)
         table.add_row(

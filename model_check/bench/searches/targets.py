@@ -28,7 +28,7 @@ class BenchTarget(NamedTuple):
 
     @property
     def known(self) -> list[KnownBug]:
-        """The known findings that the release may have: all, if the release was not tested."""
+        """The known bugs that the release may have: all, if the release was not tested."""
         return load_library(self.release).possible_bugs
 
 
@@ -45,7 +45,7 @@ def select_targets(names: Sequence[str]) -> list[BenchTarget]:
                 f"{release.name} owns its threads, and has no simulation: use raft-ref bench bugs"
             )
         if bug is None and release.version not in (tested := release.library.versions):
-            raise TargetError(f"{release} has no known findings: choose {' or '.join(tested)}")
+            raise TargetError(f"{release} has no known bugs: choose {' or '.join(tested)}")
     return [*targets]
 
 

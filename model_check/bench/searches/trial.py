@@ -134,10 +134,10 @@ class SearchTrial:
             self._credit(self._target.bug.commit, run.label)
             return
         found, checker = {*broken}, cast(ContinuingChecker, run.checker)
-        if (ending := run.ending) and not checker.is_harmed:
+        if (ending := run.ending) and not checker.is_corrupted:
             found.add(ending)
         if run.label in PROPERTY_NAMES and not checker.broken:
-            found.update(checker.known.of_property(run.label))
+            found.update(checker.baseline_monitor.of_property(run.label))
         for signature in found:
             if name := credited_bug(self._known, signature, run.servers.settings):
                 self._credit(name, str(signature))

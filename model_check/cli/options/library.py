@@ -51,7 +51,7 @@ def _on_library(context: click.Context, _option: object, text: str | None) -> st
             click.echo(
                 "--verbose adds the options' values, the findings' names, profiles and sources."
             )
-        click.echo("To see a known finding: raft-ref conform replay NAME --library LIBRARY")
+        click.echo("To see a known bug: raft-ref conform replay NAME --library LIBRARY")
         context.exit()
     if text:
         with suppress(TargetError):  # `LibraryOptions` reports it

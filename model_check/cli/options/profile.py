@@ -1,4 +1,4 @@
-"""The value of ``--profile``: a built-in profile, or a file of departures."""
+"""The value of ``--profile``: a built-in profile, or a file of deviations."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ PAPER_OR_HARMLESS = "the built-in deviations that a run needs, each with a note;
 
 
 class ProfileOption(click.ParamType):  # type: ignore[type-arg] # generic only in later versions
-    """A file is accepted only if its departures were explored as they now are."""
+    """A file is accepted only if its deviations were explored as they now are."""
 
     name = "name|file"
 
@@ -58,7 +58,7 @@ def _from_standard_input(ctx: click.Context | None) -> Profile:
         return profile_named(str(path))
     except UnexploredProfile:
         raise ProfileError(
-            "the departures of standard input were not shown to be safe: run raft-ref rules "
+            "the deviations of standard input were not shown to be safe: run raft-ref rules "
             f"sufficient --departure on it, as {OWN_FILE}"
         ) from None
     except ProfileError as error:

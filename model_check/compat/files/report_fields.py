@@ -53,7 +53,7 @@ DEPRECATED_FIELDS: Sequence[DeprecatedFields] = (
     DeprecatedFields(
         "conform ladder",
         "",
-        "ForeignPlanReport",
+        "AdapterPlanReport",
         _from(
             "played",
             "servers schedules walks seed runs actions left_out steps_judged seconds properties",

@@ -11,7 +11,7 @@ from dataclasses import replace
 
 from model_check.conform.output.text import explained
 from model_check.conform.stepped import SteppedOutcome
-from model_check.encoding.messages import ForeignMessage, understood
+from model_check.encoding.messages import AdapterMessage, understood
 from model_check.findings.cause import Cause
 from model_check.findings.settings import settings_phrase
 from model_check.findings.stall import Stall
@@ -29,7 +29,7 @@ from model_check.present.text.verdict_text import (
     project_file_phrase,
     verdict_on_finding,
 )
-from model_check.present.text.wording import plain, unjudged_rows
+from model_check.present.text.wording import unjudged_rows
 from model_check.stepped.confirming.finding import Finding
 from model_check.stepped.schedules.writer import schedule_text
 from model_check.targets.target import target_of
@@ -56,7 +56,7 @@ def answer_of(
     options = ", ".join(map("=".join, setup.adapter.options))
     name = f"{target_of(setup.adapter).title or outcome.name}{options and f' ({options})'}"
     answer = ShortAnswer(
-        headline=f"{word_without_findings(outcome.verdict)}: {plain(text.otherwise)}",
+        headline=f"{word_without_findings(outcome.verdict)}: {text.otherwise}",
         is_pass=is_pass,
         checked=f"{name}{project_file_phrase(setup.adapter)}: {text.scope}",
         caveats=[
@@ -111,7 +111,7 @@ def _commit_by_vote_hint(worst: ExplainedRun) -> Caveat:
     if breach and breach.rule.id in ("COMMIT-CLAIMED", "COMMIT-CONFIRMED"):
         action = worst.run.moments[breach.action - 1].action
         message = action.message if isinstance(action, Deliver) else None
-        if isinstance(message, ForeignMessage) and isinstance(understood(message), _VOTING):
+        if isinstance(message, AdapterMessage) and isinstance(understood(message), _VOTING):
             return "hint", _COMMITS_BY_VOTE
     return "hint", ""
 

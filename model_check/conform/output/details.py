@@ -6,7 +6,7 @@ import click
 
 from model_check.conform.output.text import all_rows, describe_finding, headline
 from model_check.conform.stepped import SteppedOutcome
-from model_check.present.pytest_file import Redoing, as_foreign_pytest
+from model_check.present.pytest_file import Redoing, as_adapter_pytest
 from model_check.present.text.availability import availability_lines
 from model_check.present.text.locations import location_rows
 from model_check.present.text.rows import as_line
@@ -15,7 +15,7 @@ from model_check.present.text.summary import as_rows
 from model_check.present.text.tables import show_table
 from model_check.present.text.verdict_text import VerdictText
 from model_check.stepped.confirming.result import ReplayResult
-from model_check.stepped.protocol.observed import ForeignReplay
+from model_check.stepped.protocol.observed import AdapterReplay
 from model_check.stepped.schedules.interpreter import PlayedSchedule
 from model_check.stepped.schedules.writer import schedule_text
 from model_check.targets.target import target_of
@@ -68,10 +68,10 @@ def _show_findings(outcome: SteppedOutcome, rendering: Rendering) -> None:
             Redoing(finding.violation, schedule_text(setup, finding.run), setup.profile.name)
             for finding in outcome.findings
         ]
-        click.echo(as_foreign_pytest(runs, setup.adapter.arguments), nl=False)
+        click.echo(as_adapter_pytest(runs, setup.adapter.arguments), nl=False)
 
 
-def _show_run(run: ForeignReplay, rendering: Rendering, *, is_first: bool = True) -> None:
+def _show_run(run: AdapterReplay, rendering: Rendering, *, is_first: bool = True) -> None:
     if rendering == "table":
         show_table(as_table(run, None if is_first else MOST_ACTIONS))
     elif rendering == "mermaid":  # a file holds one diagram, so the others go to stderr

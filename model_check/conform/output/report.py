@@ -8,14 +8,14 @@ from msgspec import structs
 
 from model_check.conform.output.text import compared_base, text_of
 from model_check.conform.stepped import PlanRun, RepeatedRun, SteppedOutcome
-from model_check.plan.report import foreign_plan_report
+from model_check.plan.report import adapter_plan_report
 from model_check.present.json.conform import (
     ScheduleReport,
+    accepted_parts,
     campaign_report,
     conform_replay_report,
     conform_report,
     failure_report,
-    known_parts,
 )
 from model_check.present.json.report import Report
 from model_check.present.json.schedule import played_schedule_report
@@ -33,14 +33,14 @@ def report_of(outcome: SteppedOutcome, command: str) -> Report:
         assert outcome.failure is not None
         return failure_report(command, outcome.failure)
     shared: dict[str, Any] = {
-        "baseline": known_parts(outcome.baseline.entries, outcome.baseline.seen)
+        "baseline": accepted_parts(outcome.baseline.entries, outcome.baseline.seen)
     }
     if outcome.excused_by:
         shared["verdict"] = outcome.verdict
     match searched := outcome.searched:
         case PlanRun(result, subject):
             return structs.replace(
-                foreign_plan_report(result, subject, outcome.verdict),
+                adapter_plan_report(result, subject, outcome.verdict),
                 **shared,
                 notes=text_of(outcome).notes,
                 against=compared_base(outcome),

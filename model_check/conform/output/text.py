@@ -8,7 +8,7 @@ from typing import Any
 
 from model_check.conform.outcome import CheckOutcome
 from model_check.conform.stepped import PlanRun, RepeatedRun, SteppedOutcome
-from model_check.plan.text import text_of_foreign_plan
+from model_check.plan.text import text_of_adapter_plan
 from model_check.present.json.against import AgainstPart, against_part
 from model_check.present.text.against import (
     against_caveats,
@@ -22,7 +22,7 @@ from model_check.present.text.baseline import baseline_rows, entries_caveat, not
 from model_check.present.text.campaign import text_of_campaign
 from model_check.present.text.causes import ExplainedRun, harmful_rules
 from model_check.present.text.conformance import text_of_conformance
-from model_check.present.text.departures import describe_departures
+from model_check.present.text.deviations import describe_deviations
 from model_check.present.text.notes import Note
 from model_check.present.text.rows import as_line
 from model_check.present.text.schedule import text_of_schedule
@@ -54,7 +54,7 @@ def text_of(outcome: SteppedOutcome) -> VerdictText:
 def _text_of_searches(outcome: SteppedOutcome) -> VerdictText:
     match searched := outcome.searched:
         case PlanRun(result, subject):
-            return text_of_foreign_plan(result, subject)
+            return text_of_adapter_plan(result, subject)
         case Campaign():
             return text_of_campaign(searched)
         case Conformance():
@@ -158,7 +158,7 @@ def reason(outcome: SteppedOutcome, text: VerdictText) -> str:
     """Return the reason for a verdict without findings; for a pass, with the allowed deviations."""
     setup = outcome.setup
     is_clean = setup.space.rules and outcome.verdict in ("conforms", "played")
-    return as_line(text.otherwise + (describe_departures(setup.profile) if is_clean else ""))
+    return as_line(text.otherwise + (describe_deviations(setup.profile) if is_clean else ""))
 
 
 def describe_finding(outcome: SteppedOutcome, finding: Finding) -> str:
@@ -173,6 +173,6 @@ def details_of(outcome: SteppedOutcome, finding: Finding) -> str:
 
 def explained(outcome: SteppedOutcome, finding: Finding) -> ExplainedRun:
     """Return the explanation of one of the findings, for the short answer and the HTML page."""
-    harmful = harmful_rules(cause.cost for cause in outcome.causes)
-    cost = outcome.cause_of(finding).cost
-    return ExplainedRun(finding.run, outcome.blamed(finding), cost, harmful)
+    harmful = harmful_rules(cause.consequence for cause in outcome.causes)
+    consequence = outcome.cause_of(finding).consequence
+    return ExplainedRun(finding.run, outcome.blamed(finding), consequence, harmful)

@@ -19,12 +19,12 @@ from model_check.stepped.confirming.signatures import signatures_of
 from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.servers.against import ComparedFinding, compare_finding
 from model_check.stepped.servers.confirmation import repeated_on
-from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.setup import AdapterSetup
 from spec.monitor.checker import RuleChecker
 
 
 def with_accepted_breaches(
-    finding: SearchFinding[Finding], setup: ForeignSetup, checker: RuleChecker
+    finding: SearchFinding[Finding], setup: AdapterSetup, checker: RuleChecker
 ) -> SearchFinding[Finding]:
     """Return ``finding`` with its signatures, and with what the baseline and the base of ``setup``
     accept of it. The rule that explains it becomes the first broken rule that is not accepted."""
@@ -54,8 +54,8 @@ def has_new_breach(finding: SearchFinding[Finding]) -> bool:
     return len(finding.accepted_breaches) < len(finding.signatures.breaches)
 
 
-def shortest_run_to_harm(
-    finding: SearchFinding[Finding], setup: ForeignSetup, deadline: Deadline
+def shortest_run_to_consequence(
+    finding: SearchFinding[Finding], setup: AdapterSetup, deadline: Deadline
 ) -> Run[Any] | None:
     """Return the run of ``finding``, shortened without regard to the base and the baseline. Return
     None if it only breaks a rule or a promise, or does not recur.

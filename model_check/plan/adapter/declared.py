@@ -17,7 +17,7 @@ from model_check.stepped.self_test.effects import remedy_for
 from model_check.stepped.self_test.fixed_size import describe_undeclared_size, undeclared_size
 from model_check.stepped.self_test.visibility import visibility
 from model_check.stepped.servers.adapter import provided_events
-from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.setup import AdapterSetup
 from model_check.stepped.simulation.search import can_simulate
 from model_check.targets.target import target_of
 from raft_ref import ContactLost
@@ -28,7 +28,7 @@ from spec.milestones import RaftMilestone, reachable_milestones
 class DeclaredSubject(Subject[Finding]):
     """The plan, the features and the required coverage of an `AdapterSubject`."""
 
-    given: ForeignSetup
+    given: AdapterSetup
     init: InitOk
     """The adapter's first reply, which declares its features and what it provides."""
     tested: SelfTest
@@ -65,7 +65,7 @@ class DeclaredSubject(Subject[Finding]):
             self.why_unsearchable = f"{describe_undeclared_size(size)}, or give --servers {size}"
 
     @property
-    def setup(self) -> ForeignSetup:
+    def setup(self) -> AdapterSetup:
         """The given setup, with the profile that is now in force."""
         return replace(self.given, profile=self.profile)
 

@@ -14,7 +14,7 @@ from itertools import chain
 from random import Random
 from typing import TypeAlias
 
-from model_check.encoding.messages import ForeignMessage
+from model_check.encoding.messages import AdapterMessage
 from model_check.findings.availability import AvailabilityLimit
 from model_check.findings.lasting_fault import SURVIVES
 from model_check.findings.stall import PROGRESS
@@ -63,11 +63,11 @@ def lasting_fault_result(
         )
     if len(servers.initial) < 3:
         return SearchResult.skipped(planned, "no majority remains under a fault")
-    search = LastingFaultSearch[ForeignMessage](deadline.check, subject.base)
+    search = LastingFaultSearch[AdapterMessage](deadline.check, subject.base)
     trials = _Trials(servers, planned.seed_from(subject.seed))
     findings, limits = list[SearchFinding[Finding]](), list[AvailabilityLimit]()
 
-    def finding_of(run: Run[ForeignMessage]) -> SearchFinding[Finding]:
+    def finding_of(run: Run[AdapterMessage]) -> SearchFinding[Finding]:
         with deadline.finishing():
             return confirmed_search_finding(servers.given, run)
 
@@ -137,7 +137,7 @@ class _Trials:
                 return [(cluster, scenario)]
         return [] if why_impossible(self._servers, scenario.fault) else [(self._servers, scenario)]
 
-    def of_untested_promises(self, search: LastingFaultSearch[ForeignMessage]) -> Iterator[_Trial]:
+    def of_untested_promises(self, search: LastingFaultSearch[AdapterMessage]) -> Iterator[_Trial]:
         """Yield trials until each directed scenario has begun on a cluster that promises progress
         in it. If it begins on no such cluster, note it as undecided in ``search``."""
         if self._servers.waste >= MOST_WASTE:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Iterator, Sequence
 
-from model_check.encoding.messages import ForeignMessage
+from model_check.encoding.messages import AdapterMessage
 from model_check.kernel.deadline import Deadline
 from model_check.runs.guided.continuing import ContinuingSearch
 from model_check.runs.guided.large import Stratum
@@ -16,7 +16,7 @@ from model_check.stepped.play.player import Player, Script
 from model_check.stepped.play.selection import RunSelection, SelectedRun, jobs
 
 
-class PlayedSearch(ContinuingSearch[ForeignMessage]):
+class PlayedSearch(ContinuingSearch[AdapterMessage]):
     """A `ContinuingSearch` whose runs are not random, but those of ``selection``. With
     ``first_only``, it keeps only the first violation, and ends its run there."""
 
@@ -41,7 +41,7 @@ class PlayedSearch(ContinuingSearch[ForeignMessage]):
         """Return the statistics and the coverage of the runs so far, without the findings."""
         return campaign_of(self._player.setup, self._selection, self._player.reader, self._progress)
 
-    def _runs(self, steps: int, strata: Sequence[Stratum] = ()) -> Iterator[Run[ForeignMessage]]:
+    def _runs(self, steps: int, strata: Sequence[Stratum] = ()) -> Iterator[Run[AdapterMessage]]:
         """Play each distinct schedule, and yield its runs. ``steps`` and ``strata`` are unused."""
         played = set[SelectedRun]()
         for job in jobs(self._selection, len(self._servers.initial), self._deadline):
@@ -53,7 +53,7 @@ class PlayedSearch(ContinuingSearch[ForeignMessage]):
                 scripts = self._player.scripts(run, is_known=job.kind == "mutants")
                 yield from map(self._play, scripts)
 
-    def _play(self, script: Script) -> Run[ForeignMessage]:
+    def _play(self, script: Script) -> Run[AdapterMessage]:
         """Play ``script`` from the initial state, count its coverage, and return the run."""
         started, run = time.monotonic(), self._start.resume()
         with self._deadline.phase(PLAYING):
@@ -62,7 +62,7 @@ class PlayedSearch(ContinuingSearch[ForeignMessage]):
         self._progress.seconds += time.monotonic() - started
         return run
 
-    def _offer_witness(self, run: Run[ForeignMessage], earlier: frozenset[str]) -> None:
+    def _offer_witness(self, run: Run[AdapterMessage], earlier: frozenset[str]) -> None:
         if not self._has_first_witness:  # one step may violate several properties and rules
             super()._offer_witness(run, earlier)
 

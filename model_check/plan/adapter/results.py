@@ -6,7 +6,7 @@ each `Finding` a `SearchFinding`.
 
 from __future__ import annotations
 
-from model_check.encoding.messages import ForeignMessage
+from model_check.encoding.messages import AdapterMessage
 from model_check.findings.promises import is_promise
 from model_check.findings.stall import Stall
 from model_check.plan.results import SearchFinding, SearchResult
@@ -18,7 +18,7 @@ from model_check.stepped.coverage import UNCONTESTED
 from model_check.stepped.exploring.exploration import Conformance
 from model_check.stepped.play.campaign import Campaign
 from model_check.stepped.servers.confirmation import confirmed
-from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.setup import AdapterSetup
 
 
 def search_result(
@@ -66,7 +66,7 @@ def search_finding(finding: Finding, *, is_shortened: bool = True) -> SearchFind
 
 
 def confirmed_search_finding(
-    setup: ForeignSetup, run: Run[ForeignMessage]
+    setup: AdapterSetup, run: Run[AdapterMessage]
 ) -> SearchFinding[Finding]:
     """Return the finding of ``run``, after repeating it on a new process."""
     return search_finding(confirmed(setup, run))

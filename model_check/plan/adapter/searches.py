@@ -11,7 +11,7 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from math import ceil
 
-from model_check.encoding.messages import ForeignMessage
+from model_check.encoding.messages import AdapterMessage
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.explore import Budget
 from model_check.kernel.means import Means
@@ -56,7 +56,7 @@ from model_check.stepped.self_test.checks import SelfTest
 from model_check.stepped.self_test.recording import RecordedStep
 from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.servers.caching import CachingServers
-from model_check.stepped.setup import ForeignSetup, unjudged
+from model_check.stepped.setup import AdapterSetup, unjudged
 from model_check.stepped.simulation.search import SimulationSearch, can_simulate
 from raft_ref import ClientRequest, Leader
 from raft_ref.features import MEMBERSHIP
@@ -68,7 +68,7 @@ class AdapterSearches:
     result of the adapter's self-test."""
 
     subject: Subject[Finding]
-    setup: ForeignSetup
+    setup: AdapterSetup
     init: InitOk
     tested: SelfTest
     confirmed: dict[str, SearchFinding[Finding]] = field(default_factory=dict)
@@ -100,7 +100,7 @@ class AdapterSearches:
                 setup = setup_for(self.setup, self._adapted_bounds(search), ignored)
                 return self._skipped(search, setup) or self._explore(search, setup, deadline)
 
-    def _skipped(self, search: PlannedSearch, setup: ForeignSetup) -> SearchResult[Finding] | None:
+    def _skipped(self, search: PlannedSearch, setup: AdapterSetup) -> SearchResult[Finding] | None:
         """Return ``search`` as skipped if the adapter does not start the cluster of ``setup``."""
         try:
             if setup.adapter != self.setup.adapter:
@@ -122,7 +122,7 @@ class AdapterSearches:
     @contextmanager
     def random_search(
         self, planned: RandomRuns, before_each: Callable[[], None]
-    ) -> Iterator[tuple[ContinuingSearch[ForeignMessage], int, Sequence[Stratum]]]:
+    ) -> Iterator[tuple[ContinuingSearch[AdapterMessage], int, Sequence[Stratum]]]:
         """Provide the unstarted search for ``planned``, with its steps and strata. With these, a
         benchmark can take the runs of `search` without shortening findings."""
         servers, _, _ = self._servers_for(
@@ -150,7 +150,7 @@ class AdapterSearches:
 
     def _servers_for(
         self, search: RandomRuns, ignored: frozenset[str], *, shortcuts: bool
-    ) -> tuple[AdapterServers, ForeignSetup, str | None]:
+    ) -> tuple[AdapterServers, AdapterSetup, str | None]:
         """Return the servers for a random ``search``, their setup, and perhaps a remark. If the
         adapter cannot start the search's cluster, the self-test's cluster is used, and the remark
         says so."""
@@ -211,7 +211,7 @@ class AdapterSearches:
     def _play(
         self,
         planned: PlayedSchedules,
-        setup: ForeignSetup,
+        setup: AdapterSetup,
         deadline: Deadline,
         *,
         goes_on: bool,
@@ -244,7 +244,7 @@ class AdapterSearches:
             result,
             findings=found.findings,
             deferred=found.deferred,
-            known=found.known,
+            accepted=found.accepted,
             has_gone_on=found.has_gone_on,
             size=played.progress.steps,
             reached=played.progress.reached,
@@ -252,7 +252,7 @@ class AdapterSearches:
         )
 
     def _explore(
-        self, search: ExhaustiveSearch, setup: ForeignSetup, deadline: Deadline
+        self, search: ExhaustiveSearch, setup: AdapterSetup, deadline: Deadline
     ) -> SearchResult[Finding]:
         """Explore the states within the bounds of ``search``. Reaching the search's own limit on
         states or steps counts as completing it, with a remark."""

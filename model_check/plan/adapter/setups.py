@@ -8,14 +8,14 @@ from dataclasses import replace
 from model_check.raft.age import age_of
 from model_check.raft.bounds import Bounds
 from model_check.runs.consequences.guides import ClusterShape, shape_of
-from model_check.stepped.setup import ForeignSetup, with_features
+from model_check.stepped.setup import AdapterSetup, with_features
 from raft_ref import NodeState
 from spec.properties import PROPERTY_NAMES
 
 
 def setup_for(
-    given: ForeignSetup, bounds: Bounds, ignored: frozenset[str] = frozenset()
-) -> ForeignSetup:
+    given: AdapterSetup, bounds: Bounds, ignored: frozenset[str] = frozenset()
+) -> AdapterSetup:
     """Return the setup of a search within ``bounds``."""
     adapter = replace(given.adapter, servers=bounds.servers, voters=bounds.voters)
     space = replace(given.space, bounds=with_features(bounds, given.features), ignored=ignored)
@@ -23,8 +23,8 @@ def setup_for(
 
 
 def setup_like(
-    given: ForeignSetup, initial: Sequence[NodeState], shape: ClusterShape | None = None
-) -> ForeignSetup:
+    given: AdapterSetup, initial: Sequence[NodeState], shape: ClusterShape | None = None
+) -> AdapterSetup:
     """Return a setup with the term, index and settings of the ``initial`` states of a run, and
     with their servers unless a ``shape`` is given.
 

@@ -12,7 +12,7 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any, Protocol, Self, cast
 
-from model_check.encoding.messages import ForeignMessage
+from model_check.encoding.messages import AdapterMessage
 from model_check.findings.crashes import failure_key
 from model_check.findings.signature import Signature, covering
 from model_check.kernel.deadline import Deadline, OutOfTime, enforced
@@ -20,7 +20,7 @@ from model_check.kernel.monitor import TOTALITY
 from model_check.kernel.node import ExternalFailure
 from model_check.plan.adapter.accepted import (
     has_new_breach,
-    shortest_run_to_harm,
+    shortest_run_to_consequence,
     with_accepted_breaches,
 )
 from model_check.plan.adapter.declared import DeclaredSubject
@@ -42,7 +42,7 @@ from model_check.stepped.protocol.reuse import end_idle_processes, start_reusabl
 from model_check.stepped.self_test.checks import self_test
 from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.servers.against import compare_finding
-from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.setup import AdapterSetup
 from spec.monitor.checker import RuleChecker
 from spec.monitor.profiles import REPLACING, Profile
 
@@ -56,7 +56,7 @@ class KnownBugs(Protocol):
         """Return whether a shortened ``finding`` is confirmed as known."""
 
     def stored_finding(
-        self, run: Run[ForeignMessage], subject: AdapterSubject, deadline: Deadline
+        self, run: Run[AdapterMessage], subject: AdapterSubject, deadline: Deadline
     ) -> SearchFinding[Finding] | None:
         """Return the finding of a stored run that stands in for ``run``, if there is such a run."""
 
@@ -310,16 +310,16 @@ class AdapterSubject(DeclaredSubject):
                 raise
             return None
 
-    def confirmed(self, run: Run[ForeignMessage]) -> SearchFinding[Finding]:
+    def confirmed(self, run: Run[AdapterMessage]) -> SearchFinding[Finding]:
         """Return the finding of ``run``, after repeating it on a new process."""
         return confirmed_search_finding(setup_like(self.setup, run.servers.initial), run)
 
-    def is_accepted_harm(self, finding: SearchFinding[Finding], deadline: Deadline) -> bool:
-        """Whether a part of the run of ``finding`` does the same harm without its new breaches, and
-        is accepted."""
+    def is_accepted_consequence(self, finding: SearchFinding[Finding], deadline: Deadline) -> bool:
+        """Whether a part of the run of ``finding`` has the same consequence without its new
+        breaches, and is accepted."""
         if deadline.ended or not ((self.base or self.baseline) and has_new_breach(finding)):
             return False
-        if (shortest := shortest_run_to_harm(finding, self.setup, deadline)) is None:
+        if (shortest := shortest_run_to_consequence(finding, self.setup, deadline)) is None:
             return False
         with deadline.finishing():
             part = self.confirmed(shortest)
@@ -329,7 +329,7 @@ class AdapterSubject(DeclaredSubject):
 
 @contextmanager
 def adapter_subject(
-    setup: ForeignSetup, deadline: Deadline, seed: int = 0
+    setup: AdapterSetup, deadline: Deadline, seed: int = 0
 ) -> Iterator[AdapterSubject]:
     """Self-test the adapter of ``setup``, and give its implementation as a subject.
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 
 from model_check.findings.base import OldEvidence, OldViolations
-from model_check.findings.cost import rank
+from model_check.findings.consequence import rank
 from model_check.findings.signature import Signature
 from model_check.present.json.report import Count, ReportPart
 

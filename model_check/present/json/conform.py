@@ -16,11 +16,11 @@ from model_check.findings.settings import SettingValue, changed_settings
 from model_check.findings.signature import Baseline
 from model_check.present.json.healing import StallPart, stall_part
 from model_check.present.json.report import (
+    AdapterBoundsPart,
     BreachPart,
     Count,
     Duration,
     ExplorationReport,
-    ForeignBoundsPart,
     Names,
     Positive,
     Report,
@@ -47,7 +47,7 @@ from model_check.stepped.protocol.schedule import (
     encode_action,
     schedule_part,
 )
-from model_check.stepped.setup import ForeignSetup, schedule_of
+from model_check.stepped.setup import AdapterSetup, schedule_of
 from model_check.targets.library_part import LibraryPart
 from model_check.targets.target import target_of
 
@@ -84,7 +84,7 @@ Vacuous = Annotated[
 ProfileName = Annotated[
     str | None,
     Meta(
-        description="The profile whose departures from the rules were tolerated; null if rules "
+        description="The profile whose deviations from the rules were tolerated; null if rules "
         "were not checked."
     ),
 ]
@@ -119,7 +119,7 @@ class FindingPart(ReportPart, frozen=True, kw_only=True):
     settings."""
 
 
-class KnownPart(ReportPart, frozen=True, kw_only=True):
+class AcceptedPart(ReportPart, frozen=True, kw_only=True):
     """An entry of the baseline, with the fields of its file."""
 
     violates: str
@@ -132,11 +132,15 @@ class KnownPart(ReportPart, frozen=True, kw_only=True):
     """Whether a violation has matched this entry. Such a violation is not among the findings."""
 
 
-def known_parts(baseline: Baseline, seen: Collection[int]) -> list[KnownPart]:
+def accepted_parts(baseline: Baseline, seen: Collection[int]) -> list[AcceptedPart]:
     """Return the entries of a baseline; ``seen`` has the indexes of the entries that matched."""
     return [
         part_from(
-            KnownPart, entry, step=entry.step_table, needs=sorted(entry.needs), seen=index in seen
+            AcceptedPart,
+            entry,
+            step=entry.step_table,
+            needs=sorted(entry.needs),
+            seen=index in seen,
         )
         for index, entry in enumerate(baseline)
     ]
@@ -168,7 +172,7 @@ class ExploredReport(ExplorationReport, frozen=True, kw_only=True):
     adapter_calls: Count
     """Steps requested from the adapter."""
     network: NetworkName
-    bounds: ForeignBoundsPart
+    bounds: AdapterBoundsPart
     properties: Judged
     unjudged: Unjudged
     vacuous: Vacuous
@@ -176,7 +180,7 @@ class ExploredReport(ExplorationReport, frozen=True, kw_only=True):
     """The rules that saw no message of their kind, and so were not checked."""
     profile: ProfileName
     departures: Mapping[str, str]
-    """The tolerated departures, each with its rule."""
+    """The tolerated deviations, each with its rule."""
     steps_judged: Count
     """Steps checked against the rules. A step counts once for each set of received votes and
     acknowledgements with which it may occur."""
@@ -246,12 +250,12 @@ class CampaignReport(Report, frozen=True, kw_only=True):
     unjudged: Unjudged
     profile: ProfileName
     departures: Mapping[str, str]
-    """The tolerated departures, each with its rule."""
+    """The tolerated deviations, each with its rule."""
     findings: Sequence[FindingPart]
     """The first finding, shortened by leaving out actions and repeated on a fresh process. If it is
     a broken rule that leads to a violated property, a run to that violation comes before it."""
     unconfirmed: Unconfirmed
-    baseline: Sequence[KnownPart] = ()
+    baseline: Sequence[AcceptedPart] = ()
 
 
 class ScheduleReport(Report, frozen=True, kw_only=True):
@@ -270,7 +274,7 @@ class ScheduleReport(Report, frozen=True, kw_only=True):
     """Why the fault-free phase cannot be judged. That makes the verdict inconclusive, too."""
     availability_limits: Sequence[AvailabilityLimit] = ()
     library: CheckedLibrary = None
-    baseline: Sequence[KnownPart] = ()
+    baseline: Sequence[AcceptedPart] = ()
     locations: Sequence[CauseLocation] = ()
 
 
@@ -303,7 +307,7 @@ def conform_report(result: Conformance) -> ExploredReport:
         ExploredReport,
         result,
         **msgspec.structs.asdict(common) | _shared_fields(result),
-        bounds=msgspec.convert(bounds, ForeignBoundsPart),
+        bounds=msgspec.convert(bounds, AdapterBoundsPart),
         unresolved={
             search.potential_violation.rule.id: search.stopped_by or ""
             for search in result.unresolved
@@ -342,7 +346,7 @@ def _shared_fields(result: Conformance | Campaign) -> dict[str, object]:
         "library": target_of(setup.adapter).library_part,
         "features": sorted(setup.features),
         "network": setup.space.network,
-        "departures": {departure.id: departure.rule.id for departure in setup.profile.departures},
+        "departures": {deviation.id: deviation.rule.id for deviation in setup.profile.deviations},
         "profile": setup.profile.name if setup.space.rules else None,
         "properties": result.judged,
         "vacuous": result.vacuous,
@@ -379,7 +383,7 @@ def failure_report(command: str, failed: AdapterFailed) -> FailureReport:
     return report
 
 
-def finding_part(setup: ForeignSetup, finding: Finding) -> FindingPart:
+def finding_part(setup: AdapterSetup, finding: Finding) -> FindingPart:
     """Return a finding as a part of a report, with a schedule that replays it."""
     moments, settings = finding.run.moments, settings_of(finding.run.initial)
     return FindingPart(
@@ -395,5 +399,5 @@ def finding_part(setup: ForeignSetup, finding: Finding) -> FindingPart:
     )
 
 
-def _finding_or_none(setup: ForeignSetup, finding: Finding | None) -> FindingPart | None:
+def _finding_or_none(setup: AdapterSetup, finding: Finding | None) -> FindingPart | None:
     return None if finding is None else finding_part(setup, finding)

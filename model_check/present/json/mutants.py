@@ -27,7 +27,7 @@ from model_check.raft.mutants.mutant import MutantKind
 
 
 class MutantPart(ReportPart, frozen=True, kw_only=True):
-    """A change of the core: a known bug, or a change that loses no safety."""
+    """A change of the core: a bug, or a change that loses no safety."""
 
     id: str
     kind: MutantKind

@@ -112,11 +112,11 @@ def _bounds_part(name: str, bounds: Iterable[str]) -> type[Struct]:
 
 if TYPE_CHECKING:
     BoundsPart: TypeAlias = Struct
-    ForeignBoundsPart: TypeAlias = Struct
+    AdapterBoundsPart: TypeAlias = Struct
 else:
     BoundsPart = _bounds_part("BoundsPart", options_of(Bounds))
-    ForeignBoundsPart = _bounds_part(
-        "ForeignBoundsPart", [name for name in options_of(Bounds) if name not in OF_THE_CORE]
+    AdapterBoundsPart = _bounds_part(
+        "AdapterBoundsPart", [name for name in options_of(Bounds) if name not in OF_THE_CORE]
     )
 
 

@@ -8,9 +8,9 @@ from typing import Literal
 from model_check.findings.availability import AvailabilityLimit
 from model_check.findings.location import CauseLocation
 from model_check.present.json.conform import (
+    AcceptedPart,
     CheckedLibrary,
     FindingPart,
-    KnownPart,
     conform_replay_report,
 )
 from model_check.present.json.report import Count, Names, Positive, Report, part_from
@@ -34,7 +34,7 @@ class PlayedScheduleReport(Report, frozen=True, kw_only=True):
     """The properties and rules that could not be checked, and what was not observable."""
     availability_limits: Sequence[AvailabilityLimit] = ()
     library: CheckedLibrary = None
-    baseline: Sequence[KnownPart] = ()
+    baseline: Sequence[AcceptedPart] = ()
     locations: Sequence[CauseLocation] = ()
 
 

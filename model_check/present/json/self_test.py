@@ -37,7 +37,7 @@ class SelfTestReport(Report, frozen=True, kw_only=True):
     kinds: Mapping[str, bool]
     """The kinds of the messages sent, and whether the rules can read each."""
     visibility: Visibility | None
-    """Which known bugs the adapter's fields and events could reveal; null if the adapter failed."""
+    """Which mutants the adapter's fields and events could reveal; null if the adapter failed."""
     replayed_steps: Count = 0
     """The steps of simulated runs that a replay has verified."""
     five_servers: str = ""

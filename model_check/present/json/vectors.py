@@ -21,8 +21,7 @@ class FilePart(ReportPart, frozen=True, kw_only=True):
 
     cases: Count
     covering: Count
-    """The number of cases that serve to cover the bounds; the others come from runs of known
-    bugs."""
+    """The number of cases that serve to cover the bounds; the others come from runs of mutants."""
     bytes: Count
 
 

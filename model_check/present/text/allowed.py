@@ -7,13 +7,13 @@ from pathlib import PurePath
 
 from model_check.present.text.answer import Caveat
 from model_check.present.text.wording import by_topic
-from spec.monitor.departures import Departure
+from spec.monitor.deviations import Deviation
 from spec.monitor.fallbacks import FALLBACKS
 from spec.monitor.profiles import PAPER, PROFILES, Profile
 
 BUILT_IN = (
     *FALLBACKS,
-    *(departure for profile in PROFILES.values() for departure in profile.departures),
+    *(deviation for profile in PROFILES.values() for deviation in profile.deviations),
 )
 """All deviations that ship with raft-ref. Users can define more in a file."""
 
@@ -98,8 +98,8 @@ ALLOWED: Mapping[str, str] = {
 def allowed_caveat(profile: Profile) -> Caveat:
     """Return the row "allowed": its label, the list of allowed behaviours, and two briefer wordings
     that name only their topics. The list is empty if ``profile`` allows nothing."""
-    rules = [departure.rule.id for departure in profile.departures]
-    behaviours = "; ".join(dict.fromkeys(map(_behaviour, profile.departures)))
+    rules = [deviation.rule.id for deviation in profile.deviations]
+    behaviours = "; ".join(dict.fromkeys(map(_behaviour, profile.deviations)))
     total = f"{len(rules)} {'deviations' if len(rules) > 1 else 'deviation'}"
     return (
         "allowed",
@@ -112,8 +112,8 @@ def allowed_caveat(profile: Profile) -> Caveat:
 def allowed_by_rule(profile: Profile) -> dict[str, str]:
     """Return the allowed behaviours in words, by the id of each rule that ``profile`` weakens."""
     by_rule: dict[str, dict[str, None]] = {}
-    for departure in profile.departures:
-        by_rule.setdefault(departure.rule.id, {})[_behaviour(departure)] = None
+    for deviation in profile.deviations:
+        by_rule.setdefault(deviation.rule.id, {})[_behaviour(deviation)] = None
     return {rule: " or ".join(behaviours) for rule, behaviours in by_rule.items()}
 
 
@@ -129,10 +129,10 @@ def _source(profile: Profile) -> str:
     return f"the profile {name}{' or by default' if added else ''}"
 
 
-def _behaviour(departure: Departure) -> str:
+def _behaviour(deviation: Deviation) -> str:
     """Return the phrase for a deviation; for a user's own, the first sentence of its statement."""
     is_built_in = any(
-        (known.id, known.statement) == (departure.id, departure.statement) for known in BUILT_IN
+        (known.id, known.statement) == (deviation.id, deviation.statement) for known in BUILT_IN
     )
-    first_sentence = departure.statement.partition(". ")[0].rstrip(".") or departure.id
-    return ALLOWED.get(departure.id, first_sentence) if is_built_in else first_sentence
+    first_sentence = deviation.statement.partition(". ")[0].rstrip(".") or deviation.id
+    return ALLOWED.get(deviation.id, first_sentence) if is_built_in else first_sentence

@@ -23,7 +23,7 @@ def baseline_rows(
         early = " before the search stopped" if unseen and is_complete is False else ""
         yield (
             "baseline",
-            f"{len(seen)} of {count(len(baseline), 'known finding')} seen again{early}",
+            f"{len(seen)} of {count(len(baseline), 'accepted finding')} seen again{early}",
         )
     yield from (("not seen", str(entry)) for entry in unseen if is_complete)
 
@@ -33,9 +33,9 @@ def entries_caveat(label: str, entries: Mapping[int, Signature], remark: str = "
     names = {index + 1: plain_name(entry.violates) for index, entry in entries.items()}
     listing = ", ".join(f"{index} ({name})" for index, name in names.items())
     text = f"baseline {'entries' if len(names) > 1 else 'entry'} {listing}"
-    return label, listing and text + remark, count(len(names), "known finding") + remark
+    return label, listing and text + remark, count(len(names), "accepted finding") + remark
 
 
 def nothing_unaccepted(seen: Collection[int]) -> str:
     """Return the reason of a verdict whose violations are all accepted, by the entries ``seen``."""
-    return f"nothing new; the baseline accepts {count(len(seen), 'known finding')}"
+    return f"nothing new; the baseline accepts {count(len(seen), 'finding')}"

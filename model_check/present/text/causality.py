@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 from model_check.kernel.actions import Deliver, Occur
 from model_check.stepped.describe import AnyMessage, AnyMoment
-from model_check.stepped.protocol.observed import ForeignSend
+from model_check.stepped.protocol.observed import AdapterSend
 from raft_ref import Leader, Log, ReadRequest, Restart, Send
 from spec.extensions.disk.evidence import disk_of
 from spec.monitor.run import RuleViolation
@@ -40,7 +40,7 @@ def deliveries_in(moments: Sequence[AnyMoment]) -> dict[int, MessageOrigin]:
             in_flight[message] = max(0, in_flight[message] - 1)
         if (outcome := moment.outcome) is not None:
             for output in outcome.outputs:
-                if isinstance(output, Send | ForeignSend):
+                if isinstance(output, Send | AdapterSend):
                     waiting.setdefault(output.message, number)
             for sent in outcome.messages:
                 origins[sent] = waiting.pop(sent, number), number

@@ -1,4 +1,4 @@
-"""Explains a violating run: its harm, the rule to blame, and the decisive steps."""
+"""Explains a violating run: its consequence, the rule to blame, and the decisive steps."""
 
 from __future__ import annotations
 
@@ -8,15 +8,19 @@ from functools import cached_property
 from typing import Any
 
 from model_check.findings.conditions import LEADER_WITHOUT_VOTE, OLD_CLUSTER, essential
-from model_check.findings.cost import (
+from model_check.findings.consequence import (
     CONSEQUENCES,
     DATA_DAMAGE,
     MAY_GO_UNSEEN,
     OF_LEADERS,
     THROWS,
-    Cost,
+    Consequence,
 )
-from model_check.findings.harm import NOT_YET_APPLIED, LesserHarm, lesser_harm
+from model_check.findings.lesser_consequences import (
+    NOT_YET_APPLIED,
+    LesserConsequence,
+    lesser_consequence,
+)
 from model_check.findings.promises import PromiseViolation, is_promise, promise_of
 from model_check.findings.severity import severity_of
 from model_check.findings.stall import GoalKey, Stall
@@ -35,7 +39,7 @@ from model_check.raft.monitored import core_steps
 from model_check.runs.consequences.dependence import BlamedBreaches
 from model_check.stepped.confirming.finding import monitored_steps
 from model_check.stepped.describe import AnyMoment, AnyReplay
-from model_check.stepped.describe_violation import harm_of_failure, violation_title
+from model_check.stepped.describe_violation import consequence_of_failure, violation_title
 from model_check.stepped.protocol.observed import ObservedState, settings_of
 from spec.extensions.reads.rules import REPLIED_REQUEST
 from spec.monitor.run import RuleViolation
@@ -50,12 +54,14 @@ _READ_GOALS: tuple[GoalKey, ...] = (
 """The ways in which a cluster can stall on a read."""
 
 
-def harmful_rules(costs: Iterable[Cost | None]) -> frozenset[str]:
-    """Return the rules that some run breaks on its way to harm. The output never labels these
-    rules as minor."""
-    harmful = (cost for cost in costs if cost and cost.violated)
+def harmful_rules(consequences: Iterable[Consequence | None]) -> frozenset[str]:
+    """Return the rules that some run breaks on its way to a consequence. The output never labels
+    these rules as minor."""
+    harmful = (consequence for consequence in consequences if consequence and consequence.violated)
     return frozenset(
-        name for cost in harmful for name in (*cost.tolerated, *cost.rules, *cost.together_with)
+        name
+        for consequence in harmful
+        for name in (*consequence.tolerated, *consequence.rules, *consequence.together_with)
     )
 
 
@@ -69,7 +75,7 @@ class ExplainedRun:
 
     run: AnyReplay
     blamed: BlamedBreaches
-    cost: Cost | None = None
+    consequence: Consequence | None = None
     harmful: Collection[str] = ()
     """The `harmful_rules` of the whole report."""
 
@@ -87,27 +93,29 @@ class ExplainedRun:
     def _rules(self) -> list[str]:
         """The ids of the rules that the cause breaks, the blamed rule first."""
         names = [self.breach.rule.id] if self.breach else []
-        names += [self._violation.property, *(self.cost.rules if self.cost else ())]
+        names += [self._violation.property, *(self.consequence.rules if self.consequence else ())]
         return [name for name in dict.fromkeys(names) if name in RULES_BY_ID]
 
     @cached_property
-    def _lesser_harm(self) -> LesserHarm | None:
-        """The harm that the run shows, if that is less than its violated property suggests."""
+    def _lesser_consequence(self) -> LesserConsequence | None:
+        """The consequence that the run shows, if it is milder than its property suggests."""
         run: Any = self.run
-        is_foreign = isinstance(run.initial[0], ObservedState)
-        return lesser_harm(
-            self._violation, monitored_steps(run) if is_foreign else core_steps(run.moments)
+        has_adapter = isinstance(run.initial[0], ObservedState)
+        return lesser_consequence(
+            self._violation, monitored_steps(run) if has_adapter else core_steps(run.moments)
         )
 
     @property
-    def harm(self) -> str:
+    def consequence_text(self) -> str:
         """The consequence that the run shows; empty if it only breaks a rule."""
         name, explanation = self._violation.property, self._violation.explanation
         if is_promise(name):
             return risk_of([name])
-        if self._lesser_harm:
-            return self._lesser_harm.words
-        return harm_of_failure(explanation) if name == TOTALITY else CONSEQUENCES.get(name, "")
+        if self._lesser_consequence:
+            return self._lesser_consequence.words
+        return (
+            consequence_of_failure(explanation) if name == TOTALITY else CONSEQUENCES.get(name, "")
+        )
 
     def headline(self, verdict: str) -> str:
         """Return the first line of the output, for the case that this is the worst cause."""
@@ -115,22 +123,28 @@ class ExplainedRun:
         if self._violation.property == TOTALITY:
             return start
         who = f"S{self.breach.node}" if self.breach else "a server"
-        return f"{start}: {self.harm or f'{who} breaks this rule'}"
+        return f"{start}: {self.consequence_text or f'{who} breaks this rule'}"
 
     def cause(self) -> AnswerCause:
         """Return the cause in words: in full for the worst cause, and as a summary for others. The
         ``briefer`` summaries are used when the screen is full."""
-        names = [self._violation.property] if self.harm else self._rules
+        names = [self._violation.property] if self.consequence_text else self._rules
         # A correct server can win alone and crash before it stores its term. That may violate a
         # property of leaders, but is minor if nobody saw this leader and no rule is broken.
-        is_unseen = self._violation.property in OF_LEADERS and self._lesser_harm and not self._rules
-        is_harmless = is_unseen and (self.cost is None or self.cost.kind != "safety")
-        unseen = MAY_GO_UNSEEN if self._lesser_harm else ()
+        is_unseen = (
+            self._violation.property in OF_LEADERS and self._lesser_consequence and not self._rules
+        )
+        is_harmless = is_unseen and (self.consequence is None or self.consequence.kind != "safety")
+        unseen = MAY_GO_UNSEEN if self._lesser_consequence else ()
         severity = "minor" if is_harmless else severity_of(names, self.harmful, unseen=unseen)
-        is_minor, search = severity == "minor", self._describe_search_for_harm()
+        is_minor, search = severity == "minor", self._describe_search()
         conditions = "" if is_minor else self._describe_conditions()
-        if self.harm:
-            title, lead, details = self._explanation(), self.harm, self._details_of_harm()
+        if self.consequence_text:
+            title, lead, details = (
+                self._explanation(),
+                self.consequence_text,
+                self._consequence_details(),
+            )
             briefer = [details if self._violation.property == TOTALITY else f"{lead}: {details}"]
         else:
             title = risk_of(names, self.harmful)
@@ -139,26 +153,26 @@ class ExplainedRun:
             lead = f"breaks {', '.join(names)}" if is_minor else ", ".join(names)
             details = f"{title}; {search}" if search else title
             brief_risk = f"no data is at risk; {at_worst(names)}" if is_minor else title
-            if self.cost and self.cost.recorded_harm and not is_minor:
+            if self.consequence and self.consequence.recorded_harm and not is_minor:
                 brief_risk = search
             briefer = [f"{lead}: {details}", f"{lead}: {brief_risk}"]
         # The wording is cautious, since the bug may also show under other conditions.
         seen_with = f" (seen with {conditions})" if conditions else ""
         return AnswerCause(
-            severity="EXCEPTION" if self.harm == THROWS else severity,
+            severity="EXCEPTION" if self.consequence_text == THROWS else severity,
             title=title,
             summary=f"{lead}{seen_with}: {details}",
             briefer=briefer,
-            rows=[*self._rows(), ("seen with", conditions), ("harm", search)],
+            rows=[*self._rows(), ("seen with", conditions), ("consequence", search)],
             settings=settings_of(self.run.initial),
             steps=story(self.run, self.breach, self._marks()),
         )
 
-    def _details_of_harm(self) -> str:
-        """Return what follows the harm in a summary: how it shows, and the broken rules."""
+    def _consequence_details(self) -> str:
+        """Return what follows the consequence in a summary: how it shows, and the broken rules."""
         breaks = f"breaks {', '.join(self._rules)}" if self._rules else ""
-        if breaks and self.cost and self.cost.together_with:
-            breaks += f", {self.cost.together_text}"
+        if breaks and self.consequence and self.consequence.together_with:
+            breaks += f", {self.consequence.together_text}"
         if self._violation.property == TOTALITY:
             symptom = brief_crash_line(self._violation.explanation)
         elif isinstance(self._violation, Stall):
@@ -170,7 +184,7 @@ class ExplainedRun:
         return "; ".join(filter(None, (symptom, breaks)))
 
     def _explanation(self) -> str:
-        """Return how the harm shows: the crash message, the unmet goal, or the violation."""
+        """Return how the consequence shows: the crash message, the unmet goal, or the violation."""
         violation = self._violation
         if violation.property == TOTALITY:
             return crash_line(violation.explanation)
@@ -178,7 +192,7 @@ class ExplainedRun:
             fault = violation.fault
             when = f"while {fault}" if fault else "even after the faults have ended"
             return f"{when}, {self._describe_missed_goal(violation)}"
-        if self._lesser_harm == NOT_YET_APPLIED:  # the property counts a commit as applying
+        if self._lesser_consequence == NOT_YET_APPLIED:  # the property counts a commit as applying
             return plain(violation.explanation).replace("were applied", "were committed", 1)
         is_adapters_text = isinstance(violation, PromiseViolation)
         return violation.explanation if is_adapters_text else plain(violation.explanation)
@@ -210,14 +224,14 @@ class ExplainedRun:
         if age := age_of(self.run.initial):
             yield "start", f"all servers begin in {age}"
         yield from self._rows_on_other_rules()
-        yield "harmful", self.cost.together_text if self.cost else ""
+        yield "harmful", self.consequence.together_text if self.consequence else ""
         yield from self._notes()
         if violation.property == TOTALITY:
             yield from crash_rows(violation.explanation)
         if isinstance(violation, Stall):
             yield from stall_rows(self.run, violation)
-        elif self._lesser_harm:
-            yield "in this run", self._lesser_harm.reason
+        elif self._lesser_consequence:
+            yield "in this run", self._lesser_consequence.reason
 
     def _rows_on_other_rules(self) -> Iterator[AnswerRow]:
         """Yield the rows on the broken rules beside the blamed one."""
@@ -227,7 +241,7 @@ class ExplainedRun:
         named = {breach.rule.id for breach in (*candidates, *needless)}
         yield from (("also breaks", name) for name in self._rules[1:] if name not in named)
         if needless:
-            yield "also breaks", f"{_places_text(needless)}, which this harm does not need"
+            yield "also breaks", f"{_places_text(needless)}, which this consequence does not need"
 
     def _notes(self) -> list[AnswerRow]:
         """Return the adapter's last notes on the blamed server, up to the blamed step."""
@@ -240,7 +254,7 @@ class ExplainedRun:
 
     def _describe_conditions(self) -> str:
         """Return the circumstances that all runs of the cause share, such as "a restart"."""
-        needs = sorted(essential(frozenset(self.cost.needs))) if self.cost else ()
+        needs = sorted(essential(frozenset(self.consequence.needs))) if self.consequence else ()
         words = {
             LEADER_WITHOUT_VOTE: "leader that is removed or demoted",
             OLD_CLUSTER: "high term or index",
@@ -251,21 +265,21 @@ class ExplainedRun:
         cluster = [f"cluster of {count(size, 'server')}"] if is_unclear else []
         return joined([f"a {words.get(condition, condition)}" for condition in (*cluster, *needs)])
 
-    def _describe_search_for_harm(self) -> str:
+    def _describe_search(self) -> str:
         """Return how long a worse consequence was searched for; empty if there is no worse."""
-        cost = self.cost
-        if cost is None or self._violation.property in DATA_DAMAGE:
+        consequence = self.consequence
+        if consequence is None or self._violation.property in DATA_DAMAGE:
             return ""
-        if cost.recorded_harm:
-            return cost.recorded_harm_text
-        if cost.stopped_by is not None:
-            return f"the search for harm did not finish: {cost.stopped_by}"
-        if cost.promise:
+        if consequence.recorded_harm:
+            return consequence.recorded_harm_text
+        if consequence.stopped_by is not None:
+            return f"the search for consequences did not finish: {consequence.stopped_by}"
+        if consequence.promise:
             return "not searched for, so it may be worse than this run shows"
-        found = "nothing worse" if self.harm else "no harm"
-        if not self.harm and any(rule in self.harmful for rule in cost.rules):
+        found = "nothing worse" if self.consequence_text else "no consequence"
+        if not self.consequence_text and any(rule in self.harmful for rule in consequence.rules):
             found += " of this cause alone"
-        return f"{found} found in {cost.steps:,} steps" if cost.steps else ""
+        return f"{found} found in {consequence.steps:,} steps" if consequence.steps else ""
 
     def _last_mark_of_stall(self, stall: Stall) -> str:
         """Return the remark on the last step of a stalled run, which notes an ignored message if a

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
-from model_check.findings.cost import Cost
+from model_check.findings.consequence import Consequence
 from model_check.present.json.check import report
 from model_check.present.json.report import as_json
 from model_check.present.text.advice import advice_after_stop
@@ -70,7 +70,7 @@ def core_name(core: str | None, mutant: str | None) -> str:
 
 
 def with_core_causes(
-    answer: ShortAnswer, worst: Sequence[tuple[CheckResult, Cost | None]]
+    answer: ShortAnswer, worst: Sequence[tuple[CheckResult, Consequence | None]]
 ) -> ShortAnswer:
     """Return ``answer`` with a violation as its headline, its causes, and reports to replay them.
 
@@ -79,9 +79,10 @@ def with_core_causes(
     """
     if not worst:
         return answer
-    harmful = harmful_rules(cost for _, cost in worst)
+    harmful = harmful_rules(consequence for _, consequence in worst)
     explained = [
-        _explain_run(result.setup, result.counterexample, cost, harmful) for result, cost in worst
+        _explain_run(result.setup, result.counterexample, consequence, harmful)
+        for result, consequence in worst
     ]
     return replace(
         answer,
@@ -107,14 +108,16 @@ def check_replay_answer(setup: Setup, run: RaftReplay) -> ShortAnswer:
 
 
 def _explain_run(
-    setup: Setup, run: RaftReplay | None, cost: Cost | None, harmful: frozenset[str]
+    setup: Setup, run: RaftReplay | None, consequence: Consequence | None, harmful: frozenset[str]
 ) -> ExplainedRun:
     """Check each step of ``run`` against the rules, and return the run with the step to blame.
 
-    The ``harmful`` rules have led to harm in some run of this check, so the output never calls them
-    minor.
+    The ``harmful`` rules have led to a consequence in some run of this check, so the output never
+    calls them minor.
     """
     assert run is not None
     checker = replace(setup.bounds.checker, profile=profile_named(setup.profile))
-    blamed = blamed_breaches(run, [*core_steps(run.moments)], checker, cost.rules if cost else None)
-    return ExplainedRun(run, blamed, cost, harmful)
+    blamed = blamed_breaches(
+        run, [*core_steps(run.moments)], checker, consequence.rules if consequence else None
+    )
+    return ExplainedRun(run, blamed, consequence, harmful)

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple, assert_never
 
-from model_check.encoding.messages import TERMLESS_HEARTBEAT, ForeignMessage, understood
+from model_check.encoding.messages import TERMLESS_HEARTBEAT, AdapterMessage, understood
 from model_check.kernel.actions import Deliver, Occur
 from model_check.raft.custom_events import TICK, as_custom
 from model_check.stepped.describe import (
@@ -127,7 +127,7 @@ def step_clauses(moment: AnyMoment, lateness: StepClause, is_decisive: bool) -> 
 
 def _sends_entries(moment: AnyMoment) -> bool:
     sent = moment.outcome.messages if moment.outcome else ()
-    known = (understood(it) if isinstance(it, ForeignMessage) else it for it in sent)
+    known = (understood(it) if isinstance(it, AdapterMessage) else it for it in sent)
     return any(isinstance(message, AppendEntries) and message.entries for message in known)
 
 
@@ -151,7 +151,7 @@ def send_clause(message: AnyMessage) -> StepClause:
 
 def _message_noun(message: AnyMessage) -> StepClause:
     """Return a message as a noun phrase, such as "an ack up to entry 4 (term 2)"."""
-    known = understood(message) if isinstance(message, ForeignMessage) else message
+    known = understood(message) if isinstance(message, AdapterMessage) else message
     noun = _pulling_noun(known) if isinstance(known, PullMessage) else _pushing_noun(message)
     return noun._replace(text=with_own_name(noun.text, message))
 
@@ -181,7 +181,7 @@ def _pulling_noun(message: PullMessage) -> StepClause:
 
 def _pushing_noun(message: AnyMessage) -> StepClause:
     """Return the noun for any other message. `understood` translates an implementation's own."""
-    match known := understood(message) if isinstance(message, ForeignMessage) else message:
+    match known := understood(message) if isinstance(message, AdapterMessage) else message:
         case RequestVote() | PreVote() | InstallSnapshot() | TimeoutNow():
             noun = _NOUNS[type(known)]
         case RequestVoteReply(vote_granted=granted):
@@ -207,7 +207,7 @@ def _pushing_noun(message: AnyMessage) -> StepClause:
 
 def _termless_noun(message: AnyMessage) -> StepClause:
     """Return the noun for a message whose term the rules do not know."""
-    kind = message.kind if isinstance(message, ForeignMessage) else type(message).__name__
+    kind = message.kind if isinstance(message, AdapterMessage) else type(message).__name__
     if kind == TERMLESS_HEARTBEAT:
         return StepClause("a heartbeat without a term", topics="contact")
     return StepClause(f"a message {shortened(kind, 40)}", MINOR)

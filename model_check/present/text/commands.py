@@ -7,12 +7,12 @@ from collections.abc import Iterator
 
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.process import STEP_TIMEOUT
-from model_check.stepped.setup import JUDGED_AS_RULES, ForeignSetup
+from model_check.stepped.setup import JUDGED_AS_RULES, AdapterSetup
 from model_check.targets.target import target_of
 from spec.properties import RUN_PROPERTIES, WITHOUT_REDIRECTS
 
 
-def explore_command(setup: ForeignSetup, file: str) -> Iterator[str]:
+def explore_command(setup: AdapterSetup, file: str) -> Iterator[str]:
     """Yield the words of the command that steps through the schedule ``file`` in the browser."""
     yield from ("raft-ref", "explore", "--replay", file)
     yield from profile_arguments(setup)
@@ -20,7 +20,7 @@ def explore_command(setup: ForeignSetup, file: str) -> Iterator[str]:
     yield from setup.adapter.arguments or ("--", *setup.adapter.command)
 
 
-def replay_command(setup: ForeignSetup, file: str) -> Iterator[str]:
+def replay_command(setup: AdapterSetup, file: str) -> Iterator[str]:
     """Yield the words of the command that replays the schedule ``file`` with the same checks."""
     space, adapter = setup.space, setup.adapter
     yield from ("raft-ref", "conform", "replay", file)
@@ -39,14 +39,14 @@ def adapter_arguments(adapter: Adapter) -> Iterator[str]:
     yield from adapter.arguments
 
 
-def profile_arguments(setup: ForeignSetup) -> tuple[str, ...]:
+def profile_arguments(setup: AdapterSetup) -> tuple[str, ...]:
     """Return ``--profile NAME``, which chooses the allowed deviations from Raft's rules; nothing if
     that profile is the default for the adapter."""
     default = target_of(setup.adapter).implied_profile
     return () if setup.profile.name == default else ("--profile", setup.profile.name)
 
 
-def chosen_properties(setup: ForeignSetup) -> tuple[str, ...]:
+def chosen_properties(setup: AdapterSetup) -> tuple[str, ...]:
     """Return the properties that the user chose with ``--property``; none if the default set is
     used.
 

@@ -40,7 +40,7 @@ class UntestedNote(Note):
 
 @dataclass(frozen=True, kw_only=True)
 class HarmfulDeviationNote(Note):
-    """A warning that a run which ends in harm breaks a rule in a way that the check allows."""
+    """A warning that a run with a consequence breaks a rule in a way that the check allows."""
 
     rule: str
     cause: int
@@ -87,7 +87,7 @@ def _harmful_deviations_caveat(causes_by_behaviour: Mapping[str, Sequence[int]])
         f"{behaviour} in {_numbers(causes)}" for behaviour, causes in causes_by_behaviour.items()
     )
     all_causes = sorted({cause for causes in causes_by_behaviour.values() for cause in causes})
-    warning = "an allowed deviation may add to the harm"
+    warning = "an allowed deviation may add to the consequence"
     return (
         "warning",
         f"these are faults, but {warning}: {uses}",

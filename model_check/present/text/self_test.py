@@ -17,7 +17,7 @@ from model_check.stepped.self_test.visibility import Visibility
 from model_check.targets.target import target_of
 
 _HIDDEN_WITHOUT = {"answers": "wrong answers to clients' writes"}
-"""What goes unseen without an optional field, for fields on which no known bug depends."""
+"""What goes unseen without an optional field, for fields on which no mutant depends."""
 _LACKING = {
     "answers": "reports of answers to clients (answers)",
     "applied": "reports of applied entries (applied)",
@@ -98,9 +98,9 @@ def _describe_setting(setting: SettingPart) -> str:
 
 
 def _visibility_rows(visible: Visibility) -> Iterator[tuple[str, str]]:
-    """Yield how many known bugs the adapter can show, and which each missing capability hides."""
+    """Yield how many mutants the adapter can show, and which each missing capability hides."""
     shown = visible.known - len(visible.invisible)
-    count = f"{shown} of the {visible.known} known bugs"
+    count = f"{shown} of the {visible.known} mutants"
     yield "can show", f"{count}: typical mistakes, if a run reaches them (raft-ref mutants list)"
     for name, bugs in visible.costs.items():
         examples = f", such as {bugs[0]}" if bugs else ""

@@ -1,14 +1,15 @@
 """Describes the risk of a cause, and the rule that it breaks.
 
 A cause is given by the ``names`` of the properties and rules that it violates. It is *minor* if it
-risks no data. ``harmful`` names the rules that some run of the check breaks on its way to harm.
+risks no data. ``harmful`` names the rules that some run of the check breaks on its way to a
+consequence.
 """
 
 from __future__ import annotations
 
 from collections.abc import Collection, Sequence
 
-from model_check.findings.cost import CONSEQUENCES, SAFETY_VIOLATIONS, risks_no_data
+from model_check.findings.consequence import CONSEQUENCES, SAFETY_VIOLATIONS, risks_no_data
 from model_check.findings.promises import is_promise
 from model_check.findings.severity import severity_of
 from model_check.present.text.answer import AnswerRow
@@ -25,7 +26,7 @@ _PREVENTED = {
         f"two leaders in a term and {_LOST}",
     ),
 }
-"""The harm that each group of safety rules guards against."""
+"""The consequence that each group of safety rules guards against."""
 
 
 def risk_of(names: Sequence[str], harmful: Collection[str] = ()) -> str:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from model_check.encoding.messages import ForeignMessage, understood
+from model_check.encoding.messages import AdapterMessage, understood
 from model_check.findings.stall import Stall
 from model_check.kernel.actions import Deliver, Occur
 from model_check.present.text.answer import AnswerRow
@@ -82,7 +82,7 @@ def _some(parts: Sequence[str], most: int, separator: str) -> str:
 
 def _kind(sent: AnyMessage) -> str:
     """Return a short name for a message, such as "heartbeat" or "refusal"."""
-    message = understood(sent) if isinstance(sent, ForeignMessage) else sent
+    message = understood(sent) if isinstance(sent, AdapterMessage) else sent
     if isinstance(message, PullMessage):
         return type(message).__name__
     match message:
@@ -95,7 +95,7 @@ def _kind(sent: AnyMessage) -> str:
         case _:
             return (
                 sent.kind.removeprefix("raft.")
-                if isinstance(sent, ForeignMessage)
+                if isinstance(sent, AdapterMessage)
                 else type(sent).__name__
             )
 

@@ -2,11 +2,11 @@
 
 The default output has room for about a dozen steps, and shows the heaviest. A step weighs as much
 as its most important clause (see `clauses`), and more if it prepares the breach or leads from the
-breach to the harm.
+breach to the consequence.
 
 For example, if S3 votes twice in a term, its first vote is promoted because it comes before the
 breach and concerns the same server and topic. The arrival of the second vote is promoted because it
-leads to the harm. Heartbeats that change nothing weigh 0, and are dropped.
+leads to the consequence. Heartbeats that change nothing weigh 0, and are dropped.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from collections.abc import Mapping, Sequence
 from string import ascii_lowercase
 from typing import NamedTuple
 
-from model_check.findings.cost import CLIENT_ANSWERS, DATA_DAMAGE
+from model_check.findings.consequence import CLIENT_ANSWERS, DATA_DAMAGE
 from model_check.findings.stall import Stall
 from model_check.kernel.actions import Deliver, Occur
 from model_check.present.folding import ShownMove, describe_move, shown_moves
@@ -49,7 +49,7 @@ FEW_STEPS = 5
 _SAME_TOPIC_BONUS, _SAME_SERVER_BONUS = 3, 1
 """Extra weight for a step before the breach that shares its group of rules, or its server."""
 _PATH_BONUS = MAJOR + 2
-"""Extra weight for a step that leads from the breach to the harm."""
+"""Extra weight for a step that leads from the breach to the consequence."""
 _COMMIT_BONUS = 2 * MAJOR
 """Extra weight for the commit of the entry that is lost or missed in the end."""
 
@@ -84,8 +84,10 @@ class _Narrator:
             if number in self._deliveries
         }
         """The deliveries that have a mark, by the number of the action that sent the message."""
-        self._path_to_harm = path_from(breach, moments, self._deliveries) if breach else set()
-        self._path_to_harm |= earlier_votes(moments, self._deliveries)
+        self._path_to_consequence = (
+            path_from(breach, moments, self._deliveries) if breach else set()
+        )
+        self._path_to_consequence |= earlier_votes(moments, self._deliveries)
         self._commit_at_stake = _last_commit(moments) if self._violated in DATA_DAMAGE else None
         is_stalled = isinstance(run.violation, Stall)
         self._stalled_read = self._reads[-1].begins if self._reads and is_stalled else 0
@@ -111,7 +113,7 @@ class _Narrator:
         if move.summary:
             clauses = [StepClause(move.summary, 2 * MAJOR), *effect_clauses(moment)]
         else:
-            is_decisive = number in self._marks or number in self._path_to_harm
+            is_decisive = number in self._marks or number in self._path_to_consequence
             lateness = _lateness(self._moments, number, self._deliveries.get(number))
             clauses = step_clauses(moment, lateness, is_decisive)
             if self._violated == CLIENT_ANSWERS:
@@ -143,7 +145,7 @@ class _Narrator:
                 weight += _SAME_SERVER_BONUS
         if number == self._commit_at_stake:
             weight += _COMMIT_BONUS
-        if number in self._path_to_harm:
+        if number in self._path_to_consequence:
             weight += _PATH_BONUS
         return weight
 

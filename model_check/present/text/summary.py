@@ -15,7 +15,7 @@ from model_check.kernel.explore import Exploration
 from model_check.kernel.monitor import TOTALITY, Violation
 from model_check.kernel.node import M
 from model_check.present.text.answer import Caveat
-from model_check.present.text.departures import describe_departures, notes_on_departures
+from model_check.present.text.deviations import describe_deviations, notes_on_deviations
 from model_check.present.text.notes import Note, UntestedNote
 from model_check.present.text.rows import as_line
 from model_check.present.text.rows import as_rows as as_rows
@@ -25,7 +25,7 @@ from model_check.raft.feature_bounds import SWITCHES
 from model_check.raft.own_core import mutant_named
 from model_check.stepped.describe import describe_action, server_name
 from model_check.stepped.describe_violation import violation_title
-from model_check.stepped.protocol.observed import ForeignReplay
+from model_check.stepped.protocol.observed import AdapterReplay
 from raft_ref.features import FEATURES, WAYS_TO_SEND
 from spec.milestones import DESCRIPTIONS, MILESTONES, RaftMilestone
 from spec.monitor.profiles import profile_named
@@ -51,7 +51,7 @@ def summary(result: CheckResult) -> str:
         *reached_rows(found.reached, result.setup.bounds.milestones),
     ]
     profile = profile_named(result.setup.profile)
-    tolerated = describe_departures(profile) if found.verdict == "holds" else ""
+    tolerated = describe_deviations(profile) if found.verdict == "holds" else ""
     notes = (as_line(str(note)) for note in check_notes(result))
     return "\n".join([check_headline(result) + tolerated, *as_rows(rows), *notes])
 
@@ -61,7 +61,7 @@ def check_notes(result: CheckResult) -> Iterator[Note]:
     found, bounds = result.exploration, result.setup.bounds
     profile = profile_named(result.setup.profile)
     yield from warnings(found, result.vacuous)
-    yield from notes_on_departures(profile)
+    yield from notes_on_deviations(profile)
     if profile.membership and bounds.membership == "none":
         yield Note(f"{profile.name} allows changes of the members; --membership explores them")
     if found.verdict != "holds":
@@ -312,12 +312,12 @@ def describe_stop(found: Exploration[E, M]) -> str:
     )
 
 
-def describe_unreproduced(run: RaftReplay | ForeignReplay) -> str:
+def describe_unreproduced(run: RaftReplay | AdapterReplay) -> str:
     """Return the verdict line for a replayed run that no longer leads to a violation."""
     return f"not reproduced: {why_unreproduced(run)}"
 
 
-def why_unreproduced(run: RaftReplay | ForeignReplay) -> str:
+def why_unreproduced(run: RaftReplay | AdapterReplay) -> str:
     """Return how a replay without a violation ended: at its end, or at an impossible action."""
     if run.not_enabled is None:
         return f"all {len(run.moments)} actions, and nothing is violated"

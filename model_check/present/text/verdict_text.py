@@ -16,7 +16,7 @@ from model_check.findings.settings import settings_phrase
 from model_check.findings.severity import severity_of
 from model_check.present.text.answer import Caveat
 from model_check.present.text.crashes import PYTHON_TRACEBACK, crash_line
-from model_check.present.text.departures import notes_on_departures
+from model_check.present.text.deviations import notes_on_deviations
 from model_check.present.text.notes import Note
 from model_check.present.text.rows import as_line
 from model_check.present.text.severity import risk_of
@@ -36,7 +36,7 @@ from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.observed import settings_of
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.protocol.timers import timer_rules
-from model_check.stepped.setup import ForeignSetup, reported_rules
+from model_check.stepped.setup import AdapterSetup, reported_rules
 from model_check.targets.target import target_of
 from spec.monitor.run import RuleViolation
 
@@ -75,14 +75,14 @@ class VerdictText:
         return tuple(map(str, self.remarks))
 
 
-def notes_on_setup(setup: ForeignSetup) -> Iterable[Note]:
+def notes_on_setup(setup: AdapterSetup) -> Iterable[Note]:
     """Return the notes on the allowed deviations, if rules are checked."""
-    return notes_on_departures(setup.profile) if setup.space.rules else ()
+    return notes_on_deviations(setup.profile) if setup.space.rules else ()
 
 
 def describe_cause(cause: Cause[Any]) -> Iterator[str]:
     """Yield the lines that name the consequence and the known bugs of a cause, if it has any."""
-    consequence = f"{cause.cost} (cause {cause.number})" if cause.cost else ""
+    consequence = f"{cause.consequence} (cause {cause.number})" if cause.consequence else ""
     return as_rows([("consequence", consequence), ("known", known_text(cause.known))])
 
 
@@ -103,7 +103,7 @@ def finding_details(finding: Finding, cause: Cause[Finding], blamed: RuleViolati
         lines = [f"{violation_title(violation, actions)}: {as_line(placed)}"]
     else:
         lines = [describe_violation(violation, actions)]
-        if cause.cost is None and severity_of(finding.labels) == "minor":
+        if cause.consequence is None and severity_of(finding.labels) == "minor":
             lines += as_rows([("safe", risk_of(finding.labels))])
     lines += describe_cause(cause)
     lines += as_rows([("run", settings_phrase(settings_of(finding.run.initial)))])
@@ -122,7 +122,7 @@ def _describe_breach(label: str, breach: RuleViolation) -> list[str]:
     ]
 
 
-def describe_adapter(name: str, setup: ForeignSetup) -> Iterator[tuple[str, str]]:
+def describe_adapter(name: str, setup: AdapterSetup) -> Iterator[tuple[str, str]]:
     """Yield the rows that name the implementation, its options and its features."""
     title = target_of(setup.adapter).title or name
     yield "adapter", f"{title} ({describe_command(setup.adapter)})"
@@ -140,7 +140,7 @@ def project_file_phrase(adapter: Adapter) -> str:
     return adapter.project_file and f", with {adapter.project_file}"
 
 
-def _describe_options(setup: ForeignSetup) -> str:
+def _describe_options(setup: AdapterSetup) -> str:
     return ", ".join(f"{name}={value}" for name, value in setup.adapter.options)
 
 
@@ -165,7 +165,7 @@ def note_on_unconfirmed(finding: Finding | None) -> Iterator[Note]:
 
 
 def describe_rules(
-    setup: ForeignSetup,
+    setup: AdapterSetup,
     unjudged: Mapping[str, tuple[str, ...]],
     steps: int | None = None,
     *,
@@ -220,7 +220,7 @@ def text_of_replay(replay: ReplayResult, *, shows_length: bool = True) -> Verdic
 # --- failures of the adapter itself --------------------------------------------------------------
 
 
-def text_of_failure(setup: ForeignSetup, failed: AdapterFailed) -> VerdictText:
+def text_of_failure(setup: AdapterSetup, failed: AdapterFailed) -> VerdictText:
     """Return the text for an adapter that broke the protocol, so that its Raft was not checked."""
     rows = (
         ("request", failed.request),

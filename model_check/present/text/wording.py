@@ -3,7 +3,6 @@ field's terms, and short forms of long lists of properties and rules."""
 
 from __future__ import annotations
 
-import re
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
@@ -31,15 +30,6 @@ A check may allow a deviation from a rule that is safe only as long as a side co
 """
 
 
-_TERMS = {
-    "a departure": "a deviation",
-    "departures": "deviations",
-    "not counted: no vote)": "must not count: not among the voters)",
-}
-"""Terms that JSON reports use, each with its synonym in the default output."""
-_TERM = re.compile(rf"(?<!\S)({'|'.join(map(re.escape, _TERMS))})(?=[:;,]?(?:\s|$))")
-
-
 _TOPICS = {
     "acknowledgement": "acks",
     "apply": "applying",
@@ -52,12 +42,8 @@ _TOPICS = {
 
 
 def plain(text: str) -> str:
-    """Return one of our messages with the synonyms of `_TERMS`. Not for the output of a server.
-
-    >>> plain("2 departures are allowed")
-    '2 deviations are allowed'
-    """
-    return _TERM.sub(lambda found: _TERMS[found[0]], text)
+    """Return the explanation of a violation, with clearer words than stored reports have."""
+    return text.replace("not counted: no vote)", "must not count: not among the voters)")
 
 
 def plain_mismatch(mismatch: Mismatch) -> str:

@@ -84,7 +84,7 @@ def _is_valid(members: Members) -> bool:
 
 def breach_soon_after(run: MonitoredServerRun, depth: int) -> RuleBreach | None:
     """A broken rule within a few more events. A step that only breaks the local invariant shows
-    its harm later."""
+    its consequence later."""
     frontier, seen = [run], {run.state}
     for _ in range(depth):
         later = []

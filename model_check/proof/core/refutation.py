@@ -58,7 +58,7 @@ class Refutation(NamedTuple):
 
 
 def refute(subject: ProofSubject, goals: CaseGoals, goal: CoreGoal) -> Refutation:
-    """Look for inputs for which a goal fails, and for a run that shows the harm."""
+    """Look for inputs for which a goal fails, and for a run that shows the consequence."""
     example = None
     for inputs in _candidates(goals, goal):
         example = example or inputs
@@ -92,23 +92,25 @@ def _has_refusal(subject: ProofSubject, case: ProofCase) -> bool:
 
 
 def _candidates(goals: CaseGoals, goal: CoreGoal) -> Iterator[StepInputs]:
-    step, harms = goals.step, list(_harms(goals.step))
+    step, consequences = goals.step, list(_consequences(goals.step))
     fails = goal.assumed & goals.is_possible & is_plausible(step) & ~goal.formula
     with suppress(WitnessSearchGivenUp):
-        yield from _small_candidates(step, fails, harms)
+        yield from _small_candidates(step, fails, consequences)
     for size in _sizes(step, fails):
         universe = universe_of(size)
         wishes = [has_one_leader(step), *of_a_run(step), *for_readers(step, universe)]
         wishes.append(have_commands(step))
-        search = ModelSearch(step, fails, universe, [*wishes, *harms])
+        search = ModelSearch(step, fails, universe, [*wishes, *consequences])
         if search.solve([], []):
-            for harm in harms:
-                if search.solve([harm], [*wishes, *search.small()]):
+            for consequence in consequences:
+                if search.solve([consequence], [*wishes, *search.small()]):
                     yield from filter(None, [search.inputs()])
             return
 
 
-def _small_candidates(step: InterpretedCase, fails: Sym, harms: list[Sym]) -> Iterator[StepInputs]:
+def _small_candidates(
+    step: InterpretedCase, fails: Sym, consequences: list[Sym]
+) -> Iterator[StepInputs]:
     """Most bugs show with few servers and entries, and then a search needs no laws."""
     search = WitnessSearch(call_of(step), fails, _BEYOND_MACHINE_WORDS**2, milliseconds=3_000)
     if not search.solve([]):
@@ -116,8 +118,8 @@ def _small_candidates(step: InterpretedCase, fails: Sym, harms: list[Sym]) -> It
     readable = for_readers(step, [*map(term_of, SERVERS_OF_A_WITNESS)])
     usual = (has_one_leader(step), *of_a_run(step), *readable, have_commands(step))
     wishes = [*map(search.flag, usual), *search.distinct_commands(), *search.small_numbers()]
-    for harm in map(search.flag, harms):
-        if search.solve([harm], wishes) and (found := search.inputs()):
+    for consequence in map(search.flag, consequences):
+        if search.solve([consequence], wishes) and (found := search.inputs()):
             yield StepInputs._make(found[:3])
 
 
@@ -134,8 +136,8 @@ def _sizes(step: InterpretedCase, fails: Sym) -> Iterator[int]:
             return
 
 
-def _harms(step: InterpretedCase) -> Iterator[Sym]:
-    """The smallest example may be one in which a slip does no harm. Others are tried then."""
+def _consequences(step: InterpretedCase) -> Iterator[Sym]:
+    """The smallest example may be one in which a slip is harmless. Others are tried then."""
     before, reads = step.before, step.config.has("read_index")
     yield TRUE
     yield reads

@@ -73,7 +73,7 @@ class Substitution:
 
 @dataclass(frozen=True, kw_only=True)
 class Mutant:
-    """A known bug, or a harmless change, of the core."""
+    """A planted bug, or a harmless change, of the core."""
 
     id: str
     title: str

@@ -1,4 +1,4 @@
-"""Controls that do more than Figure 2 allows, which built-in departures or the rules tolerate."""
+"""Controls that do more than Figure 2 allows, which built-in deviations or the rules tolerate."""
 
 from __future__ import annotations
 

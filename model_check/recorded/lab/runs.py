@@ -28,7 +28,7 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
-from model_check.findings.cost import risks_no_data
+from model_check.findings.consequence import risks_no_data
 from model_check.kernel.deadline import Deadline
 from model_check.recorded.lab.checkout import LabCheckout
 from model_check.recorded.lab.failures import failure_of, standstill_cause
@@ -64,7 +64,7 @@ _NOTES = {
     "parameter": "Make has a further parameter of type {}; steered runs give it the zero value",
 }
 """The warning for the user, by the kind of the hook's note."""
-_HARMLESS = "with seed {}, {}. That breaks {}, but does no harm by itself, so the search went on"
+_HARMLESS = "with seed {}, {}. That breaks {}, but is harmless by itself, so the search went on"
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -137,7 +137,7 @@ class LabRuns:
         self._inconclusive_run: CheckedLabRun | None = None
         """The run that shows that reason, if any."""
         self._harmless_run: CheckedLabRun | None = None
-        """The first run whose findings cannot do harm. The search goes on after it."""
+        """The first run whose findings are harmless. The search goes on after it."""
         self._corrections = options.corrections or FieldCorrections()
         self._learnt: dict[str, str] = {}
         """The guessed test for success, by the kind of reply that has a status and no flag."""

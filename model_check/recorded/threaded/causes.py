@@ -18,7 +18,7 @@ from functools import partial
 from itertools import chain
 from typing import TypeAlias, TypeVar
 
-from model_check.findings.cost import SAFETY_VIOLATIONS, rank
+from model_check.findings.consequence import SAFETY_VIOLATIONS, rank
 from model_check.findings.races import accepts
 from model_check.findings.rates import exceeds, max_rate
 from model_check.findings.severity import severity_class
@@ -58,7 +58,7 @@ class FindingGroup:
     def order(self) -> tuple[int, ...]:
         """The sort key that puts the best example first, among findings of several kinds.
 
-        A violated property leads, then harm to data, then the most frequent finding, which is
+        A violated property leads, then damage to data, then the most frequent finding, which is
         probably nearest to the defect.
         """
         rule = self.finding.rule
@@ -69,7 +69,7 @@ class FindingGroup:
     @property
     def severity(self) -> int:
         """The rank of the example's worst consequence; lower is worse."""
-        return rank(self.finding.harm[0] if self.finding.harm else self.finding.rule)
+        return rank(self.finding.consequence[0] if self.finding.consequence else self.finding.rule)
 
     @property
     def signature(self) -> Signature:

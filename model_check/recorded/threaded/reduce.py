@@ -2,8 +2,8 @@
 
 Changing almost any setting changes the whole run, so a run cannot be shortened step by step.
 Instead, its kinds of faults are repeated with fresh random timing, with some settings at their
-defaults. A run that shows the same finding with the same harm becomes the example. So the settings
-that are printed always suffice, but a rare finding may keep some that it does not need.
+defaults. A run that shows the same finding with the same consequence becomes the example. So the
+settings that are printed always suffice, but a rare finding may keep some that it does not need.
 
 The first attempt drops all settings, that is, resets them to their defaults. Later attempts
 alternate between dropping several, and dropping the single setting that was tried least often.
@@ -67,8 +67,9 @@ def simpler_examples(
 
 
 def _shown_by(run: HarnessRun, group: FindingGroup) -> FindingGroup | None:
-    """Return ``group`` with ``run`` as its example, if the run has the same finding with no less
-    harm (a lower ``severity`` is worse). A further unusual condition may mean another bug."""
+    """Return ``group`` with ``run`` as its example, if the run has the same finding with no milder
+    a consequence (a lower ``severity`` is worse). A further unusual condition may mean another
+    bug."""
     wanted = group.finding.signature
     for finding in run.findings:
         other, found = replace(group, run=run, finding=finding), finding.signature

@@ -1,7 +1,7 @@
 """Makes one run of a harness, and checks its records.
 
-Once a finding has corrupted the cluster, later findings count only as its *harm*. A lower `rank` is
-a worse harm. A broken promise does not count as corruption.
+Once a finding has corrupted the cluster, later findings count only as its *consequence*. A lower
+`rank` is a worse consequence. A broken promise does not count as corruption.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from typing import Any
 
 import msgspec
 
-from model_check.findings.cost import CONSEQUENCES, rank, risks_no_data
+from model_check.findings.consequence import CONSEQUENCES, rank, risks_no_data
 from model_check.findings.promises import is_promise
 from model_check.findings.settings import SettingValue, changed_settings
 from model_check.findings.stall import PROGRESS
@@ -43,7 +43,7 @@ _LATENT = STALE_READ, _UNCONFIRMED, "SNAPSHOT-KEEPS", "VOTE-STORED-WITH-TERM"
 """The violations that do not corrupt the cluster, so that later findings are bugs of their own."""
 _FALSE_REQUESTS = "APPEND-TRUTHFUL", "APPEND-COMMIT"
 """The rules that a request breaks if it misstates its sender's log or commit index. From such a
-request on, the wire suggests harm that may not exist."""
+request on, the wire suggests a consequence that may not exist."""
 _HISTORY_BUDGET = SearchBudget(max_states=200_000)
 _SETTINGS_BITS = 40
 """The number of low bits of a seed from which a harness draws its settings."""
@@ -171,7 +171,7 @@ def _time_order(finding: RunFinding) -> tuple[int, ...]:
     return finding.line, finding.rule not in _FALSE_REQUESTS, severity
 
 
-def _may_be_harm(later: RunFinding, unusual: frozenset[str], *, of: RunFinding) -> bool:
+def _may_be_consequence(later: RunFinding, unusual: frozenset[str], *, of: RunFinding) -> bool:
     """Return whether ``later`` can count as a consequence of the finding ``of``.
 
     The harness or a client must have observed it. A stall has no consequence but itself. And an
@@ -191,14 +191,16 @@ def _independent_findings(found: list[RunFinding], unusual: frozenset[str]) -> I
     """Yield the findings up to the first that corrupts the run, which gets its worst consequence.
 
     For example, a second vote in a term and then two leaders make one finding: VOTE-ONCE, with the
-    harm ElectionSafety.
+    consequence ElectionSafety.
     """
     found = sorted(found, key=_time_order)
     for position, finding in enumerate(found):
-        later = [other for other in found[position:] if _may_be_harm(other, unusual, of=finding)]
+        later = [
+            other for other in found[position:] if _may_be_consequence(other, unusual, of=finding)
+        ]
         worst = min(later, key=lambda other: rank(other.rule), default=None)
         if worst and _corrupts(finding) and rank(worst.rule) < rank(finding.rule):
-            yield replace(finding, harm=(worst.rule, worst.line))
+            yield replace(finding, consequence=(worst.rule, worst.line))
         else:
             yield finding
         if _corrupts(finding):
@@ -218,7 +220,7 @@ def _with_conditions(
 
 
 def _with_stale_read(found: list[RunFinding], noted: list[str], path: Path) -> list[RunFinding]:
-    """Return ``found``, with a stale read as the harm of its READ-CONFIRMED finding, if any.
+    """Return ``found``, with a stale read as the consequence of its READ-CONFIRMED finding, if any.
 
     The harness keeps reads that no majority confirmed out of the history. ``noted`` includes them,
     so if only this history is not linearizable, such a read was stale.
@@ -230,7 +232,7 @@ def _with_stale_read(found: list[RunFinding], noted: list[str], path: Path) -> l
             if finding.rule == _UNCONFIRMED and finding.line <= stale.line
         ]
         if len(causes) == 1:
-            harmful = replace(causes[0], harm=(stale.rule, stale.line))
+            harmful = replace(causes[0], consequence=(stale.rule, stale.line))
             return [harmful if finding is causes[0] else finding for finding in found]
     return found
 

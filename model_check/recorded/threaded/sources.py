@@ -82,7 +82,7 @@ class RunFinding:
     """The violation in words."""
     evidence: WireFinding | RefutedLines | NotedFinding | BrokenStep | Crash
     """The part of the record that shows how the violation came about."""
-    harm: tuple[str, int] | None = None
+    consequence: tuple[str, int] | None = None
     """The worst consequence in the run from there on, with its line."""
     symptom: str = ""
     promise: LibraryPromise | None = None

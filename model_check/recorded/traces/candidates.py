@@ -153,9 +153,9 @@ def _votes(
     yield context.server
     if isinstance(context.event, UnknownMessage):  # it may be a request of either kind
         yield context.event.source
-    if any(profile.departing_from(vote_once)):
+    if any(profile.deviating_from(vote_once)):
         yield None
-    if any(profile.departing_from(vote_requested)):
+    if any(profile.deviating_from(vote_requested)):
         yield before.voted_for
         if isinstance(context.received, AppendEntries | InstallSnapshot):
             yield context.received.source

@@ -44,7 +44,7 @@ from raft_ref import (
     Term,
 )
 from spec.describe import entry_text, position_text, servers_text
-from spec.monitor.departures import Departure
+from spec.monitor.deviations import Deviation
 from spec.observation.shared_log import Chain
 from spec.properties import (
     ElectionSafety,
@@ -76,8 +76,8 @@ class PropertyViolation(NamedTuple):
 
     property: str
     explanation: str
-    suspected: frozenset[Departure] | None = None
-    """All built-in departures that may explain it, if these are known."""
+    suspected: frozenset[Deviation] | None = None
+    """All built-in deviations that may explain it, if these are known."""
     change: ChangedVote | None = None
 
 
@@ -123,7 +123,7 @@ class ClusterProperties:
     changes_members: bool = False
     """Whether the members can change. Then a candidate may have no vote to give itself."""
     allowed_changes: set[ChangedVote] = field(default_factory=set)
-    """The changes of a vote that a departure explains, which are not reported again."""
+    """The changes of a vote that a deviation explains, which are not reported again."""
     _leaders: SpillingDict[Term, NodeId] = field(default_factory=SpillingDict)
     _votes: SpillingDict[tuple[Term, NodeId], tuple[NodeId, ...]] = field(
         default_factory=SpillingDict

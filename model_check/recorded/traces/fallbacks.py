@@ -12,7 +12,7 @@ from model_check.kernel.deadline import Deadline
 from model_check.recorded.traces.judge import judge_trace
 from model_check.recorded.traces.verdict import TraceVerdict, TraceViolation
 from model_check.recorded.traces.whole import Trace
-from spec.monitor.departures import Departure
+from spec.monitor.deviations import Deviation
 from spec.monitor.fallbacks import FallbackChoice, Fallbacks, ViolatingRun, fits
 from spec.monitor.profiles import Profile
 
@@ -30,13 +30,13 @@ def judge_with_fallbacks(
     judged = cache(lambda each: judge_trace(trace, each, deadline, on_progress, fallbacks))
 
     def is_cleared(fault: TraceViolation, found_in: TraceVerdict, other: Profile) -> bool:
-        old, new = {*found_in.profile.departures}, {*other.departures}
+        old, new = {*found_in.profile.deviations}, {*other.deviations}
         if not fits(other, trace.features) or (new >= old and _is_hopeless(fault, new - old)):
             return False
         verdict = judged(other)
         is_back = any(_is_same(each, fault) for each in _faults(verdict))
         if fault is found_in.violation and not trace.claims_of(fault.step.server).has_all_steps:
-            # The step that departs may have no line, which leaves a potential violation.
+            # The step that deviates may have no line, which leaves a potential violation.
             is_back = verdict.violation is not None and _is_same(verdict.violation, fault)
         # If time runs out before that step, the trace is inconclusive.
         is_reached = _checked(verdict) >= _checked(found_in) or deadline.ended is not None
@@ -54,8 +54,8 @@ def judge_with_fallbacks(
             return verdict
 
 
-def _is_hopeless(fault: TraceViolation, added: Collection[Departure]) -> bool:
-    """Whether the departures ``added`` cannot remove ``fault``, so that rechecking the trace with
+def _is_hopeless(fault: TraceViolation, added: Collection[Deviation]) -> bool:
+    """Whether the deviations ``added`` cannot remove ``fault``, so that rechecking the trace with
     them is pointless."""
     is_named = fault.name in Profile("", tuple(added)).weakened
     return fault.suspected.isdisjoint(added) and (fault.has_all_suspects or not is_named)

@@ -53,7 +53,7 @@ from raft_ref import (
 from raft_ref.messages import LeaderRequest, as_append_entries
 from spec.extensions.disk.evidence import holds_base
 from spec.monitor.checker import RuleChecker
-from spec.monitor.departures import Departure
+from spec.monitor.deviations import Deviation
 from spec.observation.events import ObservedEvent
 from spec.observation.observed_step import ObservedStep
 from spec.observation.shared_log import Chain, SharedLog, differences
@@ -72,7 +72,7 @@ MAX_ROLES = 64
 """The number of past (term, role) pairs that are kept to explain messages that are sent late."""
 
 
-VOTES_LATER = Departure(
+VOTES_LATER = Deviation(
     "votes-later",
     vote_self,
     "The role of a candidate shows before its vote for itself, which it records next.",

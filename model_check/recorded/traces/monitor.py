@@ -99,7 +99,7 @@ class TraceMonitor:
     removed: set[NodeId] = field(default_factory=set)
     """If ids must be unique: the servers that a leader has removed."""
     fallbacks: Fallbacks = ()
-    """The departures that are allowed besides those of the profile."""
+    """The deviations that are allowed besides those of the profile."""
 
     def __post_init__(self) -> None:
         replaced = self.profile.replaced_properties

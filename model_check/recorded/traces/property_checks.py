@@ -19,7 +19,7 @@ from model_check.recorded.traces.estimator import (
 )
 from model_check.recorded.traces.late import in_time
 from model_check.recorded.traces.outputs import COVERED_ENTRY
-from model_check.recorded.traces.refusals import changing_a_vote, custom_vote_departures
+from model_check.recorded.traces.refusals import changing_a_vote, custom_vote_deviations
 from model_check.recorded.traces.server import TracedServer
 from model_check.recorded.traces.single_steps import (
     violated_property,
@@ -50,7 +50,7 @@ from raft_ref import (
 )
 from raft_ref.types import Members
 from spec.monitor.checker import RuleChecker
-from spec.monitor.departures import Departure
+from spec.monitor.deviations import Deviation
 from spec.monitor.fallbacks import FALLBACKS, Fallbacks
 from spec.monitor.profiles import Profile
 from spec.observation.monitor_state import MonitorState
@@ -86,13 +86,13 @@ class PropertyChecks:
         server = self.servers[step.server]
         if server.is_exact:
             return None  # the rules say more
-        broken, suspected = server.promises.broken_by(step), frozenset[Departure]()
+        broken, suspected = server.promises.broken_by(step), frozenset[Deviation]()
         if broken is not None and broken[0] in (vote_once, restart_vote):
             promised, new = server.promises, step.observed.voted_for or None
             assert promised.voted_for is not None
             change = ChangedVote(promised.term, step.server, promised.voted_for, new)
             suspected = self._changing_vote(change)
-            is_allowed = not suspected.isdisjoint(self.profile.departures)
+            is_allowed = not suspected.isdisjoint(self.profile.deviations)
             if is_allowed or self._note_doubt(step, change, suspected):
                 server.vote.take_over(promised, step)
                 broken, suspected = promised.broken_by(step), frozenset()
@@ -110,18 +110,18 @@ class PropertyChecks:
             server.promises.add_stored(step.observed)  # it was read from the disk
         return self._first_proven(step, self.cluster.show(step))
 
-    def _changing_vote(self, change: ChangedVote) -> frozenset[Departure]:
+    def _changing_vote(self, change: ChangedVote) -> frozenset[Deviation]:
         """The deviations that explain why a line shows a vote other than the promised vote."""
         term, voter, old, new = change
-        among = *FALLBACKS, *self.profile.departures
+        among = *FALLBACKS, *self.profile.deviations
         return changing_a_vote(term, voter, self.cluster.leader_of(term), old, new, among)
 
     def _note_doubt(
-        self, step: TraceStep, change: ChangedVote, suspected: frozenset[Departure] | None
+        self, step: TraceStep, change: ChangedVote, suspected: frozenset[Deviation] | None
     ) -> bool:
         """Make the step inconclusive if a leader's request that no line has shown so far, or a
-        custom departure, may have changed the vote, and return whether it may."""
-        among, custom = self._vote_departures(), custom_vote_departures(self.profile)
+        custom deviation, may have changed the vote, and return whether it may."""
+        among, custom = self._vote_deviations(), custom_vote_deviations(self.profile)
         if not among or (suspected and not suspected.isdisjoint(among) and not custom):
             return False  # a suspected fallback is taken up instead
         term, voter, first, second = change
@@ -145,7 +145,7 @@ class PropertyChecks:
 
     def _is_allowed(self, change: ChangedVote) -> bool:
         """Whether the profile explains two votes, by the voter's lines or by a known leader."""
-        among = [*self.profile.departing_from(vote_once)]
+        among = [*self.profile.deviating_from(vote_once)]
         if not among:
             return False
         term, voter, _, _ = change
@@ -185,17 +185,17 @@ class PropertyChecks:
         return [each for each in leaders if (change.term, each) in unread]
 
     def _explaining(self, change: ChangedVote, leaders: Iterable[NodeId]) -> list[str]:
-        """The ids of the allowed departures by which one of ``leaders`` may cause the change."""
+        """The ids of the allowed deviations by which one of ``leaders`` may cause the change."""
         term, voter, old, new = change
         return [
             each.id
             for leader in leaders
             if self.cluster.leader_of(term) in (None, leader)
-            for each in changing_a_vote(term, voter, leader, old, new, self._vote_departures())
+            for each in changing_a_vote(term, voter, leader, old, new, self._vote_deviations())
         ]
 
-    def _vote_departures(self) -> list[Departure]:
-        return [it for it in (*self.fallbacks, *self.profile.departures) if it.rule is vote_once]
+    def _vote_deviations(self) -> list[Deviation]:
+        return [it for it in (*self.fallbacks, *self.profile.deviations) if it.rule is vote_once]
 
     def _possible_leaders(self) -> PossibleLeaders:
         self._leaders = self._leaders or PossibleLeaders(self.trace, self.delivery)

@@ -1,6 +1,6 @@
 """Finds the built-in deviations that may explain a violation.
 
-If a line does not show a field, the rules choose its value. So a departure may come to light later,
+If a line does not show a field, the rules choose its value. So a deviation may come to light later,
 and under another rule: a leader commits by a smaller quorum without showing its commit index, and
 then seems to apply an entry that is not committed.
 """
@@ -26,7 +26,7 @@ from raft_ref import (
     Term,
 )
 from spec.monitor.checker import atomic_steps
-from spec.monitor.departures import Departure
+from spec.monitor.deviations import Deviation
 from spec.monitor.fallbacks import FALLBACKS
 from spec.monitor.profiles import PROFILES, Profile
 from spec.observation.monitor_state import MonitorState
@@ -45,17 +45,17 @@ class Refusals:
     """The candidate steps of one server that the rules have rejected."""
 
     may_hide_votes: bool = False
-    """Whether a step may have changed the vote without showing it. The votes that only a departure
+    """Whether a step may have changed the vote without showing it. The votes that only a deviation
     allows are not tried before it is in force, so no refusal points to it."""
     _unexamined: deque[CheckedStep] = field(default_factory=lambda: deque(maxlen=MAX_REFUSALS))
-    _tolerating: frozenset[Departure] = frozenset()
+    _tolerating: frozenset[Deviation] = frozenset()
 
     def add(self, ways: Iterable[CheckedStep]) -> None:
-        """Record each of ``ways`` whose first broken rule has a built-in departure."""
+        """Record each of ``ways`` whose first broken rule has a built-in deviation."""
         self._unexamined.extend(it for it in ways if it.broken and it.broken[0][0].id in _WEAKENED)
 
-    def tolerating(self, step: TraceStep) -> frozenset[Departure]:
-        """The departures that may allow a rejected step, or explain the vote that ``step``
+    def tolerating(self, step: TraceStep) -> frozenset[Deviation]:
+        """The deviations that may allow a rejected step, or explain the vote that ``step``
         shows."""
         while self._unexamined:
             way = self._unexamined.pop()
@@ -72,26 +72,26 @@ def _shows_vote(step: TraceStep) -> bool:
     return grants or step.observed.voted_for is not UNSET
 
 
-def _may_tolerate(departure: Departure, way: CheckedStep) -> bool:
-    if departure.rule is not way.broken[0][0]:
+def _may_tolerate(deviation: Deviation, way: CheckedStep) -> bool:
+    if deviation.rule is not way.broken[0][0]:
         return False
     evidence = way.observed.after.evidence
-    if any(getattr(evidence, name) is None for name in departure.keeps.evidence):
-        return True  # that is recorded only once the departure is in force
-    return any(map(departure.tolerates, atomic_steps(way.observed)))
+    if any(getattr(evidence, name) is None for name in deviation.keeps.evidence):
+        return True  # that is recorded only once the deviation is in force
+    return any(map(deviation.tolerates, atomic_steps(way.observed)))
 
 
-def custom_vote_departures(profile: Profile) -> list[str]:
-    """The ids of its departures from VOTE-ONCE, if it may allow changes of a vote that no built-in
+def custom_vote_deviations(profile: Profile) -> list[str]:
+    """The ids of its deviations from VOTE-ONCE, if it may allow changes of a vote that no built-in
     profile does. `changing_a_vote` cannot rule those out, since it tries only one kind of step."""
 
     def conditions(of: Profile) -> set[object]:
-        among = *of.departing_from(vote_once), *of.departing_from(vote_self)
+        among = *of.deviating_from(vote_once), *of.deviating_from(vote_self)
         return {(each.rule.id, frozenset(each.keeps.parts)) for each in among}
 
     if any(conditions(profile) <= conditions(each) for each in PROFILES.values()):
         return []
-    return [each.id for each in profile.departing_from(vote_once)]
+    return [each.id for each in profile.deviating_from(vote_once)]
 
 
 def changing_a_vote(
@@ -100,11 +100,11 @@ def changing_a_vote(
     leader: NodeId | None,
     old: NodeId,
     new: NodeId | None,
-    among: Iterable[Departure] = FALLBACKS,
+    among: Iterable[Deviation] = FALLBACKS,
     *,
     may_be_candidate: bool = True,
-) -> frozenset[Departure]:
-    """The departures by which a vote may have become ``new`` once the ``leader`` of the term was
+) -> frozenset[Deviation]:
+    """The deviations by which a vote may have become ``new`` once the ``leader`` of the term was
     heard, in a step that need not have a line. A vote that was cleared may be given again."""
     if leader is None or leader == server:
         return frozenset()

@@ -121,7 +121,7 @@ class TracedServer:
         claims = trace.claims_of(step.server)
         incomplete = frozenset[str]() if claims.has_all_applied else frozenset({"last_applied"})
         if not claims.is_synchronous:
-            profile = replace(profile, departures=(*profile.departures, VOTES_LATER))
+            profile = replace(profile, deviations=(*profile.deviations, VOTES_LATER))
         ignored = frozenset(claims.unjudged(trace.features))
         if claims.ignores_apply_order:
             ignored, incomplete = ignored | {apply_order.id}, frozenset()

@@ -10,7 +10,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 
-from model_check.findings.cost import SAFETY_VIOLATIONS
+from model_check.findings.consequence import SAFETY_VIOLATIONS
 from model_check.findings.severity import severity_of
 from model_check.present.text.allowed import allowed_caveat
 from model_check.present.text.answer import (
@@ -20,7 +20,7 @@ from model_check.present.text.answer import (
     ShortAnswer,
     rows_without,
 )
-from model_check.present.text.departures import describe_departures, notes_on_departures
+from model_check.present.text.deviations import describe_deviations, notes_on_deviations
 from model_check.present.text.notes import Note, note_rows
 from model_check.present.text.rows import as_line, as_rows
 from model_check.present.text.severity import risk_of, rule_row
@@ -57,7 +57,7 @@ def _verbose_lines(verdict: TraceVerdict) -> Iterator[str]:
         *_server_rows(trace),
         *_reading_rows(trace),
         ("allowed", f"{verdict.matched:,} of {len(trace.steps):,} steps{last}"),
-        ("profile", verdict.profile.name + describe_departures(verdict.profile)),
+        ("profile", verdict.profile.name + describe_deviations(verdict.profile)),
     ]
     if trace.features:
         rows.append(("features", ", ".join(sorted(trace.features))))
@@ -149,7 +149,7 @@ def _unjudged_rules(verdict: TraceVerdict) -> Iterator[tuple[str, str]]:
 def _notes(verdict: TraceVerdict) -> Iterator[Note]:
     yield from _notes_on_files(verdict)
     yield from map(Note, verdict.trace.notes)
-    yield from notes_on_departures(verdict.profile)
+    yield from notes_on_deviations(verdict.profile)
     if verdict.potential_violations:
         yield Note(_advice(verdict), is_verbose_only=True)  # the default output has the row "next"
 

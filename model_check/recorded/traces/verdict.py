@@ -7,7 +7,7 @@ from typing import Literal, TypeAlias
 
 from model_check.recorded.traces.steps import Place, TraceStep
 from model_check.recorded.traces.whole import Trace
-from spec.monitor.departures import Departure
+from spec.monitor.deviations import Deviation
 from spec.monitor.profiles import Profile
 from spec.rule_forms import Mismatch
 
@@ -38,10 +38,10 @@ class TraceViolation:
     """The possible states of the server before the step."""
     allowed: tuple[str, ...] = ()
     """The changes of state that Raft would have allowed."""
-    suspected: frozenset[Departure] = frozenset()
-    """The built-in departures that may explain it, from whatever rule; see `refusals`."""
+    suspected: frozenset[Deviation] = frozenset()
+    """The built-in deviations that may explain it, from whatever rule; see `refusals`."""
     has_all_suspects: bool = False
-    """Whether no built-in departure outside `suspected` can explain the violation."""
+    """Whether no built-in deviation outside `suspected` can explain the violation."""
     mismatch: Mismatch | None = None
     """The parts of the `explanation`, if a check of the step against the rules has given it."""
 

@@ -3,7 +3,7 @@
 A write may complete long after the step that made it, and no state need show what it stores. So the
 stored log is sought among all logs that the server has held, was sent, or may have made as leader.
 A crash may also keep writes that have no line yet. These may raise the term, and remove the entries
-that conflict with the log of a later leader. A departure may also change the vote. Everything else
+that conflict with the log of a later leader. A deviation may also change the vote. Everything else
 must stay, though an older snapshot and the entries after it may stand for the stored snapshot.
 """
 
@@ -90,7 +90,7 @@ class StoredVote:
             self._heard[request.term] = request.source, stands
 
     def take_over(self, promises: Promises, step: TraceStep) -> None:
-        """Let ``promises`` accept the vote that ``step`` shows, since a departure may have changed
+        """Let ``promises`` accept the vote that ``step`` shows, since a deviation may have changed
         it.
 
         A restart changes no vote itself, so `lost_vote` must find an earlier step that did.
@@ -117,12 +117,12 @@ class StoredVote:
         return _lost("the vote", candidate_text(stored), candidate_text(vote), key="restart-vote")
 
     def may_have_changed(self, term: Term, old: NodeId, new: NodeId | None) -> bool:
-        """Whether its lines show a step in which a departure may have made this change."""
+        """Whether its lines show a step in which a deviation may have made this change."""
         # A vote that was cleared may be given again.
         if (term, old, new) in self._changes or (term, old, None) in self._changes:
             return True
         leader, stands = self._heard.get(term, (None, False))
-        among = self.profile.departures
+        among = self.profile.deviations
         return bool(
             changing_a_vote(term, self.server, leader, old, new, among, may_be_candidate=stands)
         )

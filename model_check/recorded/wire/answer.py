@@ -16,7 +16,7 @@ from pathlib import Path
 
 from msgspec import structs
 
-from model_check.findings.cost import SAFETY_VIOLATIONS, rank
+from model_check.findings.consequence import SAFETY_VIOLATIONS, rank
 from model_check.findings.severity import severity_of
 from model_check.present.text.advice import advice_after_stop
 from model_check.present.text.answer import (
@@ -166,7 +166,7 @@ def wire_causes(
     recorded line.
 
     The finding that is proved earliest comes first, since the others may follow from it. It also
-    names the run's worst harm: for example, a double vote, and then two leaders.
+    names the run's worst consequence: for example, a double vote, and then two leaders.
     """
     if not findings:
         return []
@@ -175,12 +175,12 @@ def wire_causes(
         _finding_as_cause(first, source_locations),
         min(findings, key=lambda finding: rank(finding.rule)),
     )
-    harm = risk_of([first.rule])
+    consequence = risk_of([first.rule])
     if worst is not first and worst.rule in SAFETY_VIOLATIONS:
-        harm = f"the same run then {SAFETY_VIOLATIONS[worst.rule]} (line {worst.line})"
+        consequence = f"the same run then {SAFETY_VIOLATIONS[worst.rule]} (line {worst.line})"
         cause = replace(cause, severity="SAFETY BUG")
     rows = (
-        ("harm", harm),
+        ("consequence", consequence),
         *cause.rows,
         ("note", "the other findings may follow from this one" if later else ""),
     )

@@ -229,7 +229,7 @@ class RunComparison:
             self._repeated = stall if self._comparison.repeats(occurrence) else None
         return stall is self._repeated
 
-    def shows_harm(self, signature: Signature, causes: list[Signature]) -> bool:
+    def shows_consequence(self, signature: Signature, causes: list[Signature]) -> bool:
         """Return whether a violated property is old. ``causes`` are the run's earlier violations of
         rules that may explain it; if any of them is new, so is this violation."""
         has_new_cause = not self._new.isdisjoint(causes)

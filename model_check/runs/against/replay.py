@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, fields
 from typing import Any, cast
 
-from model_check.findings.harm import lesser_harm
+from model_check.findings.lesser_consequences import lesser_consequence
 from model_check.findings.promises import broken_promises, is_promise
 from model_check.findings.signature import Signature
 from model_check.findings.stall import PROGRESS, Stall
@@ -61,11 +61,12 @@ class _ListingChecker(RunChecker):
 
     def violated(self, step: MonitoredStep, states: Sequence[NodeState]) -> None:
         names = self._violated_properties(step, states) if self.checks_properties else ()
-        breaches = [self.known.of_breach(*broken) for broken in self.rules.observe(step)]
+        breaches = [self.baseline_monitor.of_breach(*broken) for broken in self.rules.observe(step)]
         promises = (
-            self.known.of_promise(output.promise) for output in broken_promises(step.outputs)
+            self.baseline_monitor.of_promise(output.promise)
+            for output in broken_promises(step.outputs)
         )
-        self.signatures = [*breaches, *promises, *map(self.known.of_last_step, names)]
+        self.signatures = [*breaches, *promises, *map(self.baseline_monitor.of_last_step, names)]
 
 
 def listing_run(servers: Servers[Any], only: str | None = None) -> Run[Any]:
@@ -200,13 +201,14 @@ def _may_stand_for(old: Stall, new: Stall) -> bool:
     The symptom may depend on timing, and a phase shows only the first goal that it misses. But a
     base that only refuses a transfer, say, has elected a leader and replicated its log.
     """
-    # The harm is None for a stall that may stop all commits, and so can mask any other stall.
-    old_harm, new_harm = lesser_harm(old, ()), lesser_harm(new, ())
-    if old.label == new.label or old_harm is None:
+    # The consequence is None for a stall that may stop all commits, and so can mask any other
+    # stall.
+    old_consequence, new_consequence = lesser_consequence(old, ()), lesser_consequence(new, ())
+    if old.label == new.label or old_consequence is None:
         return True
-    if old_harm == new_harm:
+    if old_consequence == new_consequence:
         return old.promise == new.promise
-    return new_harm is not None and old.key in ("not-caught-up", "not-applied")
+    return new_consequence is not None and old.key in ("not-caught-up", "not-applied")
 
 
 def is_same_move(first: RunMove[Any], second: RunMove[Any]) -> bool:

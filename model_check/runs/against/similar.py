@@ -231,7 +231,7 @@ class SimilarRuns:
         stall, name = occurrence.stall, occurrence.checked
         run = Run.of(servers, [move.action for move in occurrence.moves], name)
         run = with_phase_of(stall, run, self._deadline.check)
-        return None if run.violated is None or run.is_known() else run
+        return None if run.violated is None or run.is_accepted() else run
 
 
 class _ComparedRun(Protocol):
@@ -239,7 +239,7 @@ class _ComparedRun(Protocol):
 
 
 def _last_new_in(run: Run[Any]) -> Occurrence | None:
-    return cast(_ComparedRun, run.checker.known.base).last_new
+    return cast(_ComparedRun, run.checker.baseline_monitor.base).last_new
 
 
 def conditions_of(signature: Signature) -> Signature:

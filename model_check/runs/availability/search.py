@@ -132,9 +132,9 @@ class LastingFaultSearch(Generic[MessageT]):
             self.survived[scenario.fault.kind] += 1
         if not run.failure or run.label in self._seen:
             return
-        if base := run.checker.known.base:
+        if base := run.checker.baseline_monitor.base:
             base.is_thorough = True
-        if not (is_known(run.label, run.servers.setup.ignored) or run.is_known()):
+        if not (is_known(run.label, run.servers.setup.ignored) or run.is_accepted()):
             self._seen.add(run.label)
             yield run
 
@@ -171,7 +171,7 @@ class LastingFaultSearch(Generic[MessageT]):
             return
         self._seen.add((whole.stall.symptom, verdict))
         if self._base and is_old:
-            signature = whole.run.checker.known.of_stall(whole.stall)
+            signature = whole.run.checker.baseline_monitor.of_stall(whole.stall)
             self._base.old[kind_of(signature), "similar run"] += 1
         else:
             yield whole.run if is_new else self._simplified(whole.run, scenario)

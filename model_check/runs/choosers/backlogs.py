@@ -218,7 +218,8 @@ class BacklogEnvironment(Environment[MessageT]):
 
 class SplitWriteEnvironment(BacklogEnvironment[MessageT]):
     """Adds an episode that begins with a crash between two storage operations. The leader would
-    repair that disk before it does harm. So it is cut off, and the crashed server campaigns."""
+    repair that disk before it has a consequence. So it is cut off, and the crashed server
+    campaigns."""
 
     def set_rates(self, rates: Rates) -> None:
         """Go on with other rates, also of these crashes."""

@@ -20,7 +20,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import NamedTuple
 
-from model_check.findings.cost import (
+from model_check.findings.consequence import (
     CLIENT_ANSWERS,
     DATA_DAMAGE,
     SAFETY_VIOLATIONS,
@@ -70,7 +70,7 @@ def rules_to_blame(
     routine: Collection[str],
     broken_in_other_runs: Sequence[frozenset[str]] = (),
     *,
-    after_harm: bool = False,
+    after_corruption: bool = False,
 ) -> tuple[str, ...]:
     """Return the rules to blame when a run ends by violating ``name``, given all its ``breaches``
     and those that the violation has ``needed``, the likeliest cause first.
@@ -80,19 +80,19 @@ def rules_to_blame(
     - For a crash or a stall: the first needed rule, unless other runs get there without a breach.
 
     ``broken_in_other_runs`` has the sets of rules that other runs had broken before they violated
-    ``name``. ``after_harm`` says that the run has violated a property earlier. Then any server's
-    breach may be to blame, and a crash or a stall is blamed like that property.
+    ``name``. ``after_corruption`` says that the run has violated a property earlier. Then any
+    server's breach may be to blame, and a crash or a stall is blamed like that property.
     """
     avoidable = [breach for breach in needed if breach.rule.id not in routine]
     occurs_alone = any(
-        all(_is_incidental(rule, () if after_harm else routine) for rule in rules)
+        all(_is_incidental(rule, () if after_corruption else routine) for rule in rules)
         for rules in broken_in_other_runs
     )
     if own := [breach for breach in breaches if breach.rule.id == name][-1:]:
         earlier = [
             breach
-            for breach in (needed if after_harm else avoidable)
-            if breach.action < own[0].action and (after_harm or breach.node == own[0].node)
+            for breach in (needed if after_corruption else avoidable)
+            if breach.action < own[0].action and (after_corruption or breach.node == own[0].node)
         ]
         sources = [
             breach
@@ -104,7 +104,7 @@ def rules_to_blame(
             sources = [breach for breach in earlier if not breach.rule.serves_liveness]
         # Only one source is taken, so that this finding cannot merge two causes.
         found = [*sources[:1], *own] if sources else in_same_steps(own, breaches, routine)
-    elif name in SAFETY_VIOLATIONS or (after_harm and not occurs_alone):
+    elif name in SAFETY_VIOLATIONS or (after_corruption and not occurs_alone):
         # The rules do not imply correct answers to clients.
         found = avoidable or ([] if name == CLIENT_ANSWERS else [*needed])
     elif occurs_alone and not are_liveness_rules(breach.rule.id for breach in avoidable[:1]):
@@ -209,10 +209,10 @@ def single_causes(blames: Sequence[Blame]) -> list[SharedCause]:
 def all_causes(blames: Sequence[Blame]) -> list[SharedCause]:
     """Return `single_causes`, with the findings that involve several causes assigned, too.
 
-    Such a finding goes to a cause that does as much harm alone. If there is no such cause, the
-    causes do the harm together, and the finding goes to the cause that its run shows first. Only
-    causes of the same topic are merged with that cause. For example, a forgotten term and a
-    forgotten vote are probably one bug; a forgotten vote and a wrong truncation are two.
+    Such a finding goes to a cause that has as bad a consequence alone. If there is no such cause,
+    the causes have the consequence together, and the finding goes to the cause that its run shows
+    first. Only causes of the same topic are merged with that cause. For example, a forgotten term
+    and a forgotten vote are probably one bug; a forgotten vote and a wrong truncation are two.
     """
 
     def worst_rank(positions: Iterable[int]) -> int:

@@ -19,7 +19,7 @@ from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass, replace
 from typing import Any, TypeAlias
 
-from model_check.findings.cost import (
+from model_check.findings.consequence import (
     CASCADING_VIOLATIONS,
     CLIENT_ANSWERS,
     CONSEQUENCES,
@@ -71,7 +71,8 @@ def blamed_breaches(
     assert run.violation is not None
     name, breaches = run.violation.property, [*rule_violations(run.initial, steps, checker)]
     own = [breach for breach in breaches if breach.rule.id == name][-1:]
-    # A few rules, such as APPLY-ORDER, count as harm themselves, and may have an earlier cause.
+    # A few rules, such as APPLY-ORDER, count as consequences themselves, and may have an earlier
+    # cause.
     if own and name not in CONSEQUENCES:
         return BlamedBreaches(own[0])
     needed = needed_breaches(run, steps, checker, breaches)
@@ -106,20 +107,20 @@ def needed_breaches(
     faults = _faults(breach for breach in breaches if not (own and breach.rule.id == name))
     if not faults:
         return own
-    harm = earlier_harm(run.initial, steps, checker)
+    corruption = earlier_corruption(run.initial, steps, checker)
     if name in RULES_BY_ID:
         earlier = [fault for fault in faults if fault[0].action < len(steps)]
         needed = _needed_for(recorded, earlier, lambda it: (len(steps), name) in it.breaches)
         needed += [own] if own else []
     elif name in PROPERTY_NAMES and name != CLIENT_ANSWERS:
         needed = _needed_for_property(recorded, faults, name)
-    elif harm:
-        needed = _needed_for_property(recorded, faults, harm[1])
+    elif corruption:
+        needed = _needed_for_property(recorded, faults, corruption[1])
     else:
         return _influences(run, recorded, faults)
     # Under two leaders, say, correct servers break rules, too. The fault lies before that.
     firsts = [fault[0] for fault in needed]
-    firsts = _preferring(firsts, lambda breach: not harm or breach.action <= harm[0])
+    firsts = _preferring(firsts, lambda breach: not corruption or breach.action <= corruption[0])
     firsts = _preferring(firsts, lambda breach: breach.rule.id not in SECONDARY_RULES)
     return [
         *_likeliest_first(firsts, recorded),
@@ -132,8 +133,8 @@ def _likeliest_first(
 ) -> list[RuleViolation]:
     """Sort needed breaches into chains, in which each may follow from an earlier one.
 
-    The chain that begins last comes first. Its repair has shown that the earlier chains do no harm
-    alone in this run, while their repair has also removed the occasion for it.
+    The chain that begins last comes first. Its repair has shown that the earlier chains are
+    harmless alone in this run, while their repair has also removed the occasion for it.
     """
     chains: list[list[RuleViolation]] = []
     for breach in sorted(breaches, key=lambda breach: breach.action):
@@ -275,12 +276,12 @@ def is_bystander(breach: RuleViolation, run: _Run) -> bool:
     return breach.node != stall.read.server and not leads
 
 
-def earlier_harm(
+def earlier_corruption(
     initial: tuple[NodeState, ...], steps: Sequence[MonitoredStep | None], checker: RuleChecker
 ) -> tuple[int, str] | None:
     """Return the action number and the name of the first `CASCADING_VIOLATIONS` property that a run
-    violates before its last step, or None. After such harm, as with two leaders, correct servers
-    misbehave, too."""
+    violates before its last step, or None. After such a violation, as with two leaders, correct
+    servers misbehave, too."""
     return _first_violation(initial, steps[:-1], checker, CASCADING_VIOLATIONS)
 
 

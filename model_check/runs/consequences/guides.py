@@ -171,8 +171,8 @@ def known_guides(
 ) -> list[Guide]:
     """Return the guides for the catalogued bugs (mutants of the reference Raft) that first break
     one of ``rules``, need no other ``features``, and are not ``withheld``."""
-    # A commit quorum that is too small may still overlap every majority, and do harm only after a
-    # membership change that its leader lacks. The runs for MEMBERS-OWN-TERM have such a change.
+    # A commit quorum that is too small may still overlap every majority, and be harmful only after
+    # a membership change that its leader lacks. The runs for MEMBERS-OWN-TERM have such a change.
     if "COMMIT-QUORUM" in rules:
         rules = {*rules, "MEMBERS-OWN-TERM"}
     bugs = (MUTANTS[name] for name in harmful_mutants(features) if name not in withheld)

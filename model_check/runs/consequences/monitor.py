@@ -11,7 +11,7 @@ from collections.abc import Sequence, Set
 from dataclasses import replace
 from typing import NamedTuple
 
-from model_check.findings.cost import rank
+from model_check.findings.consequence import rank
 from model_check.runs.run_checker import RunChecker
 from model_check.runs.servers import Checks
 from raft_ref import (

@@ -19,7 +19,7 @@ from dataclasses import dataclass, field, replace
 from random import Random
 from typing import Generic, cast
 
-from model_check.findings.cost import DATA_DAMAGE
+from model_check.findings.consequence import DATA_DAMAGE
 from model_check.findings.settings import changed_settings
 from model_check.findings.signature import Baseline
 from model_check.findings.stall import PROGRESS
@@ -104,8 +104,8 @@ class ConsequenceSearch(Generic[MessageT]):
         self.unwanted: set[str] = set()
         """The violations of which no further run is needed."""
         self.must_convince: set[str] = set()
-        """The violations for which a further run is needed only if it shows harm that a user would
-        notice."""
+        """The violations for which a further run is needed only if it shows a consequence that a
+        user would notice."""
         self.takes_any_damage = True
         """Whether damage to clients' data is reported even if the run breaks no ``bug_rules``
         rule."""
@@ -176,8 +176,8 @@ class ConsequenceSearch(Generic[MessageT]):
         if is_varied and servers.settings and chance.random() < 0.5:
             servers = self._with_further_settings(servers)
         if is_varied and (age := servers.setup.age) and chance.random() < 0.5:
-            # The cluster starts near a boundary such as term 2**32. The harm may need a leader or
-            # an entry from before that boundary.
+            # The cluster starts near a boundary such as term 2**32. The consequence may need a
+            # leader or an entry from before that boundary.
             servers = servers.aged(earlier(age, chance)) or servers
         run = self._new_run(servers)
         driver, strategies = self._resume(
@@ -201,7 +201,8 @@ class ConsequenceSearch(Generic[MessageT]):
 
     def _with_further_settings(self, servers: Servers[MessageT]) -> Servers[MessageT]:
         """Return ``servers`` with the adapter's own test settings in place of the library's
-        defaults. The harm may need a setting that the finding does not, such as a slow disk."""
+        defaults. The consequence may need a setting that the finding does not, such as a slow
+        disk."""
         if servers not in self._further:
             kept = changed_settings(servers.settings)
             self._further[servers] = servers.with_settings(kept, others="fixed") or servers
@@ -230,7 +231,7 @@ class ConsequenceSearch(Generic[MessageT]):
             kept.resume(), lambda move: self._take(driver, move), slow
         )
         # More bugs may have become `avoided` since the run was kept.
-        driver.run.checker.known.baseline = self.avoided
+        driver.run.checker.baseline_monitor.baseline = self.avoided
         return driver, ViolationStrategies(driver, self._chance, self._triggers, self._stressed)
 
     def _play_strategies(
@@ -263,7 +264,7 @@ class ConsequenceSearch(Generic[MessageT]):
         healer.offer(
             driver.run, int(self._taken * (1 if self._serves_liveness else FAULT_FREE_SHARE))
         )
-        if healer.finding is not None and healer.finding.is_known():
+        if healer.finding is not None and healer.finding.is_accepted():
             healer.finding = None
         if healer.finding is not None:
             self._found.append(healer.finding)
@@ -274,8 +275,8 @@ class ConsequenceSearch(Generic[MessageT]):
 
         For example, the bug breaks VOTE-ONCE, and COMMIT-QUORUM is forbidden. A second vote is only
         counted, in ``checker.breaches``. Two leaders after it are recorded, and the run goes on
-        towards worse harm. A lost commit is recorded and ends the run. A step that breaks only
-        COMMIT-QUORUM ends the run without a record.
+        towards worse consequences. A lost commit is recorded and ends the run. A step that breaks
+        only COMMIT-QUORUM ends the run without a record.
 
         Raises:
             RunEnded: at a limit, another bug, a crash, or damage to data that was wanted.
@@ -294,7 +295,7 @@ class ConsequenceSearch(Generic[MessageT]):
         # `waste` is the time lost to crashed or hung servers, counted in steps.
         self.charged_steps += run.servers.waste - waste if run.violated else 0
         # The run has met another bug: an `avoided` one, or one that an earlier build has too.
-        if checker.known.has_accepted or run.is_known():
+        if checker.baseline_monitor.has_accepted or run.is_accepted():
             raise RunEnded
         if checker.breaches > breaches:
             self._triggers[trigger] = move.event
@@ -302,7 +303,7 @@ class ConsequenceSearch(Generic[MessageT]):
             return
         is_wanted = name not in self._forbidden and name not in self.unwanted
         is_wanted = is_wanted and not (name in self.must_convince and run.is_unconvincing)
-        # Harm counts only once the run has shown the bug, except under `takes_any_damage`.
+        # A consequence counts only once the run has shown the bug, except under `takes_any_damage`.
         if is_wanted and (checker.breaches or (name in DATA_DAMAGE and self.takes_any_damage)):
             self._found.append(run.copy())
         # TOTALITY is a crashed or hung server, which cannot go on.

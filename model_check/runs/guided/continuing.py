@@ -22,7 +22,7 @@ from dataclasses import replace
 from itertools import starmap
 from typing import cast
 
-from model_check.findings.cost import CASCADING_VIOLATIONS, CLIENT_ANSWERS
+from model_check.findings.consequence import CASCADING_VIOLATIONS, CLIENT_ANSWERS
 from model_check.findings.promises import LibraryPromise, is_promise
 from model_check.findings.signature import Signature
 from model_check.raft.situations import Detailed
@@ -38,7 +38,7 @@ from spec.monitor.run import MonitoredStep, RunMonitor
 from spec.properties import PROPERTY_NAMES
 from spec.rules import RULES_BY_ID
 
-KEPT_AFTER_KNOWN = 0.2
+KEPT_AFTER_ACCEPTED = 0.2
 """The probability that a run is still kept for extension after it has met an accepted finding that
 other runs avoid. It is not zero, since a new bug may need the same conditions."""
 MOVES_PER_COLLECTION = 50_000
@@ -59,8 +59,8 @@ class ContinuingChecker(RunChecker):
         checks = servers.checks
         checker = replace(checks.checker, ignored=checks.checker.ignored - servers.setup.ignored)
         super().__init__(replace(checks, checker=checker, monitor=monitor), servers.initial)
-        if self.known.base:
-            self.known.base.is_thorough = True
+        if self.baseline_monitor.base:
+            self.baseline_monitor.base.is_thorough = True
         self.broken = frozenset[str]()
         """The rules that the run has broken."""
         self.earlier = frozenset[str]()
@@ -68,11 +68,11 @@ class ContinuingChecker(RunChecker):
         self.names: Sequence[str] = ()
         """The properties and rules that the latest violating step was the first to violate."""
         self.breaches: dict[str, Signature] = {}
-        """The signatures of the rules in `names`; empty if the run was already harmed."""
-        self.is_harmed = False
+        """The signatures of the rules in `names`; empty if the run was already corrupted."""
+        self.is_corrupted = False
         """Whether a `CASCADING_VIOLATIONS` property is violated."""
-        self.is_harmed_by_known = False
-        """Whether the latest violating step did such harm, and the baseline accepts it."""
+        self.is_corrupted_by_accepted = False
+        """Whether the latest violating step has corrupted the run, and the baseline accepts it."""
         self._signatures = signatures
 
     def violated(self, step: MonitoredStep, states: Sequence[NodeState]) -> str | None:
@@ -82,33 +82,33 @@ class ContinuingChecker(RunChecker):
         promises = self.newly_broken_promises(step)
         if not (violated or broken or promises):
             return None
-        known = self.known
+        baseline_monitor = self.baseline_monitor
         new = [
             signature
-            for signature in starmap(known.of_breach, broken)
-            if not known.accepts(signature)
+            for signature in starmap(baseline_monitor.of_breach, broken)
+            if not baseline_monitor.accepts(signature)
         ]
         rules = {
             signature.violates: signature
             for signature in new
             if signature.violates not in self.broken
         }
-        properties = [name for name in violated if not known.accepts_property(name)]
-        self.breaches = {} if self.is_harmed else rules
-        self._signatures.update(() if self.is_harmed else new)
-        harm = [name for name in violated if name in CASCADING_VIOLATIONS]
-        self.is_harmed |= bool(harm)
-        self.is_harmed_by_known = not {*properties}.issuperset(harm)
+        properties = [name for name in violated if not baseline_monitor.accepts_property(name)]
+        self.breaches = {} if self.is_corrupted else rules
+        self._signatures.update(() if self.is_corrupted else new)
+        corruption = [name for name in violated if name in CASCADING_VIOLATIONS]
+        self.is_corrupted |= bool(corruption)
+        self.is_corrupted_by_accepted = not {*properties}.issuperset(corruption)
         self.names = (*properties, *rules, *promises)
         self.earlier, self.broken = self.broken, self.broken.union(rules)
-        return next(iter((*self.names, *harm)), None)
+        return next(iter((*self.names, *corruption)), None)
 
     def newly_broken_promises(self, step: MonitoredStep) -> dict[str, LibraryPromise]:
-        """Return the promises that ``step`` is the first of its run to break. After
-        harm, a correct library breaks promises, too."""
-        if self.is_harmed or not (broken := super().newly_broken_promises(step)):
+        """Return the promises that ``step`` is the first of its run to break. In a corrupted run, a
+        correct library breaks promises, too."""
+        if self.is_corrupted or not (broken := super().newly_broken_promises(step)):
             return {}
-        self._signatures.update(map(self.known.of_promise, broken.values()))
+        self._signatures.update(map(self.baseline_monitor.of_promise, broken.values()))
         return broken
 
 
@@ -128,8 +128,8 @@ class ContinuingSearch(GuidedSearch[MessageT]):
         self._complexities: dict[str, tuple[int, bool, int]] = {}
         self._is_large = False
         self.ends_runs_at_witness = False
-        """Whether a run ends at the first witness that shows harm or breaks only a promise. Each
-        later violation would need its own shortening."""
+        """Whether a run ends at the first witness that shows a consequence or breaks only a
+        promise. Each later violation would need its own shortening."""
         self.is_given_up = False
         """Whether the search ended early, since crashed or hung servers wasted too much time."""
         self.on_violation: Callable[[Run[MessageT]], None] = lambda _: None
@@ -163,9 +163,11 @@ class ContinuingSearch(GuidedSearch[MessageT]):
     def _keep(self, discovery: Detailed, environment: Environment[MessageT]) -> None:
         """Keep a run for extension, but seldom if it has met an accepted finding that other runs
         can avoid, because its baseline entry ``needs`` a condition such as a restart."""
-        known = environment.run.checker.known
-        is_avoidable = any(known.baseline[entry].needs for entry in known.seen_in_raft)
-        if not is_avoidable or self._chance.random() < KEPT_AFTER_KNOWN:
+        baseline_monitor = environment.run.checker.baseline_monitor
+        is_avoidable = any(
+            baseline_monitor.baseline[entry].needs for entry in baseline_monitor.seen_in_raft
+        )
+        if not is_avoidable or self._chance.random() < KEPT_AFTER_ACCEPTED:
             super()._keep(discovery, environment)
 
     def _begin(self, servers: Servers[MessageT]) -> Run[MessageT]:
@@ -184,31 +186,35 @@ class ContinuingSearch(GuidedSearch[MessageT]):
             self._offer_witness(run, checker.earlier)
         for signature in checker.breaches.values():
             self.coverage.variants.add(run, signature, checker.earlier)
-        if checker.is_harmed_by_known or (self.ends_runs_at_witness and self._has_shown_enough()):
+        if checker.is_corrupted_by_accepted or (
+            self.ends_runs_at_witness and self._has_shown_enough()
+        ):
             return False
         run.violated = None
         return True
 
     def _has_shown_enough(self) -> bool:
-        """Return whether there are witnesses, unless a broken rule may still lead to harm."""
+        """Return whether there are witnesses, unless a broken rule may still have a consequence."""
         labels = self.witnesses.keys()
-        awaits_harm = labels.isdisjoint(PROPERTY_NAMES) and not labels.isdisjoint(RULES_BY_ID)
-        return bool(labels) and not awaits_harm
+        awaits_consequence = labels.isdisjoint(PROPERTY_NAMES) and not labels.isdisjoint(
+            RULES_BY_ID
+        )
+        return bool(labels) and not awaits_consequence
 
     def _record_ending(self, run: Run[MessageT]) -> None:
         """Record how a finished run ended: in a crash, a stall, or a wrong answer to a client
         or a broken promise during its fault-free phase (in which ``run.is_checked`` is false)."""
         checker = cast(ContinuingChecker, run.checker)
-        if (ending := run.ending) is not None and not run.is_known():
+        if (ending := run.ending) is not None and not run.is_accepted():
             self._offer_witness(run, checker.broken)
-            if not checker.is_harmed:
+            if not checker.is_corrupted:
                 self.coverage.variants.add(run, ending, checker.broken)
         is_late_wrong_answer = run.violated == CLIENT_ANSWERS and not run.is_checked
-        if is_late_wrong_answer and not checker.known.accepts_property(CLIENT_ANSWERS):
+        if is_late_wrong_answer and not checker.baseline_monitor.accepts_property(CLIENT_ANSWERS):
             self._offer_witness(run, checker.broken)
         if is_promise(run.violated) and not run.is_checked:
             self._offer_witness(run, checker.broken)
-        self.coverage.known |= checker.known.seen
+        self.coverage.accepted |= checker.baseline_monitor.seen
 
     def _offer_witness(self, run: Run[MessageT], earlier: frozenset[str]) -> None:
         """Make ``run`` the witness of its label, if it is the simplest so far.

@@ -117,7 +117,7 @@ class SearchCoverage:
     """The rules that were broken before each violation. Only a search that continues after
     violations fills this field and the next two."""
     variants: VariantRuns = field(default_factory=VariantRuns)
-    known: set[int] = field(default_factory=set)
+    accepted: set[int] = field(default_factory=set)
     """The indexes of the baseline's entries that have covered a violation."""
 
 

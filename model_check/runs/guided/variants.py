@@ -42,7 +42,7 @@ class VariantRun(NamedTuple):
         crash or a stall that the baseline accepts; otherwise None."""
         run = Run.of(servers, self.actions, only=self.signature.violates)
         run = with_phase_of(self.stall, run)
-        return run if run.violated == self.signature.violates and not run.is_known() else None
+        return run if run.violated == self.signature.violates and not run.is_accepted() else None
 
 
 @dataclass

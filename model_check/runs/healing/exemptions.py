@@ -90,10 +90,12 @@ def possibly_pulling(run: Run[Any]) -> frozenset[NodeId]:
     Return no servers if the adapter declares that it has no such fetches, or if the baseline
     accepts the stall.
     """
-    stall, known = run.stall, run.checker.known
+    stall, baseline_monitor = run.stall, run.checker.baseline_monitor
     if stall is None or stall.key not in ("not-committed", "not-caught-up"):
         return frozenset()
-    if run.servers.no_unknown_fetches or covering(known.baseline, known.of_stall(stall)):
+    if run.servers.no_unknown_fetches or covering(
+        baseline_monitor.baseline, baseline_monitor.of_stall(stall)
+    ):
         return frozenset()
     return run.requests.direction.may_pull
 

@@ -143,7 +143,10 @@ class Goals(RunningCluster, Generic[MessageT]):
         This goal is checked last, and calls that the baseline accepts are chosen last, so that they
         hide no other stall.
         """
-        open_calls, baseline = self.run.servers.open_calls, self.run.checker.known.baseline
+        open_calls, baseline = (
+            self.run.servers.open_calls,
+            self.run.checker.baseline_monitor.baseline,
+        )
         calls = [(node, call) for node in sorted(self.up) for call in open_calls(self.state(node))]
         if not calls:
             return None

@@ -94,13 +94,14 @@ class RunHealer(Generic[MessageT]):
     ) -> None:
         """Apply the function ``healed`` to ``run``, and set `finding` if the result has a new
         violation."""
-        # Answers to clients are not checked after a known bug. The phase checks no other property,
-        # so it would miss that bug's harm, and report the resulting wrong answer as a new bug.
-        run.checks_answers = not run.checker.known.has_accepted
+        # Answers to clients are not checked after an accepted finding. The phase checks no other
+        # property, so it would miss that bug's consequence, and report the resulting wrong answer
+        # as a new bug.
+        run.checks_answers = not run.checker.baseline_monitor.has_accepted
         run = healed(run)
         if run.violated is not None and not (run.stall and self._is_reported(run)):
             if run.stall is not None:
-                self._stalls.add(run.checker.known.of_stall(run.stall))
+                self._stalls.add(run.checker.baseline_monitor.of_stall(run.stall))
             if run.label not in self._ignored:
                 self.finding = run
         for witness in run.promise_witnesses:
@@ -147,15 +148,15 @@ class RunHealer(Generic[MessageT]):
         """Whether the stall of ``run`` adds nothing to the earlier stalls. Waiting out a frequent
         stall each time would use up the budget for finding a rare stall."""
         assert run.stall is not None
-        known = run.checker.known
-        signature = known.of_stall(run.stall)
-        entries = covering(known.baseline, signature)
-        if known.base and not entries and run.label not in self._ignored:
+        baseline_monitor = run.checker.baseline_monitor
+        signature = baseline_monitor.of_stall(run.stall)
+        entries = covering(baseline_monitor.baseline, signature)
+        if baseline_monitor.base and not entries and run.label not in self._ignored:
             # When comparing with an earlier build (the base), try the stall there: a new bug may
             # have the signature of an old one.
-            return known.base.repeats(signature, run.stall)
+            return baseline_monitor.base.repeats(signature, run.stall)
         return run.label in self._ignored or any(
-            earlier.covers(signature) or entries & covering(known.baseline, earlier)
+            earlier.covers(signature) or entries & covering(baseline_monitor.baseline, earlier)
             for earlier in self._stalls
         )
 

@@ -148,7 +148,8 @@ def _of_outdated_leaders(cluster: RunningCluster, messages: Sequence[Message]) -
             return _term_not_learnt(sender, peer)
     latest = max(sorted(cluster.up), key=cluster.term)
     for leader in cluster.leaders():
-        # This symptom has no key, since users' lists of known findings have the stall without one.
+        # This symptom has no key, since users' lists of accepted findings have the stall without
+        # one.
         if cluster.term(leader) < cluster.term(latest):
             words = f"S{leader} still acts as the leader, although S{latest} is in a later term"
             return StallSymptom(words=words)

@@ -11,7 +11,7 @@ from model_check.stepped.confirming.finding import Finding, cut_after, monitored
 from model_check.stepped.confirming.promises import promise_findings
 from model_check.stepped.confirming.result import ReplayResult
 from model_check.stepped.confirming.signatures import signatures_of
-from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.setup import AdapterSetup
 from spec.monitor.run import rule_violations
 from spec.properties import PROPERTY_NAMES
 
@@ -27,7 +27,7 @@ class ReplayBaseline:
         """The indexes of the entries that have accepted a violation."""
 
     def played_on(
-        self, play: Callable[[ForeignSetup], _R], first: _R, replayed: Callable[[_R], ReplayResult]
+        self, play: Callable[[AdapterSetup], _R], first: _R, replayed: Callable[[_R], ReplayResult]
     ) -> _R:
         """Return the result of a replay that goes on past accepted violations of properties.
 

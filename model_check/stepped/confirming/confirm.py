@@ -19,30 +19,30 @@ from model_check.stepped.confirming.difference import difference
 from model_check.stepped.confirming.live_servers import LiveServers
 from model_check.stepped.confirming.reader import StepReader
 from model_check.stepped.confirming.step import (
-    ForeignStep,
+    AdapterStep,
     kind_of_failure,
     step_in_outcome,
 )
 from model_check.stepped.describe import describe_action, describe_event
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.observed import (
-    ForeignEvent,
-    ForeignOutcome,
-    ForeignReplay,
+    AdapterEvent,
+    AdapterOutcome,
+    AdapterReplay,
     ObservedState,
 )
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.protocol.schedule import local_event
 from raft_ref import NodeId
 
-Histories: TypeAlias = Callable[[NodeId, ObservedState], Sequence[ForeignEvent]]
+Histories: TypeAlias = Callable[[NodeId, ObservedState], Sequence[AdapterEvent]]
 """Returns the earlier events after which a server's steps in a state were learnt."""
 
 
 def confirm(
     adapter: Adapter,
     reader: StepReader,
-    run: ForeignReplay,
+    run: AdapterReplay,
     before_each: Callable[[], None] = lambda: None,
     *,
     histories: Histories | None = None,
@@ -65,7 +65,7 @@ def confirm(
             except AdapterFailed as failed:
                 raise RunInputs(adapter, ()).not_repeated(failed, is_certain=False) from None
             servers.expect(RunInputs.of(adapter, (moment.action for moment in run.moments)))
-        done: list[tuple[NodeId, ForeignEvent]] = []
+        done: list[tuple[NodeId, AdapterEvent]] = []
         for number, moment in enumerate(run.moments, start=1):
             before_each()
             happened = local_event(moment.action)
@@ -85,7 +85,7 @@ def confirm(
             done.append(happened)
 
 
-def outcome_change(before: ForeignOutcome, now: ForeignOutcome, *, is_exact: bool) -> str:
+def outcome_change(before: AdapterOutcome, now: AdapterOutcome, *, is_exact: bool) -> str:
     """Describe how two outcomes of the same event differ; empty if they are the same. With
     ``is_exact``, two failures must also be of the same kind."""
     if now.failure is not None:
@@ -101,22 +101,22 @@ def outcome_change(before: ForeignOutcome, now: ForeignOutcome, *, is_exact: boo
     return "" if first == second else difference(first, second) or "the replies differ"
 
 
-def _essential(step: ForeignStep) -> ForeignStep:
+def _essential(step: AdapterStep) -> AdapterStep:
     """``step`` without the parts that no played run depends on: the fingerprint, and the order of
     messages to different servers, which no network keeps."""
     by_link = tuple(sorted(step.messages, key=attrgetter("destination")))
     return replace(step, state=replace(step.state, fingerprint=""), messages=by_link)
 
 
-def _not_deterministic(run: ForeignReplay, change: str) -> str:
+def _not_deterministic(run: AdapterReplay, change: str) -> str:
     what = "a run" if run.violation is None else f"a run that violated {run.violation.property}"
     return f"the servers are not deterministic: a new process does not repeat {what}; {change}"
 
 
 def _hidden_state(
     node: NodeId,
-    event: ForeignEvent,
-    histories: tuple[Sequence[ForeignEvent], Sequence[ForeignEvent]],
+    event: AdapterEvent,
+    histories: tuple[Sequence[AdapterEvent], Sequence[AdapterEvent]],
     change: str,
 ) -> str:
     """The error for two histories with the same fingerprint, after which ``event`` differed."""

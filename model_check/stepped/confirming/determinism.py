@@ -17,14 +17,14 @@ from model_check.kernel.actions import Occur
 from model_check.runs.servers import ServersUnusable
 from model_check.stepped.confirming.difference import difference
 from model_check.stepped.confirming.reader import StepReader, step_in
-from model_check.stepped.confirming.step import ForeignStep, without_fingerprint
+from model_check.stepped.confirming.step import AdapterStep, without_fingerprint
 from model_check.stepped.describe import describe_event
 from model_check.stepped.protocol.cluster import Adapter, Cluster
-from model_check.stepped.protocol.observed import ForeignEvent
+from model_check.stepped.protocol.observed import AdapterEvent
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.protocol.schedule import (
     DETERMINISM,
-    ForeignAction,
+    AdapterAction,
     NetworkPart,
     Schedule,
     local_event,
@@ -41,7 +41,7 @@ search."""
 PASSES = 3
 """How often each process takes the run, with resets in between."""
 
-_Pass: TypeAlias = Sequence[ForeignStep | StepFailed]
+_Pass: TypeAlias = Sequence[AdapterStep | StepFailed]
 """The initial state of each server, then the result of each event up to the first failure."""
 
 
@@ -50,15 +50,15 @@ class RunInputs:
     """The events that the servers of an adapter get, with the exact payloads of messages."""
 
     adapter: Adapter
-    events: tuple[tuple[NodeId, ForeignEvent], ...]
+    events: tuple[tuple[NodeId, AdapterEvent], ...]
 
     @classmethod
-    def of(cls, adapter: Adapter, actions: Iterable[ForeignAction]) -> RunInputs:
+    def of(cls, adapter: Adapter, actions: Iterable[AdapterAction]) -> RunInputs:
         """Return the inputs of the run with these ``actions``."""
         return cls(adapter, tuple(filter(None, map(local_event, actions))))
 
     @classmethod
-    def at(cls, adapter: Adapter, node: NodeId, history: Iterable[ForeignEvent]) -> RunInputs:
+    def at(cls, adapter: Adapter, node: NodeId, history: Iterable[AdapterEvent]) -> RunInputs:
         """Return the inputs of a single server."""
         return cls(adapter, tuple((node, event) for event in history))
 
@@ -159,7 +159,7 @@ def _passes(inputs: RunInputs, cluster: Cluster) -> Iterator[_Pass]:
     for resets in range(PASSES):
         if resets:
             cluster.begin_at(cluster.age)
-        steps = [*map(ForeignStep, StepReader.of(inputs.adapter, cluster).initial)]
+        steps = [*map(AdapterStep, StepReader.of(inputs.adapter, cluster).initial)]
         try:
             for node, event in inputs.events:
                 (reply,) = cluster.perform(node, [event], from_start=False)
@@ -192,7 +192,7 @@ def _compared(
 
 
 def _change(
-    before: ForeignStep | StepFailed, now: ForeignStep | StepFailed, cluster: Cluster
+    before: AdapterStep | StepFailed, now: AdapterStep | StepFailed, cluster: Cluster
 ) -> str:
     """Return how two results of a step differ; empty if they do not. Any two failures count as
     equal, since their texts can name memory addresses."""

@@ -9,7 +9,7 @@ from typing import Any, get_args
 
 import msgspec
 
-from model_check.stepped.confirming.step import ForeignStep
+from model_check.stepped.confirming.step import AdapterStep
 from model_check.stepped.protocol.declarations import StateField
 from model_check.stepped.protocol.observed import ObservedState
 from raft_ref import Entry, Follower, Leader, PersistentState, role_name
@@ -21,7 +21,7 @@ AROUND = 60
 """The number of characters quoted from a long string, around its first difference."""
 
 
-def difference(before: ForeignStep, now: ForeignStep, decode: Callable[[str], object] = str) -> str:
+def difference(before: AdapterStep, now: AdapterStep, decode: Callable[[str], object] = str) -> str:
     """The paths of the fields that differ, with both values.
 
     For example, ``state.log[1].term: 2, before: 1``. ``decode`` turns a payload into JSON data,
@@ -37,7 +37,7 @@ def difference(before: ForeignStep, now: ForeignStep, decode: Callable[[str], ob
     return "; ".join(shown)
 
 
-def _as_reply(step: ForeignStep, decode: Callable[[str], object]) -> dict[str, object]:
+def _as_reply(step: AdapterStep, decode: Callable[[str], object]) -> dict[str, object]:
     """``step`` as the JSON data of a reply."""
     return {
         "state": _as_state(step.state, decode),

@@ -13,8 +13,8 @@ from functools import partial
 from typing import TypeVar
 
 from model_check.stepped.confirming.finding import Finding, cut_after, monitored_steps
-from model_check.stepped.confirming.result import ForeignResult
-from model_check.stepped.setup import ForeignSetup, foreign_checker
+from model_check.stepped.confirming.result import AdapterResult
+from model_check.stepped.setup import AdapterSetup, adapter_checker
 from spec.monitor.fallbacks import FallbackChoice, Fallbacks, ViolatingRun, fits, rules_behind
 from spec.monitor.profiles import REPLACING, Profile
 from spec.monitor.run import rule_violations
@@ -30,7 +30,7 @@ def first_breach(finding: Finding) -> Finding | None:
 
 
 def is_cleared(
-    finding: Finding, setup: ForeignSetup, hidden: frozenset[str], profile: Profile
+    finding: Finding, setup: AdapterSetup, hidden: frozenset[str], profile: Profile
 ) -> bool:
     """Whether the run of ``finding`` keeps the violated rule once ``profile`` is allowed."""
     if not fits(profile, setup.features, hidden):
@@ -38,12 +38,12 @@ def is_cleared(
     others = frozenset(RULES_BY_ID) - rules_behind(finding.violation.property, profile)
     run, space = finding.run, setup.configured_like(finding.run.initial).space
     unobserved = settings.hidden if (settings := run.initial[0].settings) else hidden
-    checker = foreign_checker(replace(space, ignored=others), profile, unobserved)
+    checker = adapter_checker(replace(space, ignored=others), profile, unobserved)
     return not any(rule_violations(run.initial, monitored_steps(run), checker))
 
 
 def clear(
-    choice: FallbackChoice, finding: Finding, setup: ForeignSetup, hidden: frozenset[str]
+    choice: FallbackChoice, finding: Finding, setup: AdapterSetup, hidden: frozenset[str]
 ) -> None:
     """Add the fallbacks that allow the first rule that the run breaks, or else its violation. A
     property that only restates a rule may be allowed although the run has broken another rule."""
@@ -55,9 +55,9 @@ def clear(
             return
 
 
-def needs_escalation(finding: Finding, setup: ForeignSetup, hidden: frozenset[str]) -> bool:
-    """Whether to search for the harm of the rule that ``finding`` breaks. That search is wasted if
-    a fallback is about to allow the run."""
+def needs_escalation(finding: Finding, setup: AdapterSetup, hidden: frozenset[str]) -> bool:
+    """Whether to search for the consequence of the rule that ``finding`` breaks. That search is
+    wasted if a fallback is about to allow the run."""
     if setup.fallbacks is None or not setup.escalates:
         return setup.escalates
     clear(trial := copy(setup.fallbacks), finding, setup, hidden)
@@ -65,10 +65,10 @@ def needs_escalation(finding: Finding, setup: ForeignSetup, hidden: frozenset[st
 
 
 def with_fallbacks(
-    judge: Callable[[ForeignSetup], R],
-    setup: ForeignSetup,
+    judge: Callable[[AdapterSetup], R],
+    setup: AdapterSetup,
     fallbacks: Fallbacks,
-    judged: Callable[[R], ForeignResult],
+    judged: Callable[[R], AdapterResult],
 ) -> R:
     """Run the check ``judge``, and repeat it as long as a further fallback clears one of its
     findings. ``judged`` extracts the findings from its result."""

@@ -10,7 +10,7 @@ from model_check.kernel.monitor import TOTALITY, Violation
 from model_check.raft.monitored import step_of
 from model_check.stepped.confirming.failures import failure_label
 from model_check.stepped.confirming.step import in_core_terms
-from model_check.stepped.protocol.observed import ForeignReplay
+from model_check.stepped.protocol.observed import AdapterReplay
 from model_check.stepped.protocol.schedule import local_event
 from model_check.stepped.setup import ConformanceVerdict
 from spec.monitor.checker import RuleChecker
@@ -22,7 +22,7 @@ from spec.rule_forms import Rule
 class Finding:
     """A run that violates a property or a rule, or in which a server fails."""
 
-    run: ForeignReplay
+    run: AdapterReplay
     breach: RuleViolation | None
     """The first rule that the run breaks: the diagnosis."""
 
@@ -60,7 +60,7 @@ class Finding:
         return self.label, *rules
 
 
-def finding_in(run: ForeignReplay, breach: RuleViolation | None) -> Finding | None:
+def finding_in(run: AdapterReplay, breach: RuleViolation | None) -> Finding | None:
     """Return the finding of ``run``: the violation that ends it, or else its first ``breach`` of a
     rule. None if it has neither."""
     if run.violation is not None:
@@ -77,20 +77,20 @@ def verdict_on(findings: Iterable[Finding], *, conforms: bool) -> ConformanceVer
 
 
 def first_rule_violation(
-    run: ForeignReplay, checker: RuleChecker, rule: Rule | None = None
+    run: AdapterReplay, checker: RuleChecker, rule: Rule | None = None
 ) -> RuleViolation | None:
     """The first violation of ``rule``, or of any rule if it is None, in a run."""
     found = rule_violations(run.initial, monitored_steps(run), checker)
     return next((each for each in found if rule in (None, each.rule)), None)
 
 
-def cut_after(run: ForeignReplay, breach: RuleViolation) -> ForeignReplay:
+def cut_after(run: AdapterReplay, breach: RuleViolation) -> AdapterReplay:
     """``run`` up to and including the action of ``breach``."""
     violation = Violation(breach.rule.id, f"S{breach.node}: {breach.mismatch}")
     return replace(run, moments=run.moments[: breach.action], violation=violation, not_enabled=None)
 
 
-def monitored_steps(run: ForeignReplay) -> Iterator[MonitoredStep | None]:
+def monitored_steps(run: AdapterReplay) -> Iterator[MonitoredStep | None]:
     """The steps of a run as the rules see them; None for a loss or a failure."""
     for moment in run.moments:
         happened = local_event(moment.action)

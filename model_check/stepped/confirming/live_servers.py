@@ -11,9 +11,9 @@ from model_check.kernel.node import Outcome
 from model_check.stepped.confirming.determinism import RunInputs
 from model_check.stepped.confirming.difference import difference
 from model_check.stepped.confirming.reader import StepReader
-from model_check.stepped.confirming.step import ForeignStep, outcome_of
+from model_check.stepped.confirming.step import AdapterStep, outcome_of
 from model_check.stepped.protocol.cluster import MOST_PREFETCHED, Cluster
-from model_check.stepped.protocol.observed import ForeignEvent, ForeignOutcome, ObservedState
+from model_check.stepped.protocol.observed import AdapterEvent, AdapterOutcome, ObservedState
 from model_check.stepped.protocol.replies import EventReply
 from model_check.stepped.protocol.step_failure import StepFailed
 from raft_ref import NodeId
@@ -27,7 +27,7 @@ class LiveServers:
         self._cluster = cluster
         self._reader = reader
         self._known: RunInputs | None = None
-        self._unsent: Iterator[tuple[NodeId, ForeignEvent]] = iter(())
+        self._unsent: Iterator[tuple[NodeId, AdapterEvent]] = iter(())
         self._replies: deque[EventReply] = deque()
 
     def expect(self, known: RunInputs) -> None:
@@ -53,12 +53,12 @@ class LiveServers:
                 fingerprint=initial.fingerprint,
             )
             if again != initial:
-                changed = difference(ForeignStep(initial), ForeignStep(again))
+                changed = difference(AdapterStep(initial), AdapterStep(again))
                 raise self._cluster.failed(
                     f"a reset of server {node} does not restore its initial state: {changed}", reply
                 )
 
-    def step(self, node: NodeId, state: ObservedState, event: ForeignEvent) -> ForeignOutcome:
+    def step(self, node: NodeId, state: ObservedState, event: AdapterEvent) -> AdapterOutcome:
         """Cause ``event`` at the server."""
         try:
             reply = self._prefetched() or self._cluster.perform(node, [event], from_start=False)[0]

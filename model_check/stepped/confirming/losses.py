@@ -13,9 +13,9 @@ from dataclasses import replace
 
 from model_check.stepped.confirming.step import monitored_step
 from model_check.stepped.protocol.observed import (
+    AdapterEvent,
+    AdapterOutcome,
     Arrival,
-    ForeignEvent,
-    ForeignOutcome,
     ObservedState,
     observed_event,
 )
@@ -31,8 +31,8 @@ class RunLosses:
         self._losable: dict[NodeId, Losable | None] = dict.fromkeys(range(1, servers + 1))
 
     def follow(
-        self, node: NodeId, before: ObservedState, event: ForeignEvent, outcome: ForeignOutcome
-    ) -> ForeignOutcome:
+        self, node: NodeId, before: ObservedState, event: AdapterEvent, outcome: AdapterOutcome
+    ) -> AdapterOutcome:
         """Record the next step, and return its ``outcome``, with `Acknowledged` for a restart."""
         known, servers = self._losable[node], len(self._losable)
         self._losable[node], outcome = _followed(known, node, before, event, outcome, servers)
@@ -40,8 +40,8 @@ class RunLosses:
 
 
 def with_losable(
-    node: NodeId, before: ObservedState, event: ForeignEvent, outcome: ForeignOutcome, servers: int
-) -> ForeignOutcome:
+    node: NodeId, before: ObservedState, event: AdapterEvent, outcome: AdapterOutcome, servers: int
+) -> AdapterOutcome:
     """Return ``outcome`` as `RunLosses.follow` does, and with `ObservedState.losable`."""
     losable, outcome = _followed(before.losable, node, before, event, outcome, servers)
     if losable is None:
@@ -49,7 +49,7 @@ def with_losable(
     return replace(outcome, state=replace(outcome.state, losable=losable))
 
 
-def with_acknowledged(outcome: ForeignOutcome, outputs: Iterable[object]) -> ForeignOutcome:
+def with_acknowledged(outcome: AdapterOutcome, outputs: Iterable[object]) -> AdapterOutcome:
     """Return ``outcome`` with the `Acknowledged` among ``outputs``, unless it has that already."""
     for output in outputs:
         if isinstance(output, Acknowledged) and output not in outcome.outputs:
@@ -61,10 +61,10 @@ def _followed(
     known: Losable | None,
     node: NodeId,
     before: ObservedState,
-    event: ForeignEvent,
-    outcome: ForeignOutcome,
+    event: AdapterEvent,
+    outcome: AdapterOutcome,
     servers: int,
-) -> tuple[Losable | None, ForeignOutcome]:
+) -> tuple[Losable | None, AdapterOutcome]:
     if before.disk is not None or outcome.failure is not None:
         return known, outcome
     step = monitored_step(node, before, event, outcome.state, outcome.outputs)

@@ -9,37 +9,39 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
-from model_check.findings.cost import rank
+from model_check.findings.consequence import rank
 from model_check.findings.monitor import BaselineMonitor
 from model_check.findings.promises import LibraryPromise, broken_promises
 from model_check.stepped.confirming.finding import Finding, monitored_steps
-from model_check.stepped.protocol.observed import ForeignReplay
-from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.protocol.observed import AdapterReplay
+from model_check.stepped.setup import AdapterSetup
 from raft_ref import Event, NodeState, Output
 from spec.properties import RaftStep
 from spec.property_forms import StepProperty
 
 
-def promise_findings(run: ForeignReplay, setup: ForeignSetup) -> Iterator[Finding]:
+def promise_findings(run: AdapterReplay, setup: AdapterSetup) -> Iterator[Finding]:
     """Yield ``run`` up to each broken promise that ``setup`` neither ignores nor has in its
     baseline."""
     outcomes = (moment.outcome for moment in run.moments if moment.outcome)
     if not setup.space.rules or not any(broken_promises(outcome.outputs) for outcome in outcomes):
         return
-    known = BaselineMonitor(setup.baseline, len(run.initial))
+    baseline_monitor = BaselineMonitor(setup.baseline, len(run.initial))
     for length, step in enumerate(monitored_steps(run), start=1):
         if step is None:
             continue
-        known.add(step)
+        baseline_monitor.add(step)
         for broken in broken_promises(step.outputs):
             promise = broken.promise
-            if promise.label not in setup.space.ignored and not known.accepts_promise(promise):
+            if promise.label not in setup.space.ignored and not baseline_monitor.accepts_promise(
+                promise
+            ):
                 cut = replace(run, moments=run.moments[:length], not_enabled=None)
                 yield Finding(replace(cut, violation=broken.at(step.node)), None)
 
 
 def promise_finding(
-    run: ForeignReplay, setup: ForeignSetup, label: str | None = None
+    run: AdapterReplay, setup: AdapterSetup, label: str | None = None
 ) -> Finding | None:
     """Return the first of the worst `promise_findings`, or the first with this ``label``."""
     found = (finding for finding in promise_findings(run, setup) if label in (None, finding.label))

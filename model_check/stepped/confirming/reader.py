@@ -9,19 +9,19 @@ from typing import get_args
 
 from model_check.encoding.cache import BoundedCache
 from model_check.encoding.decoding import AdapterProtocolError
-from model_check.encoding.messages import ForeignMessage
-from model_check.stepped.confirming.step import ForeignStep, monitored_step, outcome_of
+from model_check.encoding.messages import AdapterMessage
+from model_check.stepped.confirming.step import AdapterStep, monitored_step, outcome_of
 from model_check.stepped.describe import describe_log
 from model_check.stepped.protocol.cluster import Adapter, Cluster
 from model_check.stepped.protocol.configurations import require_initial_voters
 from model_check.stepped.protocol.declarations import OptionalName, StateField
 from model_check.stepped.protocol.observed import (
     NO_READS,
+    AdapterEvent,
+    AdapterOutcome,
     Arrival,
-    ForeignEvent,
-    ForeignOutcome,
     ObservedState,
-    foreign_message,
+    adapter_message,
 )
 from model_check.stepped.protocol.replies import EventReply, InitOk
 from model_check.stepped.protocol.reported_outputs import (
@@ -41,7 +41,7 @@ from spec.describe import members_text
 from spec.monitor.run import MonitoredStep
 
 _OBSERVABLE = frozenset[str]({*get_args(StateField), *get_args(OptionalName)})
-_TAKEN: BoundedCache[Hashable, tuple[tuple[ForeignOutcome, MonitoredStep], object]] = BoundedCache(
+_TAKEN: BoundedCache[Hashable, tuple[tuple[AdapterOutcome, MonitoredStep], object]] = BoundedCache(
     most=1 << 20
 )
 """Translated steps, each with the objects whose `id` is in its key, so that they stay alive."""
@@ -106,7 +106,7 @@ class StepReader:
             raise
         return reader
 
-    def read(self, node: NodeId, reply: EventReply) -> ForeignStep:
+    def read(self, node: NodeId, reply: EventReply) -> AdapterStep:
         """The step of ``node`` in ``reply``.
 
         Raises:
@@ -124,9 +124,9 @@ class StepReader:
                     f"{_describe(known)}, and {_describe(state)}"
                 )
             state = known
-        messages = self._interned([foreign_message(part, node) for part in reply.messages])
+        messages = self._interned([adapter_message(part, node) for part in reply.messages])
         broken = self.custom.broken(reply.broken) if reply.broken else ()
-        return ForeignStep(
+        return AdapterStep(
             state,
             messages,
             *reported_outputs(reply, self._provided),
@@ -136,11 +136,11 @@ class StepReader:
             late=late_messages(reply),
         )
 
-    def _interned(self, messages: list[ForeignMessage]) -> tuple[ForeignMessage, ...]:
+    def _interned(self, messages: list[AdapterMessage]) -> tuple[AdapterMessage, ...]:
         """Return ``messages`` uninterned, since a long run has many large messages."""
         return tuple(messages)
 
-    def read_from(self, cluster: Cluster, node: NodeId, reply: EventReply) -> ForeignStep:
+    def read_from(self, cluster: Cluster, node: NodeId, reply: EventReply) -> AdapterStep:
         """Like `read`, for the last ``reply`` of ``cluster``, which reports an invalid reply.
 
         Raises:
@@ -156,9 +156,9 @@ class StepReader:
         cluster: Cluster,
         node: NodeId,
         before: ObservedState,
-        event: ForeignEvent,
+        event: AdapterEvent,
         reply: EventReply | None = None,
-    ) -> tuple[ForeignOutcome, MonitoredStep]:
+    ) -> tuple[AdapterOutcome, MonitoredStep]:
         """Cause ``event``, unless its ``reply`` is given. Return the outcome, and the step for the
         rules.
 
@@ -195,7 +195,7 @@ def _describe(state: ObservedState) -> str:
     )
 
 
-def step_in(reply: EventReply, node: NodeId, cluster: Cluster) -> ForeignStep:
+def step_in(reply: EventReply, node: NodeId, cluster: Cluster) -> AdapterStep:
     """The step in a reply of the last exchange, without trusting its fingerprint.
 
     Raises:
@@ -203,7 +203,7 @@ def step_in(reply: EventReply, node: NodeId, cluster: Cluster) -> ForeignStep:
     """
     provided, custom = cluster.init.provided, cluster.init.custom
     try:
-        return ForeignStep(
+        return AdapterStep(
             observed_state(
                 reply.state,
                 reply.fingerprint,
@@ -211,7 +211,7 @@ def step_in(reply: EventReply, node: NodeId, cluster: Cluster) -> ForeignStep:
                 frozenset(cluster.init.harmless_kinds),
                 custom=custom,
             ),
-            tuple(foreign_message(part, node) for part in reply.messages),
+            tuple(adapter_message(part, node) for part in reply.messages),
             *reported_outputs(reply, provided),
             broken=custom.broken(reply.broken),
             timer=reported_timer(reply, provided),

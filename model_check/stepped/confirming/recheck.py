@@ -17,29 +17,29 @@ from model_check.raft.monitored import step_of
 from model_check.stepped.confirming.losses import RunLosses
 from model_check.stepped.confirming.memoized_monitor import MemoizedMonitor
 from model_check.stepped.confirming.reader import StepReader
-from model_check.stepped.confirming.servers import ForeignServers, foreign_system
+from model_check.stepped.confirming.servers import AdapterNode, adapter_system
 from model_check.stepped.confirming.signatures import signatures_at_end
 from model_check.stepped.confirming.step import can_occur, in_core_terms
 from model_check.stepped.coverage import Coverage
 from model_check.stepped.protocol.observed import (
+    AdapterEvent,
+    AdapterOutcome,
+    AdapterReplay,
     Arrival,
-    ForeignEvent,
-    ForeignOutcome,
-    ForeignReplay,
     ObservedState,
 )
-from model_check.stepped.protocol.schedule import ForeignAction, local_event
-from model_check.stepped.setup import ForeignSetup, judgeable, with_features
+from model_check.stepped.protocol.schedule import AdapterAction, local_event
+from model_check.stepped.setup import AdapterSetup, judgeable, with_features
 from raft_ref import NodeId
 from spec.monitor.run import RuleViolation
 
-TakeStep: TypeAlias = Callable[[NodeId, ObservedState, ForeignEvent], ForeignOutcome]
+TakeStep: TypeAlias = Callable[[NodeId, ObservedState, AdapterEvent], AdapterOutcome]
 
 
 class Rechecked(NamedTuple):
     """A run up to its first violation of a property, ignoring what the baseline accepts."""
 
-    run: ForeignReplay
+    run: AdapterReplay
     breach: RuleViolation | None
     """The first violation of a rule."""
     coverage: Coverage
@@ -47,43 +47,49 @@ class Rechecked(NamedTuple):
 
 
 def recheck(
-    setup: ForeignSetup, reader: StepReader, actions: Iterable[ForeignAction], take: TakeStep
+    setup: AdapterSetup, reader: StepReader, actions: Iterable[AdapterAction], take: TakeStep
 ) -> Rechecked:
     """Check ``actions``. ``take`` is called once for each step, in their order."""
     # A single run has no limits, and a schedule may let leases expire too late.
     bounds = with_features(Bounds(servers=reader.servers, clocks="arbitrary"), setup.features)
     properties, _ = judgeable(setup.space.run_properties, reader.hidden)
     servers = _SteppingOnce(reader, take)
-    system = foreign_system(servers, replace(setup.space, bounds=bounds), properties)
+    system = adapter_system(servers, replace(setup.space, bounds=bounds), properties)
     return _with_rules(setup, reader, replay(system, servers.following(actions)))
 
 
-def _with_rules(setup: ForeignSetup, reader: StepReader, run: ForeignReplay) -> Rechecked:
+def _with_rules(setup: AdapterSetup, reader: StepReader, run: AdapterReplay) -> Rechecked:
     rules = MemoizedMonitor(run.initial, setup.checker(reader.hidden))
-    known, breach = BaselineMonitor(setup.baseline, reader.servers), None
+    baseline_monitor, breach = BaselineMonitor(setup.baseline, reader.servers), None
     for number, moment in enumerate(run.moments, start=1):
         if (happened := local_event(moment.action)) is None or moment.outcome is None:
             continue
-        known.add(step := in_core_terms(step_of(moment, happened[1])))
+        baseline_monitor.add(step := in_core_terms(step_of(moment, happened[1])))
         is_checked = setup.space.rules and moment.outcome.failure is None
         for rule, how in rules.observe(step) if is_checked else ():
-            if not known.accepts_breach(rule, how) and breach is None:
+            if not baseline_monitor.accepts_breach(rule, how) and breach is None:
                 breach = RuleViolation(number, step.node, rule, how)
-    if run.violation and known.baseline and known.accepts(*signatures_at_end(known, run.violation)):
+    if (
+        run.violation
+        and baseline_monitor.baseline
+        and baseline_monitor.accepts(*signatures_at_end(baseline_monitor, run.violation))
+    ):
         run = replace(run, violation=None)
-    return Rechecked(run, breach, Coverage(undecided=rules.undecided, known={*known.seen}))
+    return Rechecked(
+        run, breach, Coverage(undecided=rules.undecided, accepted={*baseline_monitor.seen})
+    )
 
 
-class _SteppingOnce(ForeignServers):
+class _SteppingOnce(AdapterNode):
     """Caches the current step, since a replay asks for it again and a live server cannot redo
     it."""
 
     def __init__(self, reader: StepReader, take: TakeStep) -> None:
         super().__init__(reader)
         self._take, self._losses = take, RunLosses(reader.servers)
-        self._outcome: ForeignOutcome | None = None
+        self._outcome: AdapterOutcome | None = None
 
-    def following(self, actions: Iterable[ForeignAction]) -> Iterator[ForeignAction]:
+    def following(self, actions: Iterable[AdapterAction]) -> Iterator[AdapterAction]:
         for action in actions:
             self._outcome = None
             yield action
@@ -91,12 +97,12 @@ class _SteppingOnce(ForeignServers):
     def events(self, node: NodeId, state: ObservedState) -> tuple[()]:
         return ()
 
-    def allows(self, node: NodeId, state: ObservedState, event: ForeignEvent) -> bool:
+    def allows(self, node: NodeId, state: ObservedState, event: AdapterEvent) -> bool:
         if isinstance(event, Arrival):
             return False
         return self.unsupported(event) is None and can_occur(event, state)
 
-    def step(self, node: NodeId, state: ObservedState, event: ForeignEvent) -> ForeignOutcome:
+    def step(self, node: NodeId, state: ObservedState, event: AdapterEvent) -> AdapterOutcome:
         if self._outcome is None:
             self._outcome = self._losses.follow(node, state, event, self._take(node, state, event))
         return self._outcome

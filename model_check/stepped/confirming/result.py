@@ -12,17 +12,17 @@ from model_check.stepped.confirming.finding import Finding, finding_in, verdict_
 from model_check.stepped.confirming.promises import promise_finding
 from model_check.stepped.confirming.reader import StepReader
 from model_check.stepped.message_rules import rules_without_messages
-from model_check.stepped.protocol.observed import ForeignReplay, leaving
-from model_check.stepped.setup import ConformanceVerdict, ForeignSetup, judgeable, unjudged
+from model_check.stepped.protocol.observed import AdapterReplay, leaving
+from model_check.stepped.setup import AdapterSetup, ConformanceVerdict, judgeable, unjudged
 from spec.milestones import RaftMilestone, reachable_milestones
 from spec.monitor.run import RuleViolation
 
 
 @dataclass(frozen=True, kw_only=True)
-class ForeignResult(ABC):
+class AdapterResult(ABC):
     """The coverage and the findings of a check of an implementation."""
 
-    setup: ForeignSetup
+    setup: AdapterSetup
     name: str
     """The implementation's name, as the adapter gives it."""
     hidden: frozenset[str]
@@ -66,13 +66,13 @@ class ForeignResult(ABC):
 
 
 @dataclass(frozen=True, kw_only=True)
-class ReplayResult(ForeignResult):
+class ReplayResult(AdapterResult):
     """The result of replaying one given run. If there is a finding, the run ends with it."""
 
-    run: ForeignReplay
+    run: AdapterReplay
     breach: RuleViolation | None
     """The first rule that the run breaks. Unless a property is violated, the run ends there."""
-    uncut: ForeignReplay
+    uncut: AdapterReplay
     """The whole run, including the actions after the `breach`."""
     undeclared: str = ""
     """If the run has stopped at a custom event that the adapter lacks: the explanation."""
@@ -84,9 +84,9 @@ class ReplayResult(ForeignResult):
     @classmethod
     def of(
         cls,
-        setup: ForeignSetup,
+        setup: AdapterSetup,
         reader: StepReader,
-        run: ForeignReplay,
+        run: AdapterReplay,
         breach: RuleViolation | None,
         undecided: Mapping[str, tuple[str, ...]] | None = None,
     ) -> ReplayResult:

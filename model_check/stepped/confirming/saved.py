@@ -15,7 +15,7 @@ from model_check.kernel.monitor import TOTALITY
 from model_check.stepped.confirming.finding import Finding, cut_after, monitored_steps
 from model_check.stepped.confirming.promises import promise_finding
 from model_check.stepped.confirming.result import ReplayResult
-from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.setup import AdapterSetup
 from spec.monitor.run import rule_violations
 from spec.properties import PROPERTY_NAMES
 from spec.rules import RULES_BY_ID
@@ -24,7 +24,7 @@ R = TypeVar("R")
 
 
 def up_to_finding(
-    name: str, play: Callable[[ForeignSetup], R], first: R, replayed: Callable[[R], ReplayResult]
+    name: str, play: Callable[[AdapterSetup], R], first: R, replayed: Callable[[R], ReplayResult]
 ) -> R:
     """Return a result of ``play`` that shows the violation of ``name``.
 

@@ -10,7 +10,7 @@ from functools import cached_property
 from typing import TypeAlias, cast
 
 from model_check.encoding.cache import BoundedCache
-from model_check.encoding.messages import ForeignMessage
+from model_check.encoding.messages import AdapterMessage
 from model_check.kernel.monitor import Memory, Observation, PropertyMonitor
 from model_check.kernel.network import Network
 from model_check.kernel.node import Node
@@ -22,10 +22,10 @@ from model_check.stepped.confirming.reader import StepReader
 from model_check.stepped.confirming.step import in_core_terms
 from model_check.stepped.protocol.declarations import EVENT_TYPES
 from model_check.stepped.protocol.observed import (
+    AdapterEvent,
+    AdapterOutcome,
+    AdapterOutput,
     Arrival,
-    ForeignEvent,
-    ForeignOutcome,
-    ForeignOutput,
     ObservedState,
 )
 from raft_ref import (
@@ -39,14 +39,14 @@ from spec.extensions.membership.unique_ids import UNIQUE_IDS, UniqueIds
 from spec.milestones import reachable_milestones
 from spec.property_forms import Milestone, Property, Step
 
-ForeignSystem: TypeAlias = System[
-    ObservedState, ForeignEvent, ForeignOutput, ForeignMessage, object, Memory
+AdapterSystem: TypeAlias = System[
+    ObservedState, AdapterEvent, AdapterOutput, AdapterMessage, object, Memory
 ]
-ForeignMilestone: TypeAlias = Milestone[ObservedState, ForeignEvent, ForeignOutput]
+AdapterMilestone: TypeAlias = Milestone[ObservedState, AdapterEvent, AdapterOutput]
 _EVENTS: dict[str, type] = {**EVENT_TYPES, "disk": WriteCompleted}
 
 
-class ForeignServers(Node[ObservedState, ForeignEvent, ForeignOutput, ForeignMessage]):
+class AdapterNode(Node[ObservedState, AdapterEvent, AdapterOutput, AdapterMessage]):
     """The servers behind an adapter; subclasses say how a step is taken."""
 
     def __init__(self, reader: StepReader) -> None:
@@ -72,21 +72,21 @@ class ForeignServers(Node[ObservedState, ForeignEvent, ForeignOutput, ForeignMes
             return None
         return next(name for name, kind in _EVENTS.items() if isinstance(event, kind))
 
-    def arrival(self, message: ForeignMessage) -> tuple[NodeId, ForeignEvent]:
+    def arrival(self, message: AdapterMessage) -> tuple[NodeId, AdapterEvent]:
         return message.destination, Arrival(message)
 
-    def sender(self, message: ForeignMessage) -> NodeId:
+    def sender(self, message: AdapterMessage) -> NodeId:
         return message.source
 
-    def is_restart(self, event: ForeignEvent) -> bool:
+    def is_restart(self, event: AdapterEvent) -> bool:
         return isinstance(event, Restart)
 
 
-class ForeignMonitor(PropertyMonitor[ObservedState, ForeignEvent, ForeignOutput, ForeignMessage]):
+class AdapterMonitor(PropertyMonitor[ObservedState, AdapterEvent, AdapterOutput, AdapterMessage]):
     """Checks the core's properties and milestones on the servers behind an adapter."""
 
     def observe(
-        self, node: NodeId, before: ObservedState, event: ForeignEvent, outcome: ForeignOutcome
+        self, node: NodeId, before: ObservedState, event: AdapterEvent, outcome: AdapterOutcome
     ) -> Observation:
         """Observe a step, with a cache, since played runs repeat most of their steps."""
         key = node, before, event, outcome.state, outcome.outputs, outcome.failure
@@ -100,26 +100,26 @@ class ForeignMonitor(PropertyMonitor[ObservedState, ForeignEvent, ForeignOutput,
         return BoundedCache(most=MOST_STEPS)
 
     def visible_step(
-        self, step: Step[ObservedState, ForeignEvent, ForeignOutput]
-    ) -> Step[ObservedState, ForeignEvent, ForeignOutput]:
+        self, step: Step[ObservedState, AdapterEvent, AdapterOutput]
+    ) -> Step[ObservedState, AdapterEvent, AdapterOutput]:
         """The step in the types of the core; a restart begins with what was durable."""
         visible = from_durable_state(in_core_terms(step))
-        return cast("Step[ObservedState, ForeignEvent, ForeignOutput]", visible)
+        return cast("Step[ObservedState, AdapterEvent, AdapterOutput]", visible)
 
 
-def foreign_system(
-    node: Node[ObservedState, ForeignEvent, ForeignOutput, ForeignMessage],
+def adapter_system(
+    node: Node[ObservedState, AdapterEvent, AdapterOutput, AdapterMessage],
     space: Setup,
     properties: Iterable[Property],
-) -> ForeignSystem:
+) -> AdapterSystem:
     """The system of an adapter's servers, with the bounds and network of ``space``."""
-    network = cast("Network[ForeignMessage, object]", space.network_object())
+    network = cast("Network[AdapterMessage, object]", space.network_object())
     has_disk = disk_of(node.initial(1)) is not None
     of_core = reachable_milestones(space.bounds.features, has_disk=has_disk)
-    # `ForeignMonitor` translates each step before a milestone sees it.
-    milestones = cast("tuple[ForeignMilestone, ...]", of_core)
+    # `AdapterMonitor` translates each step before a milestone sees it.
+    milestones = cast("tuple[AdapterMilestone, ...]", of_core)
     properties = (*properties, *space.bounds.assumptions)
     servers = node.servers if isinstance(node, MonitoredNode) else node
-    if isinstance(servers, ForeignServers) and servers.has_unique_ids:
+    if isinstance(servers, AdapterNode) and servers.has_unique_ids:
         properties = (*properties, UniqueIds())
-    return System(node, network, ForeignMonitor(properties, milestones, space.bounds.limits))
+    return System(node, network, AdapterMonitor(properties, milestones, space.bounds.limits))

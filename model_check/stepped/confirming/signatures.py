@@ -8,11 +8,11 @@ from model_check.findings.signature import RunSignatures, Signature
 from model_check.findings.stall import Stall
 from model_check.kernel.monitor import TOTALITY, Violation
 from model_check.raft.monitored import step_of
-from model_check.runs.consequences.dependence import earlier_harm
+from model_check.runs.consequences.dependence import earlier_corruption
 from model_check.stepped.confirming.failures import failure_label
 from model_check.stepped.confirming.finding import Finding, monitored_steps
 from model_check.stepped.confirming.step import in_core_terms
-from model_check.stepped.protocol.observed import ForeignReplay
+from model_check.stepped.protocol.observed import AdapterReplay
 from model_check.stepped.protocol.schedule import local_event
 from spec.monitor.checker import RuleChecker
 from spec.monitor.run import RuleViolation, RunMonitor
@@ -30,12 +30,12 @@ def signatures_at_end(monitor: BaselineMonitor, violation: Violation) -> list[Si
 
 
 def signatures_in(
-    run: ForeignReplay, checker: RuleChecker, harm: tuple[int, str] | None = None
+    run: AdapterReplay, checker: RuleChecker, corruption: tuple[int, str] | None = None
 ) -> RunSignatures:
     """The signatures of a run that ends with a violation.
 
-    ``harm`` is an earlier action, with the property that it violates. The finding then counts as a
-    result of that violation, and gets its signatures.
+    ``corruption`` is an earlier action, with the property that it violates. The finding then counts
+    as a result of that violation, and gets its signatures.
     """
     assert run.violation is not None
     rules, monitor = RunMonitor(run.initial, checker), BaselineMonitor((), len(run.initial))
@@ -47,14 +47,16 @@ def signatures_in(
         for rule, how in rules.observe(step) if moment.outcome.failure is None else ():
             breach = RuleViolation(number, step.node, rule, how)
             breaches.append((breach, monitor.of_breach(rule, how)))
-        if harm is not None and number == harm[0]:
-            own = monitor.of_property(harm[1])
+        if corruption is not None and number == corruption[0]:
+            own = monitor.of_property(corruption[1])
     own = own or [each for _, each in breaches if each.violates == run.violation.property][-1:]
     return RunSignatures((*(own or signatures_at_end(monitor, run.violation)),), (*breaches,))
 
 
 def signatures_of(finding: Finding, checker: RuleChecker) -> RunSignatures:
     """Return the signatures of ``finding``. If its run has violated a property earlier
-    (`earlier_harm`), they are the signatures of that violation's cause."""
+    (`earlier_corruption`), they are the signatures of that violation's cause."""
     run = finding.run
-    return signatures_in(run, checker, earlier_harm(run.initial, [*monitored_steps(run)], checker))
+    return signatures_in(
+        run, checker, earlier_corruption(run.initial, [*monitored_steps(run)], checker)
+    )

@@ -7,16 +7,16 @@ from itertools import takewhile
 from typing import TypeVar, cast
 
 from model_check.encoding.decoding import AdapterProtocolError
-from model_check.encoding.messages import TERMLESS_HEARTBEAT, ForeignMessage, understood
+from model_check.encoding.messages import TERMLESS_HEARTBEAT, AdapterMessage, understood
 from model_check.findings.promises import BrokenPromise, broken_promises
 from model_check.kernel.node import Outcome
 from model_check.raft.custom_events import FORCE_ELECTION, TICK, as_custom
 from model_check.stepped.protocol.observed import (
+    AdapterEvent,
+    AdapterOutcome,
+    AdapterOutput,
+    AdapterSend,
     Continued,
-    ForeignEvent,
-    ForeignOutcome,
-    ForeignOutput,
-    ForeignSend,
     ObservedState,
     allows_sole_voter,
     as_core_output,
@@ -59,11 +59,11 @@ from spec.property_forms import Step
 
 
 @monitor_record
-class ForeignStep:
+class AdapterStep:
     """The effect of an event on a server."""
 
     state: ObservedState
-    messages: tuple[ForeignMessage, ...] = ()
+    messages: tuple[AdapterMessage, ...] = ()
     applied: tuple[Apply, ...] = ()
     redirect: NodeId | None = None
     """The leader that the server named to a client."""
@@ -75,20 +75,20 @@ class ForeignStep:
     broken: tuple[BrokenPromise, ...] = ()
     timer: TimerEffect = "kept"
     continues: Continued | None = None
-    late: tuple[ForeignMessage, ...] = field(default=(), compare=False)
+    late: tuple[AdapterMessage, ...] = field(default=(), compare=False)
     """The `messages` that were created in an earlier state."""
 
 
-def without_fingerprint(step: ForeignStep) -> ForeignStep:
+def without_fingerprint(step: AdapterStep) -> AdapterStep:
     """``step`` with an empty fingerprint, for comparing the rest."""
     return replace(step, state=replace(step.state, fingerprint=""))
 
 
-def step_in_outcome(outcome: ForeignOutcome) -> ForeignStep:
+def step_in_outcome(outcome: AdapterOutcome) -> AdapterStep:
     """The adapter's step from which an engine's ``outcome`` was made."""
     outputs = outcome.outputs
     named = (output.leader for output in outputs if isinstance(output, NotLeader))
-    return ForeignStep(
+    return AdapterStep(
         outcome.state.as_reported,
         leaving(outputs),
         tuple(output for output in outputs if isinstance(output, Apply)),
@@ -138,11 +138,11 @@ _WITHOUT_CONTENT = ElectionTimeout, HeartbeatTimeout, RequestTimeout, WriteCompl
 
 def outcome_of(
     before: ObservedState,
-    event: ForeignEvent,
-    learnt: ForeignStep,
+    event: AdapterEvent,
+    learnt: AdapterStep,
     servers: int,
     notes: tuple[str, ...] = (),
-) -> ForeignOutcome:
+) -> AdapterOutcome:
     """The outcome of a step without failure, in a cluster of this many ``servers``.
 
     A message to an address outside the cluster is an output, so it is checked, but the network does
@@ -165,7 +165,7 @@ def outcome_of(
     carried = tuple([each for each in learnt.messages if each.destination <= servers])
     redirects = () if learnt.redirect is None else (NotLeader(learnt.redirect),)
     waited = () if isinstance(event, Restart) else before.waiting
-    outputs: tuple[ForeignOutput, ...] = (
+    outputs: tuple[AdapterOutput, ...] = (
         *(() if learnt.continues is None else (learnt.continues,)),
         *_sends(learnt, waited),
         *_to_state_machine(learnt),
@@ -186,13 +186,13 @@ def outcome_of(
     return Outcome(learnt.state, outputs + TIMER_OUTPUTS[timer], carried, None, notes)
 
 
-def _is_campaign_call(event: ForeignEvent) -> bool:
+def _is_campaign_call(event: AdapterEvent) -> bool:
     """Whether a custom event stands for a timeout. The timer has not fired, so it may run on."""
     custom = as_custom(event)
     return custom is not None and isinstance(custom.like, ElectionTimeout)
 
 
-def _sends(learnt: ForeignStep, waited: tuple[ForeignMessage, ...]) -> list[ForeignSend]:
+def _sends(learnt: AdapterStep, waited: tuple[AdapterMessage, ...]) -> list[AdapterSend]:
     """Return the messages that leave in a step, and the new messages that wait for a write."""
     waiting = learnt.state.waiting
     if waiting[: len(waited)] == waited:
@@ -200,11 +200,11 @@ def _sends(learnt: ForeignStep, waited: tuple[ForeignMessage, ...]) -> list[Fore
     if not (waiting or learnt.messages):
         return []
     old = {*waited, *learnt.late}
-    sent = [ForeignSend(each, "released" if each in old else "sent") for each in learnt.messages]
-    return sent + [ForeignSend(each, "waiting") for each in waiting if each not in old]
+    sent = [AdapterSend(each, "released" if each in old else "sent") for each in learnt.messages]
+    return sent + [AdapterSend(each, "waiting") for each in waiting if each not in old]
 
 
-def _to_state_machine(learnt: ForeignStep) -> tuple[Apply | Restore, ...]:
+def _to_state_machine(learnt: AdapterStep) -> tuple[Apply | Restore, ...]:
     """The entries applied, with a restored snapshot before the first that it does not cover."""
     applied, restored = learnt.applied, learnt.restored
     if restored is None:
@@ -216,7 +216,7 @@ def _to_state_machine(learnt: ForeignStep) -> tuple[Apply | Restore, ...]:
 _S = TypeVar("_S", bound=NodeState)
 
 
-def in_core_terms(step: Step[_S, ForeignEvent, ForeignOutput]) -> MonitoredStep:
+def in_core_terms(step: Step[_S, AdapterEvent, AdapterOutput]) -> MonitoredStep:
     """Translate an adapter's step into the core's types, dropping messages of unknown kinds."""
     return monitored_step(step.node, step.before, step.event, step.after, step.outputs)
 
@@ -224,7 +224,7 @@ def in_core_terms(step: Step[_S, ForeignEvent, ForeignOutput]) -> MonitoredStep:
 _NONE_RELEASED = Released(frozenset())
 
 
-def _termless_heartbeats(outputs: tuple[ForeignOutput, ...], sender: NodeState) -> list[Send]:
+def _termless_heartbeats(outputs: tuple[AdapterOutput, ...], sender: NodeState) -> list[Send]:
     """Return the new heartbeats without a term, as if they had the term of their ``sender``. Their
     receivers cannot read that term, but the rules on sending must still bind the sender."""
     return [
@@ -240,7 +240,7 @@ def _termless_heartbeats(outputs: tuple[ForeignOutput, ...], sender: NodeState) 
             )
         )
         for output in outputs
-        if type(output) is ForeignSend
+        if type(output) is AdapterSend
         and output.message.kind == TERMLESS_HEARTBEAT
         and output.stage != "released"
     ]
@@ -249,9 +249,9 @@ def _termless_heartbeats(outputs: tuple[ForeignOutput, ...], sender: NodeState) 
 def monitored_step(
     node: NodeId,
     before: NodeState,
-    event: ForeignEvent,
+    event: AdapterEvent,
     after: NodeState,
-    outputs: tuple[ForeignOutput, ...],
+    outputs: tuple[AdapterOutput, ...],
 ) -> MonitoredStep:
     """Return the step with these parts in the core's types, as the rules read it. A custom event,
     which the rules see as a standard event, is noted among the outputs."""

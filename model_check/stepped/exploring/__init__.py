@@ -4,7 +4,7 @@ A step is *learnt* when the adapter has been asked for it once, and its result i
 reading order:
 
 - `learner` fills the `table`, which `table_file` keeps on disk.
-- `foreign_node` presents the table to an engine, and `exploration` runs the whole check.
+- `learnt_node` presents the table to an engine, and `exploration` runs the whole check.
 - `potential_violations` and `witness` find broken rules, and `escalation` their consequences.
 - `replay` repeats a saved schedule.
 """

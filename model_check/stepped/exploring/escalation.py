@@ -16,10 +16,10 @@ from model_check.runs.run import Run
 from model_check.runs.servers import MessageT
 from model_check.runs.shorten import shortened
 from model_check.stepped.confirming.finding import Finding, monitored_steps
-from model_check.stepped.protocol.observed import ForeignReplay
+from model_check.stepped.protocol.observed import AdapterReplay
 from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.servers.confirmation import confirmed
-from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.setup import AdapterSetup
 from spec.rule_forms import Rule
 from spec.rules import SAFETY_RULES
 
@@ -29,7 +29,7 @@ FURTHER_STEPS = 2_000
 
 
 def escalation(
-    rule: Rule, found: ForeignReplay, setup: ForeignSetup, deadline: Deadline
+    rule: Rule, found: AdapterReplay, setup: AdapterSetup, deadline: Deadline
 ) -> Finding | None:
     """Search for a run in which the servers that were ``found`` to break ``rule`` violate a
     property, without breaking another safety rule. Return the confirmed finding, if any.

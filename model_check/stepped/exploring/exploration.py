@@ -9,7 +9,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TypeAlias
 
-from model_check.encoding.messages import ForeignMessage, understood
+from model_check.encoding.messages import AdapterMessage, understood
 from model_check.findings.promises import LibraryPromise, is_promise
 from model_check.kernel.counterexample import replay, replayed
 from model_check.kernel.deadline import REPLAY_GRACE
@@ -25,12 +25,12 @@ from model_check.stepped.confirming.failures import failure_label
 from model_check.stepped.confirming.fallbacks import needs_escalation
 from model_check.stepped.confirming.finding import Finding, first_rule_violation, verdict_on
 from model_check.stepped.confirming.promises import PromiseKept, promise_finding
-from model_check.stepped.confirming.result import ForeignResult
-from model_check.stepped.confirming.servers import ForeignSystem, foreign_system
+from model_check.stepped.confirming.result import AdapterResult
+from model_check.stepped.confirming.servers import AdapterSystem, adapter_system
 from model_check.stepped.coverage import Shortfall, exploration_shortfalls
 from model_check.stepped.exploring.escalation import escalation
-from model_check.stepped.exploring.foreign_node import ForeignNode
 from model_check.stepped.exploring.learner import Learner
+from model_check.stepped.exploring.learnt_node import LearntNode
 from model_check.stepped.exploring.potential_violations import (
     PotentialViolation,
     RuleCheck,
@@ -39,15 +39,15 @@ from model_check.stepped.exploring.potential_violations import (
 from model_check.stepped.exploring.table import Table
 from model_check.stepped.exploring.witness import WitnessResult, find_witness
 from model_check.stepped.protocol.declarations import StateField
-from model_check.stepped.protocol.observed import ForeignEvent, ForeignReplay, describe_undelivered
+from model_check.stepped.protocol.observed import AdapterEvent, AdapterReplay, describe_undelivered
 from model_check.stepped.setup import (
+    AdapterSetup,
     ConformanceVerdict,
-    ForeignSetup,
     judgeable,
     judged_vacuously,
 )
 
-ForeignExploration: TypeAlias = Exploration[ForeignEvent, ForeignMessage]
+AdapterExploration: TypeAlias = Exploration[AdapterEvent, AdapterMessage]
 
 NEEDED: tuple[StateField, ...] = ("current_term", "role", "log")
 """The fields that the bounds of an exploration limit: they must be observable."""
@@ -60,11 +60,11 @@ MOST_BREACHES = 5
 
 
 @dataclass(frozen=True, kw_only=True)
-class Conformance(ForeignResult):
+class Conformance(AdapterResult):
     """The result of exploring an implementation. Each finding is a confirmed, shortest run."""
 
     engine: EngineName
-    exploration: ForeignExploration
+    exploration: AdapterExploration
     steps_judged: int = 0
     """The number of steps checked by the rules. A step counts again with each different
     evidence."""
@@ -102,7 +102,7 @@ class Conformance(ForeignResult):
 
 
 def conform(
-    setup: ForeignSetup,
+    setup: AdapterSetup,
     budget: Budget = UNLIMITED,
     means: Means = FASTEST,
     table: Path | None = None,
@@ -145,7 +145,7 @@ class _ConformanceCheck:
 
     def __init__(
         self,
-        setup: ForeignSetup,
+        setup: AdapterSetup,
         learner: Learner,
         budget: Budget,
         means: Means,
@@ -158,19 +158,19 @@ class _ConformanceCheck:
         self._budget, self._deadline = budget.begun()
         self._means = means
         self._on_progress = on_progress
-        self._node = ForeignNode(learner, setup.space.bounds)
+        self._node = LearntNode(learner, setup.space.bounds)
         self._checker = setup.checker(self._table.hidden)
         self._judged, self._unjudged = judgeable(setup.space.chosen_properties, self._table.hidden)
-        self._found = ForeignExploration()
+        self._found = AdapterExploration()
         self._rule_check = RuleCheck()
         self._potential: list[PotentialViolation] = []
         """Potential violations of rules that no run in `_runs` breaks first."""
         self._witnesses: list[WitnessResult] = []
         """The results of the searches for witnesses of the first potential violations."""
-        self._runs: list[ForeignReplay] = []
+        self._runs: list[AdapterReplay] = []
         """Runs with a violated property or a failed step."""
-        self._promise_runs: list[ForeignReplay] = []
-        self._confirmed: list[ForeignReplay] = []
+        self._promise_runs: list[AdapterReplay] = []
+        self._confirmed: list[AdapterReplay] = []
 
     def result(self) -> Conformance:
         """Run the exploration and its further searches, and return the result.
@@ -231,7 +231,7 @@ class _ConformanceCheck:
             KeyboardInterrupt: on an interrupt, or when the deadline passes.
         """
         deadline, space = self._deadline, self._space
-        system = foreign_system(self._node, space, self._judged)
+        system = adapter_system(self._node, space, self._judged)
         found = self._found = self._explore(system)
         if found.violation is not None:
             self._runs.append(replayed(system, found, deadline))
@@ -254,7 +254,7 @@ class _ConformanceCheck:
         if not self._runs_in_order():
             with deadline.phase("confirming what was learnt"):
                 self._node.avoids_failures = True  # those that are known already
-                unchecked = foreign_system(self._node, space, ())
+                unchecked = adapter_system(self._node, space, ())
                 for run in _random_runs(unchecked, self._setup.confirmed_walks):
                     deadline.check()
                     self._learner.confirm(run)
@@ -285,9 +285,9 @@ class _ConformanceCheck:
             if (
                 each.run
                 and needs_escalation(self._finding(each.run), self._setup, self._table.hidden)
-                and (harm := escalation(rule, each.run, self._setup, deadline))
+                and (consequence := escalation(rule, each.run, self._setup, deadline))
             ):
-                self._runs.append(harm.run)
+                self._runs.append(consequence.run)
 
     def _find_failure(self, kind: str) -> None:
         """Find a shortest run to a failed step of this kind.
@@ -295,7 +295,7 @@ class _ConformanceCheck:
         The steps are in the table by now, so this exploration costs little.
         """
         self._node.failing = kind
-        system = foreign_system(self._node, self._space, ())
+        system = adapter_system(self._node, self._space, ())
         found = self._explore(system)
         if found.violation is not None:
             self._runs.append(replayed(system, found))
@@ -304,13 +304,13 @@ class _ConformanceCheck:
     def _find_broken_promise(self, promise: LibraryPromise) -> None:
         """Find a shortest run that breaks ``promise``, among the steps in the table."""
         self._node.avoids_failures = True
-        system = foreign_system(self._node, self._space, (PromiseKept(promise),))
+        system = adapter_system(self._node, self._space, (PromiseKept(promise),))
         found = self._explore(system)
         run = replayed(system, found) if found.violation else None
         if run and (finding := promise_finding(run, self._setup, promise.label)):
             self._promise_runs.append(finding.run)
 
-    def _explore(self, system: ForeignSystem) -> ForeignExploration:
+    def _explore(self, system: AdapterSystem) -> AdapterExploration:
         self._node.has_omitted_steps = False
         self._node.begins_to_track_losses()  # the table may come from a file
         found = explore_system(system, self._budget, self._means, self._on_progress)
@@ -323,7 +323,7 @@ class _ConformanceCheck:
             found.verdict = verdict(found)
         return found
 
-    def _runs_in_order(self) -> list[ForeignReplay]:
+    def _runs_in_order(self) -> list[AdapterReplay]:
         """The runs found: violated properties, broken rules, failed steps, broken promises."""
         with_broken_rule = [each.run for each in self._witnesses if each.run is not None]
         failed = [run for run in self._runs if Finding(run, None).is_failure]
@@ -335,7 +335,7 @@ class _ConformanceCheck:
         runs = (run for run in self._runs_in_order() if (run in self._confirmed) == confirmed)
         return tuple(map(self._finding, runs))
 
-    def _finding(self, run: ForeignReplay) -> Finding:
+    def _finding(self, run: AdapterReplay) -> Finding:
         rules = self._space.rules and run not in self._promise_runs
         return Finding(run, first_rule_violation(run, self._checker) if rules else None)
 
@@ -362,7 +362,7 @@ class _ConformanceCheck:
         )
 
 
-def _random_runs(system: ForeignSystem, count: int) -> Iterator[ForeignReplay]:
+def _random_runs(system: AdapterSystem, count: int) -> Iterator[AdapterReplay]:
     """Random runs of the cluster, from a fixed seed. Confirming them shows that the servers behave
     together as each did alone when its steps were learnt."""
     chance = random.Random(count)  # noqa: S311 - no secret

@@ -24,16 +24,16 @@ from model_check.stepped.confirming.determinism import (
     RunInputs,
 )
 from model_check.stepped.confirming.difference import difference
-from model_check.stepped.confirming.step import ForeignStep
+from model_check.stepped.confirming.step import AdapterStep
 from model_check.stepped.exploring.table import LocalEvent, Table
 from model_check.stepped.protocol.cluster import Adapter
-from model_check.stepped.protocol.observed import ForeignEvent, ForeignReplay, ObservedState
+from model_check.stepped.protocol.observed import AdapterEvent, AdapterReplay, ObservedState
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.protocol.replies import EventReply, InitOk
 from model_check.stepped.protocol.step_failure import RESET, StepFailed
 from raft_ref import NodeId
 
-_Past: TypeAlias = list[tuple[ForeignEvent, ForeignStep]]
+_Past: TypeAlias = list[tuple[AdapterEvent, AdapterStep]]
 _PastOf: TypeAlias = Callable[[NodeId, ObservedState], _Past]
 """Returns the events and steps that led a server to a state, like `Table.history`."""
 
@@ -96,7 +96,7 @@ class Learner:
         it."""
         return self._steps_left > 0 or key in self.table
 
-    def step(self, key: LocalEvent) -> ForeignStep:
+    def step(self, key: LocalEvent) -> AdapterStep:
         """The effect of an event on a server, from the table or, if it is not there, learnt now."""
         if key not in self.table:
             self.learn([key])
@@ -134,7 +134,7 @@ class Learner:
                     raise AdapterFailed(str(error)) from None
         self.table.save()
 
-    def confirm(self, run: ForeignReplay, before_each: Callable[[], None] = lambda: None) -> None:
+    def confirm(self, run: AdapterReplay, before_each: Callable[[], None] = lambda: None) -> None:
         """Repeat a run of learnt steps on a new process, whose servers take it together.
 
         Raises:
@@ -259,7 +259,7 @@ class _RepeatingCluster:
         history = [] if in_place else past(node, before)
         events = [earlier for earlier, _ in history] + [event]
         *replies, reply = self.process.perform(node, events, from_start=not in_place)
-        expected = [] if in_place else [ForeignStep(table.initial[node - 1])]
+        expected = [] if in_place else [AdapterStep(table.initial[node - 1])]
         expected += [step for _, step in history]
         for number, (step, again) in enumerate(zip(expected, replies, strict=True)):
             now = table.read_from(self.process, node, again)

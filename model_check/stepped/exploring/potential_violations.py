@@ -19,17 +19,17 @@ from dataclasses import dataclass, field, fields
 from itertools import islice
 from typing import NamedTuple, TypeAlias, cast
 
-from model_check.encoding.messages import ForeignMessage
+from model_check.encoding.messages import AdapterMessage
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.node import Node
 from model_check.kernel.relaxation import EnabledStep, relaxation
 from model_check.raft.monitored import MonitoredNode, MonitoredState, StepChecker, server_of
 from model_check.stepped.confirming.step import in_core_terms
-from model_check.stepped.exploring.foreign_node import ForeignNode
+from model_check.stepped.exploring.learnt_node import LearntNode
 from model_check.stepped.exploring.table import Table
 from model_check.stepped.protocol.observed import (
-    ForeignEvent,
-    ForeignOutput,
+    AdapterEvent,
+    AdapterOutput,
     ObservedState,
     as_core_output,
     handled_event,
@@ -47,7 +47,7 @@ SINGLE_PASS = 4
 MOST_REPEATS = 2
 """The limit on a pass with all evidence, as a multiple of the steps in the table."""
 
-_LearntStep: TypeAlias = Step[NodeState, ForeignEvent, ForeignOutput]
+_LearntStep: TypeAlias = Step[NodeState, AdapterEvent, AdapterOutput]
 
 
 class PotentialViolation(NamedTuple):
@@ -56,7 +56,7 @@ class PotentialViolation(NamedTuple):
     rule: Rule
     node: NodeId
     before: ObservedState
-    event: ForeignEvent
+    event: AdapterEvent
     broken: Mismatch
 
 
@@ -72,31 +72,31 @@ class RuleCheck:
     """The rules that could not be checked on some step, each with what was not observed."""
 
 
-class MonitoredForeignNode(MonitoredNode[ForeignEvent, ForeignOutput, ForeignMessage]):
+class MonitoredLearntNode(MonitoredNode[AdapterEvent, AdapterOutput, AdapterMessage]):
     """The servers behind an adapter, each with a monitor."""
 
     def _handled_event(
-        self, event: ForeignEvent, outputs: tuple[ForeignOutput, ...]
-    ) -> ForeignEvent:
+        self, event: AdapterEvent, outputs: tuple[AdapterOutput, ...]
+    ) -> AdapterEvent:
         return handled_event(event, outputs)
 
-    def _observed_outputs(self, outputs: tuple[ForeignOutput, ...]) -> tuple[Output, ...]:
+    def _observed_outputs(self, outputs: tuple[AdapterOutput, ...]) -> tuple[Output, ...]:
         return tuple(filter(None, map(as_core_output, outputs)))
 
 
 def monitored_node(
-    node: ForeignNode, rules: Iterable[Rule], checker: RuleChecker
-) -> MonitoredForeignNode:
+    node: LearntNode, rules: Iterable[Rule], checker: RuleChecker
+) -> MonitoredLearntNode:
     """The servers behind an adapter, with the evidence that ``rules`` need in their states."""
     evidence = frozenset(name for rule in rules for name in checker.profile.evidence_for(rule))
     evidence |= checker.evidence & {"effective_index"}  # it decides the members, for every rule
     evidence |= {"confirmed_earlier"} if "confirmed_index" in evidence else set()
-    server = cast("Node[NodeState, ForeignEvent, ForeignOutput, ForeignMessage]", node)
-    return MonitoredForeignNode(server, observed_event, evidence)
+    server = cast("Node[NodeState, AdapterEvent, AdapterOutput, AdapterMessage]", node)
+    return MonitoredLearntNode(server, observed_event, evidence)
 
 
 def check_rules(
-    node: ForeignNode,
+    node: LearntNode,
     table: Table,
     checker: RuleChecker,
     result: RuleCheck | None = None,
@@ -139,11 +139,11 @@ def check_rules(
 
 
 def _monitored_steps(
-    node: ForeignNode, table: Table, checker: RuleChecker, rules: Sequence[Rule], deadline: Deadline
+    node: LearntNode, table: Table, checker: RuleChecker, rules: Sequence[Rule], deadline: Deadline
 ) -> Iterator[_LearntStep]:
     """Each step of ``table``, with each value of the evidence for ``rules`` that may precede it."""
 
-    def is_known(possible: EnabledStep[NodeState, ForeignEvent]) -> bool:
+    def is_known(possible: EnabledStep[NodeState, AdapterEvent]) -> bool:
         number, state, event = possible
         return (number, cast(ObservedState, server_of(state)).as_reported, event) in table
 
@@ -173,22 +173,22 @@ def _check(
     deadline: Deadline,
 ) -> None:
     """Add the verdicts of ``rules`` to ``result``."""
-    for foreign in steps:
+    for learnt in steps:
         deadline.check()
-        step = in_core_terms(foreign)
+        step = in_core_terms(learnt)
         result.steps += 1
         for rule in rules:
             match checker.verdict(rule, step):
                 case Mismatch() as broken if all(
                     violation.rule != rule for violation in result.violations
                 ):
-                    before = cast(ObservedState, server_of(foreign.before))
+                    before = cast(ObservedState, server_of(learnt.before))
                     result.violations.append(
                         PotentialViolation(
                             rule,
-                            foreign.node,
+                            learnt.node,
                             before,
-                            handled_event(foreign.event, foreign.outputs),
+                            handled_event(learnt.event, learnt.outputs),
                             broken,
                         )
                     )

@@ -7,24 +7,24 @@ from collections.abc import Iterable
 from dataclasses import replace
 
 from model_check.encoding.decoding import AdapterProtocolError
-from model_check.encoding.messages import ForeignMessage, understood
+from model_check.encoding.messages import AdapterMessage, understood
 from model_check.findings.stall import Stall
 from model_check.kernel.actions import Deliver, Lose, Occur
 from model_check.kernel.counterexample import replay
 from model_check.raft.custom_events import as_custom
 from model_check.stepped.confirming.finding import first_rule_violation
 from model_check.stepped.confirming.result import ReplayResult
-from model_check.stepped.confirming.servers import foreign_system
-from model_check.stepped.exploring.foreign_node import ScheduledNode
+from model_check.stepped.confirming.servers import adapter_system
 from model_check.stepped.exploring.learner import Learner
+from model_check.stepped.exploring.learnt_node import ScheduledNode
 from model_check.stepped.protocol.custom import CustomDeclarations
-from model_check.stepped.protocol.observed import ForeignReplay, leaving
-from model_check.stepped.protocol.schedule import ForeignAction, Schedule
-from model_check.stepped.setup import ForeignSetup, judgeable
+from model_check.stepped.protocol.observed import AdapterReplay, leaving
+from model_check.stepped.protocol.schedule import AdapterAction, Schedule
+from model_check.stepped.setup import AdapterSetup, judgeable
 
 
 def replay_schedule(
-    setup: ForeignSetup, schedule: Schedule, stall: Stall | None = None
+    setup: AdapterSetup, schedule: Schedule, stall: Stall | None = None
 ) -> ReplayResult:
     """Replay the actions of ``schedule``, and check every property and rule that the observations
     allow. ``stall`` is the finding of a healing phase among these actions.
@@ -38,7 +38,7 @@ def replay_schedule(
         judged, _ = judgeable(setup.space.run_properties, hidden)
         actions, undeclared = _declared(schedule.actions, learner.table.custom)
         node = ScheduledNode(learner, setup.space.bounds, actions)
-        system = foreign_system(node, setup.space, judged)
+        system = adapter_system(node, setup.space, judged)
         while True:
             if (action := _redescribed(run := replay(system, actions))) is not None:
                 actions[len(run.moments)] = action
@@ -54,10 +54,10 @@ def replay_schedule(
 
 
 def _declared(
-    actions: Iterable[ForeignAction], custom: CustomDeclarations
-) -> tuple[list[ForeignAction], str]:
+    actions: Iterable[AdapterAction], custom: CustomDeclarations
+) -> tuple[list[AdapterAction], str]:
     """The actions before the first custom event that the adapter lacks, and an explanation."""
-    found: list[ForeignAction] = []
+    found: list[AdapterAction] = []
     try:
         for action in actions:
             if isinstance(action, Occur) and (event := as_custom(action.event)):
@@ -69,7 +69,7 @@ def _declared(
     return found, ""
 
 
-def _redescribed(run: ForeignReplay) -> ForeignAction | None:
+def _redescribed(run: AdapterReplay) -> AdapterAction | None:
     """The action at which ``run`` has stopped, if the adapter has sent its message with another
     description than when the schedule was saved."""
     if not isinstance(action := run.not_enabled, Deliver | Lose):
@@ -80,7 +80,7 @@ def _redescribed(run: ForeignReplay) -> ForeignAction | None:
     return next((replace(action, message=it) for it in sent if _agrees(it, action.message)), None)
 
 
-def _agrees(sent: ForeignMessage, saved: ForeignMessage) -> bool:
+def _agrees(sent: AdapterMessage, saved: AdapterMessage) -> bool:
     """Whether ``sent`` differs only by added fields, or in the defaults that it spells out."""
     if replace(sent, fields=saved.fields) != saved:
         return False

@@ -15,19 +15,19 @@ from typing import TypeAlias
 import msgspec
 
 from model_check.encoding.decoding import AdapterProtocolError, decode_strictly
-from model_check.encoding.messages import ForeignMessage
+from model_check.encoding.messages import AdapterMessage
 from model_check.stepped.confirming.reader import StepReader
-from model_check.stepped.confirming.step import ForeignStep
+from model_check.stepped.confirming.step import AdapterStep
 from model_check.stepped.exploring.table_file import StepRow, TableFile, UntrustedTable
 from model_check.stepped.exploring.table_file import TableError as TableError
 from model_check.stepped.protocol.cluster import Adapter, Cluster
 from model_check.stepped.protocol.declarations import PARTIAL_FINGERPRINTS
-from model_check.stepped.protocol.observed import ForeignEvent, ObservedState, observed_event
+from model_check.stepped.protocol.observed import AdapterEvent, ObservedState, observed_event
 from model_check.stepped.protocol.replies import AnyEventReply, EventReply, InitOk
 from model_check.stepped.protocol.schedule import decode_local_event, encode_local_event
 from raft_ref import NodeId, Restart
 
-LocalEvent: TypeAlias = tuple[NodeId, ObservedState, ForeignEvent]
+LocalEvent: TypeAlias = tuple[NodeId, ObservedState, AdapterEvent]
 """An event at a server, with the state of the server before it."""
 
 
@@ -50,14 +50,14 @@ class Table(StepReader):
         super()._forget()
         self.has_lossy_restart = False
         """Whether a restart has changed the term, vote or log of a server without a disk."""
-        self._messages: dict[ForeignMessage, ForeignMessage] = {}
-        self._steps: dict[LocalEvent, ForeignStep] = {}
+        self._messages: dict[AdapterMessage, AdapterMessage] = {}
+        self._steps: dict[LocalEvent, AdapterStep] = {}
         self._origins: dict[tuple[NodeId, ObservedState], LocalEvent | None] = dict.fromkeys(
             enumerate(self.initial, start=1)
         )
         self._row_of: dict[tuple[NodeId, ObservedState], int] = dict.fromkeys(self._origins, 0)
 
-    def _interned(self, messages: list[ForeignMessage]) -> tuple[ForeignMessage, ...]:
+    def _interned(self, messages: list[AdapterMessage]) -> tuple[AdapterMessage, ...]:
         return tuple(map(self._messages.setdefault, messages, messages))
 
     @staticmethod
@@ -82,7 +82,7 @@ class Table(StepReader):
     def __contains__(self, key: LocalEvent) -> bool:
         return key in self._steps
 
-    def __getitem__(self, key: LocalEvent) -> ForeignStep:
+    def __getitem__(self, key: LocalEvent) -> AdapterStep:
         return self._steps[key]
 
     @property
@@ -91,11 +91,11 @@ class Table(StepReader):
         return len(self._origins)
 
     @property
-    def messages(self) -> Iterable[ForeignMessage]:
+    def messages(self) -> Iterable[AdapterMessage]:
         """Every message that a server sent in some step."""
         return self._messages
 
-    def history(self, node: NodeId, state: ObservedState) -> list[tuple[ForeignEvent, ForeignStep]]:
+    def history(self, node: NodeId, state: ObservedState) -> list[tuple[AdapterEvent, AdapterStep]]:
         """The events that lead ``node`` from its initial state to ``state``, with their steps."""
         steps = []
         origin = self._origins[node, state.as_reported]
@@ -105,7 +105,7 @@ class Table(StepReader):
             origin = self._origins[node, before]
         return steps[::-1]
 
-    def events_to(self, node: NodeId, state: ObservedState) -> list[ForeignEvent]:
+    def events_to(self, node: NodeId, state: ObservedState) -> list[AdapterEvent]:
         """The events of `history`."""
         return [event for event, _ in self.history(node, state)]
 
@@ -114,7 +114,7 @@ class Table(StepReader):
         """Whether two histories that lead to the same fingerprint have led to the same state."""
         return PARTIAL_FINGERPRINTS not in self.init.reports
 
-    def identified(self, key: LocalEvent, step: ForeignStep) -> ForeignStep:
+    def identified(self, key: LocalEvent, step: AdapterStep) -> AdapterStep:
         """Return ``step`` with a fingerprint that identifies its state. A partial fingerprint is
         replaced by a digest of the server's history."""
         if self.merges_states:
@@ -152,7 +152,7 @@ class Table(StepReader):
     def _enter(self, key: LocalEvent, learnt: EventReply | str, row: int) -> None:
         node, before, event = key
         if isinstance(learnt, str):
-            self._steps[key] = ForeignStep(before, failure=learnt)
+            self._steps[key] = AdapterStep(before, failure=learnt)
             return
         step = self._steps[key] = self.identified(key, self.read(node, learnt))
         if before.disk is None and isinstance(observed_event(event), Restart):

@@ -9,19 +9,19 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import TypeAlias, cast
 
-from model_check.encoding.messages import ForeignMessage
+from model_check.encoding.messages import AdapterMessage
 from model_check.kernel.counterexample import replay, replayed
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.explore import Exploration
 from model_check.raft.check import Setup
 from model_check.raft.monitored import RuleProperty, StepChecker
 from model_check.stepped.confirming.finding import cut_after, first_rule_violation
-from model_check.stepped.confirming.servers import ForeignSystem, foreign_system
-from model_check.stepped.exploring.foreign_node import ForeignNode
+from model_check.stepped.confirming.servers import AdapterSystem, adapter_system
+from model_check.stepped.exploring.learnt_node import LearntNode
 from model_check.stepped.exploring.potential_violations import PotentialViolation, monitored_node
 from model_check.stepped.protocol.observed import (
-    ForeignEvent,
-    ForeignReplay,
+    AdapterEvent,
+    AdapterReplay,
     ObservedState,
     observed_event,
 )
@@ -30,7 +30,7 @@ from spec.monitor.checker import RuleChecker
 from spec.properties import RaftStep
 from spec.property_forms import StepProperty
 
-Explore: TypeAlias = Callable[[ForeignSystem], Exploration[ForeignEvent, ForeignMessage]]
+Explore: TypeAlias = Callable[[AdapterSystem], Exploration[AdapterEvent, AdapterMessage]]
 """Explores a system within the budget of the check."""
 
 
@@ -39,7 +39,7 @@ class WitnessResult:
     """The result of the search for a witness."""
 
     potential_violation: PotentialViolation
-    run: ForeignReplay | None
+    run: AdapterReplay | None
     """A run whose last action breaks the rule."""
     stopped_by: str | None = None
     """The reason why the search ended early. A complete search without a run refutes the
@@ -48,7 +48,7 @@ class WitnessResult:
 
 def find_witness(
     potential: PotentialViolation,
-    node: ForeignNode,
+    node: LearntNode,
     space: Setup,
     checker: RuleChecker,
     explore: Explore,
@@ -61,15 +61,15 @@ def find_witness(
     as part of the state of each server; that costs more.
     """
     rule = potential.rule
-    monitored = cast(ForeignNode, monitored_node(node, [rule], checker))
+    monitored = cast(LearntNode, monitored_node(node, [rule], checker))
     for system in (
-        foreign_system(node, space, [_StepNotTaken(potential)]),
-        foreign_system(monitored, space, [RuleProperty(rule, StepChecker(node.count, checker))]),
+        adapter_system(node, space, [_StepNotTaken(potential)]),
+        adapter_system(monitored, space, [RuleProperty(rule, StepChecker(node.count, checker))]),
     ):
         found = explore(system)
         if found.violation is not None:
             actions = [moment.action for moment in replayed(system, found, deadline).moments]
-            run = replay(foreign_system(node, space, ()), actions)
+            run = replay(adapter_system(node, space, ()), actions)
             breach = first_rule_violation(run, checker, rule)
             if breach is not None:
                 return WitnessResult(potential, cut_after(run, breach))

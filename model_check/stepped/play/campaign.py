@@ -25,7 +25,7 @@ from model_check.stepped.confirming.determinism import (
 from model_check.stepped.confirming.fallbacks import needs_escalation
 from model_check.stepped.confirming.finding import Finding, verdict_on
 from model_check.stepped.confirming.reader import StepReader
-from model_check.stepped.confirming.result import ForeignResult
+from model_check.stepped.confirming.result import AdapterResult
 from model_check.stepped.coverage import UNCONTESTED, Coverage, Shortfall, shortfalls
 from model_check.stepped.exploring.escalation import escalation
 from model_check.stepped.play.player import Player
@@ -35,8 +35,8 @@ from model_check.stepped.play.shortening import confirmed_finding
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.setup import (
+    AdapterSetup,
     ConformanceVerdict,
-    ForeignSetup,
     judged_vacuously,
     unjudged,
 )
@@ -59,7 +59,7 @@ class CampaignProgress(Coverage):
 
 
 @dataclass(frozen=True, kw_only=True)
-class Campaign(ForeignResult):
+class Campaign(AdapterResult):
     """The result of a campaign.
 
     Its finding is the first run with a violation, shortened and confirmed. If that only breaks a
@@ -94,7 +94,7 @@ class Campaign(ForeignResult):
         return verdict_on(self.findings, conforms=is_complete)
 
 
-def _lacks_contest(setup: ForeignSetup, selection: RunSelection, coverage: Coverage) -> bool:
+def _lacks_contest(setup: AdapterSetup, selection: RunSelection, coverage: Coverage) -> bool:
     """Whether the played runs should have had two candidates in one term, but never did. Other runs
     only get a warning."""
     has_three = setup.adapter.servers == len(setup.adapter.initial_voters) == 3
@@ -119,7 +119,7 @@ def _contest(driver: RecordingDriver) -> None:
 
 
 def run_campaign(
-    setup: ForeignSetup,
+    setup: AdapterSetup,
     selection: RunSelection,
     on_progress: Callable[[CampaignProgress], None] = lambda _: None,
     deadline: Deadline | None = None,
@@ -170,7 +170,7 @@ def run_campaign(
 
 
 def campaign_of(
-    setup: ForeignSetup, selection: RunSelection, reader: StepReader, progress: CampaignProgress
+    setup: AdapterSetup, selection: RunSelection, reader: StepReader, progress: CampaignProgress
 ) -> Campaign:
     """The result of runs that have found nothing."""
     not_observable = unjudged(setup.space, reader.hidden)
@@ -204,7 +204,7 @@ class _JobDone:
 
 
 def _in_order(
-    setup: ForeignSetup, selection: RunSelection, player: Player, deadline: Deadline
+    setup: AdapterSetup, selection: RunSelection, player: Player, deadline: Deadline
 ) -> Iterator[_JobDone]:
     """The results of all jobs in their order, whichever worker finishes first."""
     count = selection.workers or os.cpu_count() or 1
@@ -249,11 +249,11 @@ def _result(future: Future[_JobDone | AdapterFailed], deadline: Deadline) -> _Jo
 
 _PLAYER: list[Player] = []
 """The player of this worker process; empty until the first job."""
-_SETUP: list[ForeignSetup] = []
+_SETUP: list[AdapterSetup] = []
 """The setup of this worker process."""
 
 
-def _set_up(setup: ForeignSetup) -> None:
+def _set_up(setup: AdapterSetup) -> None:
     _SETUP.append(setup)
 
 
@@ -279,7 +279,7 @@ def _play(job: Job, player: Player, before_each: Callable[[], None] = lambda: No
     return _JobDone(job.kind, played_runs, coverage, violating)
 
 
-def player_for(setup: ForeignSetup, kind: type[AdapterServers] = AdapterServers) -> Player:
+def player_for(setup: AdapterSetup, kind: type[AdapterServers] = AdapterServers) -> Player:
     """The player of a campaign, on servers of this ``kind``."""
     return Player(
         setup.adapter,
@@ -296,7 +296,7 @@ def player_for(setup: ForeignSetup, kind: type[AdapterServers] = AdapterServers)
 
 
 def _findings(
-    setup: ForeignSetup,
+    setup: AdapterSetup,
     player: Player,
     violating: Finding,
     deadline: Deadline,
@@ -310,8 +310,8 @@ def _findings(
         is_rule = finding.violation.property in RULES_BY_ID
         if not (is_rule and needs_escalation(finding, setup, player.reader.hidden)):
             return (finding,), None
-        harm = escalation(RULES_BY_ID[finding.label], finding.run, setup, deadline)
-        return ((finding,) if harm is None else (harm, finding)), None
+        consequence = escalation(RULES_BY_ID[finding.label], finding.run, setup, deadline)
+        return ((finding,) if consequence is None else (consequence, finding)), None
     except NotRepeated as failed:
         if finding is None:
             raise

@@ -10,7 +10,7 @@ from itertools import filterfalse
 from random import Random
 from typing import TypeAlias, cast
 
-from model_check.encoding.messages import ForeignMessage
+from model_check.encoding.messages import AdapterMessage
 from model_check.findings.promises import is_promise
 from model_check.findings.signature import Baseline
 from model_check.kernel.actions import Occur
@@ -36,10 +36,10 @@ from model_check.stepped.play.recording import RecordingDriver
 from model_check.stepped.play.selection import SelectedRun
 from model_check.stepped.play.translation import Translation, may_wait
 from model_check.stepped.protocol.cluster import Adapter
-from model_check.stepped.protocol.observed import ForeignMoment, ForeignReplay
-from model_check.stepped.protocol.schedule import ForeignAction
+from model_check.stepped.protocol.observed import AdapterMoment, AdapterReplay
+from model_check.stepped.protocol.schedule import AdapterAction
 from model_check.stepped.servers.adapter import AdapterServers
-from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.setup import AdapterSetup
 from raft_ref import (
     ChangeRequest,
     ClientRequest,
@@ -65,7 +65,7 @@ Script: TypeAlias = Callable[[RecordingDriver], None]
 class Played:
     """The result of playing a run."""
 
-    run: ForeignReplay
+    run: AdapterReplay
     """The run as it happened, up to the first violation of a property or a rule."""
     breach: RuleViolation | None
     """The first rule that was broken."""
@@ -104,7 +104,7 @@ class Player:
         """
         bounds = replace(space.bounds, servers=adapter.servers, voters=adapter.voters)
         space = replace(space, bounds=bounds)
-        setup = ForeignSetup(
+        setup = AdapterSetup(
             adapter=adapter, space=space, profile=profile, baseline=baseline, base=base
         )
         self._asks_for_leader, self._kind = asks_for_leader, kind
@@ -128,7 +128,7 @@ class Player:
             self._servers.close()
             self._servers = None
 
-    def confirm(self, run: ForeignReplay, before_each: Callable[[], None] = lambda: None) -> None:
+    def confirm(self, run: AdapterReplay, before_each: Callable[[], None] = lambda: None) -> None:
         """End the process, and repeat a run that was played on a new one.
 
         Raises:
@@ -140,9 +140,9 @@ class Player:
     def perform(
         self,
         script: Script,
-        run: Run[ForeignMessage],
+        run: Run[AdapterMessage],
         before_each: Callable[[], None],
-        goes_on: Callable[[Run[ForeignMessage]], bool],
+        goes_on: Callable[[Run[AdapterMessage]], bool],
     ) -> RecordingDriver:
         """Let ``script`` take moves on ``run``, and return their record. At each violation,
         ``goes_on`` says whether the run continues."""
@@ -166,7 +166,7 @@ class Player:
             run.checker = PropertyChecker(run.servers.checks, run.servers.initial)
         run.violated = self.initial_violation.property if self.initial_violation else None
 
-        def goes_on(run: Run[ForeignMessage]) -> bool:
+        def goes_on(run: Run[AdapterMessage]) -> bool:
             if is_promise(run.violated):
                 return True
             violated.append(run.violated)
@@ -174,17 +174,17 @@ class Player:
 
         driver = self.perform(script, run, before_each, goes_on)
         coverage, moments = driver.coverage, tuple(driver.moments)
-        coverage.known |= run.checker.known.seen
+        coverage.accepted |= run.checker.baseline_monitor.seen
         if not violated:
             replay = Replay(self.reader.initial, moments, self.initial_violation, None)
             broken = None if passes_rules else promise_finding(replay, self.setup)
             return Played(broken.run if broken else replay, None, coverage)
         replay, breach, more = self._rechecked(moments)
-        assert replay.violation or breach or more.known, f"a replay does not violate {violated}"
+        assert replay.violation or breach or more.accepted, f"a replay does not violate {violated}"
         coverage.add(more)
         return Played(replay, breach, coverage)
 
-    def _rechecked(self, moments: Sequence[ForeignMoment]) -> Rechecked:
+    def _rechecked(self, moments: Sequence[AdapterMoment]) -> Rechecked:
         outcomes = (each.outcome for each in moments if each.outcome is not None)
         actions = (each.action for each in moments)
         return recheck(self.setup, self.reader, actions, lambda *_: next(outcomes))
@@ -260,7 +260,7 @@ class Player:
 
     def take(
         self,
-        actions: Iterable[ForeignAction],
+        actions: Iterable[AdapterAction],
         before_each: Callable[[], None] = lambda: None,
         *,
         expires_leases: bool = False,

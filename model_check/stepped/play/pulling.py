@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from functools import partial
 
-from model_check.encoding.messages import PULL_KINDS, ForeignMessage
+from model_check.encoding.messages import PULL_KINDS, AdapterMessage
 from model_check.runs.goals import ELECTION_MESSAGES, content
 from model_check.runs.run import SentMessage
 from model_check.stepped.play.recording import RecordingDriver
@@ -133,7 +133,7 @@ def _delay_responses(
 
 def _responses(
     driver: RecordingDriver, follower: NodeId, since: int
-) -> list[SentMessage[ForeignMessage]]:
+) -> list[SentMessage[AdapterMessage]]:
     """The answers to a follower's fetches, sent ``since`` that move, that can still arrive."""
     return [
         sent

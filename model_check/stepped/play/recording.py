@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator
 from typing import TypeAlias, cast
 
-from model_check.encoding.messages import FIGURE_2_KINDS, PULL_KINDS, ForeignMessage
+from model_check.encoding.messages import FIGURE_2_KINDS, PULL_KINDS, AdapterMessage
 from model_check.kernel.actions import Lose, Occur
 from model_check.kernel.counterexample import Moment
 from model_check.raft.custom_events import as_custom
@@ -15,13 +15,13 @@ from model_check.stepped.confirming.losses import with_acknowledged
 from model_check.stepped.coverage import Coverage
 from model_check.stepped.protocol.declarations import EVENT_TYPES
 from model_check.stepped.protocol.observed import (
+    AdapterMoment,
+    AdapterOutcome,
     Arrival,
-    ForeignMoment,
-    ForeignOutcome,
     ObservedState,
     leaving,
 )
-from model_check.stepped.protocol.schedule import ForeignAction
+from model_check.stepped.protocol.schedule import AdapterAction
 from model_check.stepped.servers.adapter import AdapterServers
 from raft_ref import ApplyTurn, Candidate, Leader, Log, NodeId, Restart
 from raft_ref.disk import WriteCompleted
@@ -29,7 +29,7 @@ from raft_ref.event_kinds import EnvironmentEvent
 from spec.monitor.run import MonitoredStep
 from spec.observation.events import may_bring_evidence
 
-ForeignMove: TypeAlias = RunMove[ForeignMessage]
+AdapterMove: TypeAlias = RunMove[AdapterMessage]
 
 SCRIPTED_KINDS = FIGURE_2_KINDS.union(PULL_KINDS)
 """The kinds of messages whose arrival a run of the core decides."""
@@ -38,16 +38,16 @@ MOST_WRITES = 64
 _EVENT_NAMES = {kind: name for name, kind in {**EVENT_TYPES, "disk": WriteCompleted}.items()}
 
 
-class RecordingDriver(GoalDriver[ForeignMessage]):
+class RecordingDriver(GoalDriver[AdapterMessage]):
     """Takes moves on a ``run`` of `AdapterServers`. At a violation it raises `RunEnded`, unless
     the run ``goes_on``. ``before_each`` is called before each move, and may raise an exception.
     ``reached_by`` gives the milestones of a step."""
 
     def __init__(
         self,
-        run: Run[ForeignMessage],
+        run: Run[AdapterMessage],
         before_each: Callable[[], None],
-        goes_on: Callable[[Run[ForeignMessage]], bool],
+        goes_on: Callable[[Run[AdapterMessage]], bool],
         reached_by: Callable[[MonitoredStep], Iterable[str]],
     ) -> None:
         super().__init__(run, self.take, slow=run.nodes)
@@ -57,13 +57,13 @@ class RecordingDriver(GoalDriver[ForeignMessage]):
         self.applies_wait = False
         """Unless they wait, the disk and the apply thread of a server catch up after each move."""
         self.due_events_wait = False
-        self.moments: list[ForeignMoment] = []
+        self.moments: list[AdapterMoment] = []
         self.coverage = Coverage(undecided=run.checker.rules.undecided)
-        self.unknown: dict[ForeignMessage, int] = {}
+        self.unknown: dict[AdapterMessage, int] = {}
         """Messages of other kinds that were not delivered since they were last sent, oldest
         first. Each has the number of the move that sent it."""
         self._reached_by = reached_by
-        self._sendings: dict[ForeignMessage, SentMessage[ForeignMessage]] = {}
+        self._sendings: dict[AdapterMessage, SentMessage[AdapterMessage]] = {}
 
     def state(self, node: NodeId) -> ObservedState:
         """The state of a server."""
@@ -75,12 +75,12 @@ class RecordingDriver(GoalDriver[ForeignMessage]):
             return None if custom.name in self.servers.custom_events else custom.name
         return None if type(event) in self.servers.events else _EVENT_NAMES[type(event)]
 
-    def sent_since(self, start: int) -> Iterator[ForeignMessage]:
+    def sent_since(self, start: int) -> Iterator[AdapterMessage]:
         """The messages that have left servers after the first ``start`` moves."""
         for moment in self.moments[start:]:
             yield from () if moment.outcome is None else moment.outcome.messages
 
-    def sent_copy_of(self, message: ForeignMessage) -> SentMessage[ForeignMessage] | None:
+    def sent_copy_of(self, message: AdapterMessage) -> SentMessage[AdapterMessage] | None:
         """Return a sent copy of ``message`` that can still arrive."""
         run = self.run
         if run.network == "fifo":
@@ -88,7 +88,7 @@ class RecordingDriver(GoalDriver[ForeignMessage]):
         last = self._sendings.get(message)
         return None if last and run.network == "once" and not run.links.is_pending(last) else last
 
-    def move_of(self, action: ForeignAction) -> ForeignMove | None:
+    def move_of(self, action: AdapterAction) -> AdapterMove | None:
         """The move for ``action``; None if the network does not allow it now."""
         if isinstance(action, Occur):
             assert not isinstance(action.event, Arrival), "a message arrives by a delivery"
@@ -103,7 +103,7 @@ class RecordingDriver(GoalDriver[ForeignMessage]):
             return None
         return RunMove(sent_message.link[1], None, sent_message, is_loss)
 
-    def take(self, move: ForeignMove) -> None:
+    def take(self, move: AdapterMove) -> None:
         """Take a move, and the writes, apply turns and due events that do not wait."""
         self.take_alone(move)
         if not move.is_loss:
@@ -131,10 +131,10 @@ class RecordingDriver(GoalDriver[ForeignMessage]):
             for move in self.run.moves_for(node, ApplyTurn()):
                 self.take_alone(move)
 
-    def take_alone(self, move: ForeignMove) -> None:
+    def take_alone(self, move: AdapterMove) -> None:
         """Take a move that is possible."""
         self._before_each()
-        run, before, action = self.run, self.state(move.node), cast(ForeignAction, move.action)
+        run, before, action = self.run, self.state(move.node), cast(AdapterAction, move.action)
         if run.violated is not None:  # by the initial states
             raise RunEnded
         step = run.take(move)
@@ -155,7 +155,7 @@ class RecordingDriver(GoalDriver[ForeignMessage]):
                 raise RunEnded
             run.violated = None
 
-    def _count(self, step: MonitoredStep, outcome: ForeignOutcome) -> None:
+    def _count(self, step: MonitoredStep, outcome: AdapterOutcome) -> None:
         coverage = self.coverage
         if isinstance(step.after.role, Candidate):
             roles = (

@@ -23,7 +23,7 @@ from model_check.raft.mutants import MUTANTS
 from model_check.raft.runs.stored import recorded_runs
 from model_check.raft.system import RaftAction
 from model_check.runs.choosers.phases.kinds import RandomKind, SeededRun
-from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.setup import AdapterSetup
 from raft_ref.features import FEATURES
 
 SelectedRun: TypeAlias = Sequence[RaftAction] | SeededRun
@@ -78,7 +78,7 @@ class RunSelection:
         added = (kind for kind, names in _FOR_FEATURES.items() if is_random and names & features)
         return replace(self, kinds=(*dict.fromkeys((*self.kinds, *added)),), features=features)
 
-    def for_setup(self, setup: ForeignSetup) -> RunSelection:
+    def for_setup(self, setup: AdapterSetup) -> RunSelection:
         """Return the selection for the declared features and the initial voters of ``setup``."""
         return replace(self.for_features(setup.features), voters=setup.adapter.voters)
 

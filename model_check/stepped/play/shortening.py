@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 from typing import cast
 
-from model_check.encoding.messages import ForeignMessage
+from model_check.encoding.messages import AdapterMessage
 from model_check.findings.promises import is_promise
 from model_check.kernel.actions import Action
 from model_check.kernel.deadline import REPLAY_GRACE, Deadline
@@ -57,14 +57,14 @@ def confirmed_finding(player: Player, found: Finding, deadline: Deadline | None 
 
 def _in_time(
     finding: Finding, deadline: Deadline
-) -> Iterator[Action[EnvironmentEvent, ForeignMessage]]:
+) -> Iterator[Action[EnvironmentEvent, AdapterMessage]]:
     for moment in finding.run.moments:
         deadline.check()
-        yield cast("Action[EnvironmentEvent, ForeignMessage]", moment.action)
+        yield cast("Action[EnvironmentEvent, AdapterMessage]", moment.action)
 
 
 def _shortened(
-    player: Player, run: Run[ForeignMessage], found: Finding, deadline: Deadline
+    player: Player, run: Run[AdapterMessage], found: Finding, deadline: Deadline
 ) -> Finding:
     moves = shortened(run, deadline).moves
     if len(moves) == _length(found):

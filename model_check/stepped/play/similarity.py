@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from dataclasses import replace
 from typing import TypeAlias
 
-from model_check.encoding.messages import ForeignMessage, understood
+from model_check.encoding.messages import AdapterMessage, understood
 from raft_ref import (
     AppendEntries,
     AppendEntriesReply,
@@ -39,15 +39,15 @@ _ROUND = 1 << 20
 
 
 def most_similar(
-    wanted: Message, sent: Iterable[ForeignMessage], first_term: Term
-) -> tuple[ForeignMessage, Similarity] | None:
+    wanted: Message, sent: Iterable[AdapterMessage], first_term: Term
+) -> tuple[AdapterMessage, Similarity] | None:
     """The message in ``sent`` that is most similar to ``wanted``; of equally similar ones the last.
 
     Only messages of the same kind and term, between the same servers, are considered. The terms of
     an implementation start at its ``first_term``, those of the core at 0. A message of pulling
     counts as the kind that it extends.
     """
-    best: tuple[ForeignMessage, Similarity] | None = None
+    best: tuple[AdapterMessage, Similarity] | None = None
     for message in sent:
         if (message.source, message.destination) != (wanted.source, wanted.destination):
             continue

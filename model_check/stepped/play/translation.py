@@ -39,7 +39,7 @@ from operator import attrgetter
 
 from model_check.encoding.messages import (
     ADAPTER_TYPES,
-    ForeignMessage,
+    AdapterMessage,
     understood,
 )
 from model_check.kernel.actions import Deliver, Lose, Occur
@@ -47,7 +47,7 @@ from model_check.raft.system import RaftAction
 from model_check.runs.run import delivery_of
 from model_check.runs.stabilize import never, take_moves
 from model_check.stepped.play.pulling import fetch_until_sent, has_pulled
-from model_check.stepped.play.recording import SCRIPTED_KINDS, ForeignMove, RecordingDriver
+from model_check.stepped.play.recording import SCRIPTED_KINDS, AdapterMove, RecordingDriver
 from model_check.stepped.play.similarity import Similarity, most_similar, shifted
 from model_check.stepped.play.terms import TermMap
 from model_check.stepped.protocol.observed import ObservedState
@@ -202,7 +202,7 @@ class Translation:
             driver.complete_writes(leader)
             requests = [*driver.sent_since(start)]
 
-    def _on_link(self, messages: Iterable[ForeignMessage], *link: NodeId) -> None:
+    def _on_link(self, messages: Iterable[AdapterMessage], *link: NodeId) -> None:
         for sent_message in map(self._driver.sent_copy_of, messages):
             if sent_message is not None and sent_message.link == link:
                 self._driver.deliver(sent_message)
@@ -243,7 +243,7 @@ class Translation:
             if (reply := self._most_similar(wanted)) and reply[0] != found[0]:
                 self._delivery(reply[0])
 
-    def _after_request_timeout(self, wanted: Message) -> tuple[ForeignMessage, Similarity] | None:
+    def _after_request_timeout(self, wanted: Message) -> tuple[AdapterMessage, Similarity] | None:
         """The most similar message, once the timer has fired that it may wait for. A leader that
         does not announce itself waits for the follower's timer."""
         if RequestTimeout not in self._driver.servers.events:
@@ -266,7 +266,7 @@ class Translation:
         ):
             self._driver.occur(wanted.source, RequestTimeout())
 
-    def _delivery(self, message: ForeignMessage) -> None:
+    def _delivery(self, message: AdapterMessage) -> None:
         driver, request, node = self._driver, understood(message), message.destination
         is_ballot = isinstance(request, RequestVote | PreVote) and (
             driver.state(node).current_term < request.term
@@ -314,7 +314,7 @@ class Translation:
                 for message in self._driver.sent_since(start)
             )
 
-        def is_caused(message: ForeignMessage, sent: int) -> bool:
+        def is_caused(message: AdapterMessage, sent: int) -> bool:
             return sent > start and candidate in (message.source, message.destination)
 
         # Refusals come last: one that names a leader or a later term may end the attempt.
@@ -326,7 +326,7 @@ class Translation:
             self._unknown_until(has_requested, is_caused)
 
     def _unknown_until(
-        self, is_done: Callable[[], bool], is_wanted: Callable[[ForeignMessage, int], bool]
+        self, is_done: Callable[[], bool], is_wanted: Callable[[AdapterMessage, int], bool]
     ) -> None:
         """Deliver the messages of unknown kinds that ``is_wanted`` selects, until ``is_done``.
 
@@ -336,7 +336,7 @@ class Translation:
         """
         driver = self._driver
 
-        def oldest_delivery() -> ForeignMove | None:
+        def oldest_delivery() -> AdapterMove | None:
             for message, sent_at in driver.unknown.items():
                 if (
                     is_wanted(message, sent_at)
@@ -346,14 +346,14 @@ class Translation:
                     return delivery_of(sent)
             return None
 
-        def take(move: ForeignMove) -> None:
+        def take(move: AdapterMove) -> None:
             assert move.sent_message is not None
             self._delivery(move.sent_message.message)
 
         limit = MOST_UNKNOWN * len(driver.run.nodes)
         take_moves(driver.run, iter(oldest_delivery, None), limit=limit, until=is_done, take=take)
 
-    def _most_similar(self, wanted: Message) -> tuple[ForeignMessage, Similarity] | None:
+    def _most_similar(self, wanted: Message) -> tuple[AdapterMessage, Similarity] | None:
         run, link = self._driver.run, (wanted.source, wanted.destination)
         in_flight = [sent.message for sent in (*run.delivered, *run.pending) if sent.link == link]
         if run.network != "fifo":  # a tie must not depend on what was delivered before
@@ -366,11 +366,11 @@ def may_wait(state: ObservedState) -> bool:
     return all(message.kind in SCRIPTED_KINDS for message in state.waiting)
 
 
-def _refuses_pre_vote(message: ForeignMessage) -> bool:
+def _refuses_pre_vote(message: AdapterMessage) -> bool:
     reply = understood(message)
     return isinstance(reply, PreVoteReply) and not reply.vote_granted
 
 
-def _has_same_effect(found: tuple[ForeignMessage, Similarity] | None) -> bool:
+def _has_same_effect(found: tuple[AdapterMessage, Similarity] | None) -> bool:
     """Whether a message was found that grants, refuses or carries entries like the wanted one."""
     return found is not None and found[1][0]

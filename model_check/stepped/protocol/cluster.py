@@ -19,7 +19,7 @@ from model_check.encoding.decoding import AdapterProtocolError
 from model_check.encoding.values import age_part
 from model_check.raft.age import ClusterAge
 from model_check.stepped.protocol.declarations import DECODE, INITIAL_SNAPSHOT, REPEAT, WIDE_LIMITS
-from model_check.stepped.protocol.observed import Arrival, ForeignEvent, foreign_message
+from model_check.stepped.protocol.observed import AdapterEvent, Arrival, adapter_message
 from model_check.stepped.protocol.old_start import (
     AgeRefused,
     campaigns_at_once,
@@ -274,7 +274,7 @@ class Cluster(AdapterProcess):
         self.init = structs.replace(self.init, states=states, in_reply_to=replies[1].in_reply_to)
 
     def perform(
-        self, node: NodeId, events: Sequence[ForeignEvent], *, from_start: bool
+        self, node: NodeId, events: Sequence[AdapterEvent], *, from_start: bool
     ) -> list[EventReply]:
         """Reset ``node`` if ``from_start``, then cause ``events``. Return a reply for each.
 
@@ -287,7 +287,7 @@ class Cluster(AdapterProcess):
         reset = (node,) if from_start else ()
         return self._perform(*self._requests_for(reset, [(node, each) for each in events]))
 
-    def perform_all(self, events: Sequence[tuple[NodeId, ForeignEvent]]) -> list[EventReply]:
+    def perform_all(self, events: Sequence[tuple[NodeId, AdapterEvent]]) -> list[EventReply]:
         """Cause ``events`` at their servers, in one exchange. Return a reply for each.
 
         Raises:
@@ -296,7 +296,7 @@ class Cluster(AdapterProcess):
         return self._perform(*self._requests_for((), events))
 
     def repeat(
-        self, servers: int, events: Sequence[tuple[NodeId, ForeignEvent]]
+        self, servers: int, events: Sequence[tuple[NodeId, AdapterEvent]]
     ) -> dict[NodeId, EventReply]:
         """Reset all ``servers``, then cause ``events`` in order. Return each server's last reply.
 
@@ -309,7 +309,7 @@ class Cluster(AdapterProcess):
         return self.catch_up(nodes, {it: [each for at, each in events if at == it] for it in nodes})
 
     def catch_up(
-        self, reset: Sequence[NodeId], histories: Mapping[NodeId, Sequence[ForeignEvent]]
+        self, reset: Sequence[NodeId], histories: Mapping[NodeId, Sequence[AdapterEvent]]
     ) -> dict[NodeId, EventReply]:
         """Reset some servers, then repeat earlier steps. Return each server's last reply.
 
@@ -417,13 +417,13 @@ class Cluster(AdapterProcess):
         try:
             observed_state(mended.state, mended.fingerprint, provided, custom=self.init.custom)
             for message in mended.messages:
-                foreign_message(message, node)
+                adapter_message(message, node)
             reported_outputs(mended, provided)
         except AdapterProtocolError as error:
             raise self.failed(str(error), reply) from None
 
     def _requests_for(
-        self, reset: Sequence[NodeId], events: Sequence[tuple[NodeId, ForeignEvent]]
+        self, reset: Sequence[NodeId], events: Sequence[tuple[NodeId, AdapterEvent]]
     ) -> tuple[list[NodeRequest], list[int]]:
         """The requests, and for each the position of its event."""
         ids = self._msg_ids
@@ -439,7 +439,7 @@ class Cluster(AdapterProcess):
             requests.append(self._request_for(node, event))
         return requests, positions
 
-    def _request_for(self, node: NodeId, event: ForeignEvent) -> NodeRequest:
+    def _request_for(self, node: NodeId, event: AdapterEvent) -> NodeRequest:
         if isinstance(event, Arrival):
             source, payload = event.message.source, event.message.payload
             return DeliverRequest(

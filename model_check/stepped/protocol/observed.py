@@ -13,7 +13,7 @@ from typing import Literal, TypeAlias, cast
 from model_check.encoding.decoding import AdapterProtocolError
 from model_check.encoding.messages import (
     TERMLESS_HEARTBEAT,
-    ForeignMessage,
+    AdapterMessage,
     MessagePart,
     message_in,
     relayed_read,
@@ -68,7 +68,7 @@ class ObservedState(ReportedState):
     """
 
     fingerprint: str = ""
-    waiting: tuple[ForeignMessage, ...] = ()
+    waiting: tuple[AdapterMessage, ...] = ()
     """The messages that wait for a write. `disk` also lists those whose kind the rules can read."""
     reads: ReadProgress = NO_READS
     backlog: int = 0
@@ -136,14 +136,14 @@ def allows_sole_voter(state: NodeState) -> bool:
 class Arrival:
     """The event that a message arrives at a server behind an adapter."""
 
-    message: ForeignMessage
+    message: AdapterMessage
 
 
 @monitor_record
-class ForeignSend:
+class AdapterSend:
     """The output that a server behind an adapter has created a message, or has let it leave."""
 
-    message: ForeignMessage
+    message: AdapterMessage
     stage: Literal["sent", "waiting", "released"] = "sent"
     """``sent``: it was made in this step, and left at once. ``waiting``: it was made in this step,
     and waits for the disk. ``released``: it has waited, and left in this step."""
@@ -156,9 +156,9 @@ class Continued:
     event: Arrival | ElectionTimeout
 
 
-ForeignEvent: TypeAlias = EnvironmentEvent | Arrival
-ForeignOutput: TypeAlias = (
-    ForeignSend
+AdapterEvent: TypeAlias = EnvironmentEvent | Arrival
+AdapterOutput: TypeAlias = (
+    AdapterSend
     | Apply
     | NotLeader
     | Restore
@@ -170,12 +170,12 @@ ForeignOutput: TypeAlias = (
     | Continued
     | Acknowledged
 )
-ForeignOutcome: TypeAlias = Outcome[ObservedState, ForeignOutput, ForeignMessage]
-ForeignMoment: TypeAlias = Moment[ObservedState, ForeignEvent, ForeignOutput, ForeignMessage]
-ForeignReplay: TypeAlias = Replay[ObservedState, ForeignEvent, ForeignOutput, ForeignMessage]
+AdapterOutcome: TypeAlias = Outcome[ObservedState, AdapterOutput, AdapterMessage]
+AdapterMoment: TypeAlias = Moment[ObservedState, AdapterEvent, AdapterOutput, AdapterMessage]
+AdapterReplay: TypeAlias = Replay[ObservedState, AdapterEvent, AdapterOutput, AdapterMessage]
 
 
-def foreign_message(part: MessagePart, sender: NodeId) -> ForeignMessage:
+def adapter_message(part: MessagePart, sender: NodeId) -> AdapterMessage:
     """The message in ``part``, sent by ``sender``; its destination may be outside the cluster.
 
     Raises:
@@ -197,7 +197,7 @@ def describe_undelivered(addresses: Iterable[NodeId]) -> str:
     )
 
 
-def observed_event(event: ForeignEvent, state: NodeState | None = None) -> ObservedEvent:
+def observed_event(event: AdapterEvent, state: NodeState | None = None) -> ObservedEvent:
     """``event`` as the rules see it, at a server in ``state``."""
     if not isinstance(event, Arrival):
         return custom.for_rules if (custom := as_custom(event)) else event
@@ -215,22 +215,22 @@ def observed_event(event: ForeignEvent, state: NodeState | None = None) -> Obser
     return Receive(message)
 
 
-def handled_event(event: ForeignEvent, outputs: Sequence[ForeignOutput]) -> ForeignEvent:
+def handled_event(event: AdapterEvent, outputs: Sequence[AdapterOutput]) -> AdapterEvent:
     """The event that a step with these outputs handles: ``event``, unless it is `Continued`."""
     return outputs[0].event if outputs and isinstance(outputs[0], Continued) else event
 
 
-def leaving(outputs: Iterable[ForeignOutput]) -> tuple[ForeignMessage, ...]:
+def leaving(outputs: Iterable[AdapterOutput]) -> tuple[AdapterMessage, ...]:
     """The messages that leave a server in a step with these outputs."""
     return tuple(
-        [it.message for it in outputs if type(it) is ForeignSend and it.stage != "waiting"]
+        [it.message for it in outputs if type(it) is AdapterSend and it.stage != "waiting"]
     )
 
 
-def as_core_output(output: ForeignOutput) -> Output | None:
+def as_core_output(output: AdapterOutput) -> Output | None:
     """``output`` as an output of the core; None for a message that is of an unknown kind, or was
     created in an earlier step."""
-    if not isinstance(output, ForeignSend):
+    if not isinstance(output, AdapterSend):
         return cast("Output", output)  # the rules pass over answers and broken promises
     message = understood(output.message)
     return None if message is None or output.stage == "released" else Send(message)

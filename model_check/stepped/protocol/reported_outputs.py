@@ -11,7 +11,7 @@ from msgspec import UNSET
 from model_check.encoding.decoding import AdapterProtocolError
 from model_check.encoding.entries import entry_in
 from model_check.encoding.messages import (
-    ForeignMessage,
+    AdapterMessage,
     message_in,
     understood,
 )
@@ -23,11 +23,11 @@ from model_check.stepped.protocol.declarations import (
 )
 from model_check.stepped.protocol.observed import (
     NO_READS,
+    AdapterEvent,
     Arrival,
     Continued,
-    ForeignEvent,
     ObservedState,
-    foreign_message,
+    adapter_message,
 )
 from model_check.stepped.protocol.replies import (
     AnswerPart,
@@ -99,10 +99,10 @@ def reported_continuation(reply: EventReply, node: NodeId) -> Continued | None:
         raise AdapterProtocolError(
             f"server {node} continues a message to server {part.destination}"
         )
-    return Continued(Arrival(foreign_message(part, part.source)))
+    return Continued(Arrival(adapter_message(part, part.source)))
 
 
-def late_messages(reply: EventReply) -> tuple[ForeignMessage, ...]:
+def late_messages(reply: EventReply) -> tuple[AdapterMessage, ...]:
     """The messages in ``reply`` that the server has created in an earlier state."""
     return tuple([message_in(part) for part in reply.messages if part.late])
 
@@ -128,7 +128,7 @@ def _answer(part: AnswerPart) -> ClientAnswer:
 
 
 def lost_reads(
-    before: ObservedState, event: ForeignEvent, after: ObservedState, answers: Sequence[ReadReady]
+    before: ObservedState, event: AdapterEvent, after: ObservedState, answers: Sequence[ReadReady]
 ) -> tuple[ReadLost, ...]:
     """The reads that a step has dropped without an answer, other than by a crash.
 
@@ -154,7 +154,7 @@ def lost_reads(
     return tuple(map(ReadLost, sorted(left)))
 
 
-def require_begun_rounds(state: ObservedState, sent: Iterable[ForeignMessage]) -> None:
+def require_begun_rounds(state: ObservedState, sent: Iterable[AdapterMessage]) -> None:
     """Check that a leader's state counts the rounds that it has ``sent``.
 
     Raises:

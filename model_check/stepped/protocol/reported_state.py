@@ -12,7 +12,7 @@ from msgspec import UNSET, UnsetType
 from model_check.encoding.cache import BoundedCache
 from model_check.encoding.decoding import AdapterProtocolError
 from model_check.encoding.messages import (
-    ForeignMessage,
+    AdapterMessage,
     understood,
 )
 from model_check.encoding.number_sets import numbers_in
@@ -28,7 +28,7 @@ from model_check.stepped.protocol.declarations import (
 from model_check.stepped.protocol.observed import (
     NO_READS,
     ObservedState,
-    foreign_message,
+    adapter_message,
 )
 from model_check.stepped.protocol.states import (
     DiskPart,
@@ -51,7 +51,7 @@ from spec.observation.observed_step import BARE_ROLES, ShutDown
 _encoded = msgspec.json.Encoder().encode
 # The key of each is the JSON of a part, and what else its translation depends on.
 _STATES: BoundedCache[Hashable, ObservedState] = BoundedCache(most=1 << 23)
-_DISKS: BoundedCache[Hashable, tuple[AsyncDisk, tuple[ForeignMessage, ...]]] = BoundedCache(1 << 22)
+_DISKS: BoundedCache[Hashable, tuple[AsyncDisk, tuple[AdapterMessage, ...]]] = BoundedCache(1 << 22)
 
 
 def observed_state(
@@ -110,7 +110,7 @@ def _translated(
     )
 
 
-def _disk(part: DiskPart, provided: frozenset[str]) -> tuple[AsyncDisk, tuple[ForeignMessage, ...]]:
+def _disk(part: DiskPart, provided: frozenset[str]) -> tuple[AsyncDisk, tuple[AdapterMessage, ...]]:
     """A disk, and the messages that wait for it."""
     key = _encoded(part), provided
     if (known := _DISKS.get(key)) is not None:
@@ -118,7 +118,7 @@ def _disk(part: DiskPart, provided: frozenset[str]) -> tuple[AsyncDisk, tuple[Fo
     writes, waiting = [], []
     for number, write in enumerate(part.writes):
         stored = durable_state(f"state.disk.writes[{number}].durable", write.durable, provided)
-        messages = [foreign_message(each, each.source) for each in write.messages]
+        messages = [adapter_message(each, each.source) for each in write.messages]
         writes.append(Write(stored, tuple(filter(None, map(understood, messages)))))
         waiting += messages
     durable = durable_state("state.disk.durable", part.durable, provided)

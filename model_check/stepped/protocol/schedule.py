@@ -17,7 +17,7 @@ from model_check.encoding.events import (
     EventTypes,
     union_of,
 )
-from model_check.encoding.messages import ForeignMessage, MessagePart
+from model_check.encoding.messages import AdapterMessage, MessagePart
 from model_check.encoding.values import (
     AgePart,
     NodeNumber,
@@ -35,7 +35,7 @@ from model_check.raft.custom_events import (
     require_name,
 )
 from model_check.runs.configurations import is_requestable
-from model_check.stepped.protocol.observed import Arrival, ForeignEvent, foreign_message
+from model_check.stepped.protocol.observed import AdapterEvent, Arrival, adapter_message
 from model_check.stepped.protocol.requests import REPEATED_EVENTS, StandardEventPart, like_part
 from raft_ref import (
     Members,
@@ -48,13 +48,13 @@ from raft_ref.event_kinds import (
 from raft_ref.files.limits import MAX_RUN_SERVERS
 from raft_ref.schema import Kind
 
-ForeignAction: TypeAlias = Action[ForeignEvent, ForeignMessage]
+AdapterAction: TypeAlias = Action[AdapterEvent, AdapterMessage]
 
 DETERMINISM = "Determinism"
 """The finding of a schedule that shows nondeterminism. Its replay compares several processes."""
 
 
-def local_event(action: ForeignAction) -> tuple[NodeId, ForeignEvent] | None:
+def local_event(action: AdapterAction) -> tuple[NodeId, AdapterEvent] | None:
     """The server at which an action happens, and the event there; None if a message is lost."""
     match action:
         case Deliver(message):
@@ -151,7 +151,7 @@ _ACTIONS = msgspec.json.Decoder(ScheduledAction)
 _SCHEDULES = msgspec.json.Decoder(SchedulePart)
 
 
-def encode_action(action: ForeignAction) -> ScheduledAction:
+def encode_action(action: AdapterAction) -> ScheduledAction:
     """``action`` as JSON data."""
     match action:
         case Deliver(message):
@@ -162,7 +162,7 @@ def encode_action(action: ForeignAction) -> ScheduledAction:
             return _event_part(node, event)
 
 
-def _event_part(node: int, event: ForeignEvent) -> ScheduledAction:
+def _event_part(node: int, event: AdapterEvent) -> ScheduledAction:
     if isinstance(event, Arrival):
         return ScheduledDelivery(message=_message_part(event.message))
     if custom := as_custom(event):
@@ -176,7 +176,7 @@ def _event_part(node: int, event: ForeignEvent) -> ScheduledAction:
     return _EVENTS.part(event, node=node)
 
 
-def _message_part(message: ForeignMessage) -> MessagePart:
+def _message_part(message: AdapterMessage) -> MessagePart:
     return MessagePart(
         source=message.source,
         destination=message.destination,
@@ -186,7 +186,7 @@ def _message_part(message: ForeignMessage) -> MessagePart:
     )
 
 
-def decode_action(part: ScheduledAction, servers: int) -> ForeignAction:
+def decode_action(part: ScheduledAction, servers: int) -> AdapterAction:
     """The action in ``part``, for a cluster of this many ``servers``.
 
     Raises:
@@ -202,7 +202,7 @@ def decode_action(part: ScheduledAction, servers: int) -> ForeignAction:
             return Occur(part.node, _decode_event(part, servers))
 
 
-def _decode_event(part: EventPart, servers: int) -> ForeignEvent:
+def _decode_event(part: EventPart, servers: int) -> AdapterEvent:
     if not isinstance(part, CustomPart):
         return within_cluster(_EVENTS.event(part), servers)
     like = None if part.like is UNSET else within_cluster(REPEATED_EVENTS.event(part.like), servers)
@@ -223,10 +223,10 @@ def within_cluster(event: EnvironmentEvent, servers: int) -> EnvironmentEvent:
     return event
 
 
-def _decode_message(part: MessagePart, servers: int) -> ForeignMessage:
+def _decode_message(part: MessagePart, servers: int) -> AdapterMessage:
     _require_server(part.source, servers)
     _require_server(part.destination, servers)
-    return foreign_message(part, part.source)
+    return adapter_message(part, part.source)
 
 
 def _require_server(node: int, servers: int) -> None:
@@ -234,12 +234,12 @@ def _require_server(node: int, servers: int) -> None:
         raise AdapterProtocolError(f"there is no server {node}: the cluster has {servers}")
 
 
-def encode_local_event(node: int, event: ForeignEvent) -> str:
+def encode_local_event(node: int, event: AdapterEvent) -> str:
     """An event at ``node`` as one line of JSON."""
     return msgspec.json.encode(_event_part(node, event)).decode()
 
 
-def decode_local_event(text: str, servers: int) -> ForeignEvent:
+def decode_local_event(text: str, servers: int) -> AdapterEvent:
     """The event that `encode_local_event` wrote as ``text``.
 
     Raises:
@@ -262,7 +262,7 @@ class Schedule:
     options: dict[str, str]
     network: NetworkPart
     finding: str
-    actions: tuple[ForeignAction, ...]
+    actions: tuple[AdapterAction, ...]
     voters: int | None = None
     heal: HealPart | None = None
     age: ClusterAge | None = None

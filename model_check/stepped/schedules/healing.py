@@ -10,7 +10,7 @@ from contextlib import closing
 from dataclasses import replace
 from typing import cast
 
-from model_check.encoding.messages import ForeignMessage
+from model_check.encoding.messages import AdapterMessage
 from model_check.findings.lasting_fault import LastingFault
 from model_check.findings.stall import HealingWorkload
 from model_check.kernel.actions import Action
@@ -20,40 +20,40 @@ from model_check.runs.healing.phase import heal
 from model_check.runs.run import Run
 from model_check.stepped.confirming.result import ReplayResult
 from model_check.stepped.exploring.replay import replay_schedule
-from model_check.stepped.protocol.schedule import ForeignAction, Schedule
+from model_check.stepped.protocol.schedule import AdapterAction, Schedule
 from model_check.stepped.schedules.limits import limit_in
 from model_check.stepped.servers.adapter import AdapterServers
-from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.setup import AdapterSetup
 from raft_ref import NodeId
 from raft_ref.event_kinds import EnvironmentEvent
 
 
-def foreign_healing(
-    setup: ForeignSetup,
-    actions: Iterable[ForeignAction],
+def adapter_healing(
+    setup: AdapterSetup,
+    actions: Iterable[AdapterAction],
     down: Iterable[NodeId],
     workload: HealingWorkload = "all",
     fault: LastingFault | None = None,
-) -> Healing[ForeignMessage]:
+) -> Healing[AdapterMessage]:
     """The healing phase after ``actions``, which must be possible, on a new process. The phase
     with ``workload`` is tried first.
 
     Raises:
         AdapterFailed: if the adapter is at fault.
     """
-    taken = cast("Iterable[Action[EnvironmentEvent, ForeignMessage]]", actions)
+    taken = cast("Iterable[Action[EnvironmentEvent, AdapterMessage]]", actions)
     with closing(AdapterServers(setup)) as servers:
         return heal(Run.of(servers, taken), frozenset(down), first=workload, fault=fault)
 
 
-def replay_healed_schedule(setup: ForeignSetup, schedule: Schedule) -> ReplayResult:
+def replay_healed_schedule(setup: AdapterSetup, schedule: Schedule) -> ReplayResult:
     """Like `replay_schedule`, but also run the schedule's final fault-free phase, if it has one."""
     without_rules = replace(setup, space=replace(setup.space, rules=False))
     if schedule.heal is None or replay_schedule(without_rules, schedule).verdict is not None:
         return replay_schedule(setup, schedule)
     phase, fault = schedule.heal, schedule.heal.despite or None
-    healed = foreign_healing(setup, schedule.actions, phase.without, phase.workload, fault)
-    actions = cast("tuple[ForeignAction, ...]", tuple(move.action for move in healed.run.moves))
+    healed = adapter_healing(setup, schedule.actions, phase.without, phase.workload, fault)
+    actions = cast("tuple[AdapterAction, ...]", tuple(move.action for move in healed.run.moves))
     if healed.stall and healed.stall.is_limit:
         result = replay_schedule(setup, replace(schedule, actions=actions))
         return replace(result, availability_limits=(limit_in(setup, result.uncut, healed.stall),))

@@ -13,7 +13,7 @@ from dataclasses import dataclass, replace
 from typing import Literal, TypeAlias
 
 from model_check.encoding.decoding import AdapterProtocolError
-from model_check.encoding.messages import FIGURE_2_KINDS, ForeignMessage
+from model_check.encoding.messages import FIGURE_2_KINDS, AdapterMessage
 from model_check.findings.stall import Stall
 from model_check.kernel.actions import Deliver, Lose
 from model_check.raft.custom_events import as_custom
@@ -27,9 +27,9 @@ from model_check.stepped.confirming.step import can_occur
 from model_check.stepped.coverage import Coverage
 from model_check.stepped.describe import describe_message
 from model_check.stepped.play.player import Player
-from model_check.stepped.play.recording import ForeignMove, RecordingDriver
+from model_check.stepped.play.recording import AdapterMove, RecordingDriver
 from model_check.stepped.play.translation import MOST_UNKNOWN
-from model_check.stepped.schedules.healing import foreign_healing
+from model_check.stepped.schedules.healing import adapter_healing
 from model_check.stepped.schedules.limits import limit_in
 from model_check.stepped.schedules.mailbox import Mailbox, link_of
 from model_check.stepped.schedules.steps import (
@@ -45,7 +45,7 @@ from model_check.stepped.schedules.steps import (
     SettleStep,
     TextSchedule,
 )
-from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.setup import AdapterSetup
 from raft_ref import (
     ApplyTurn,
     ChangeRequest,
@@ -90,7 +90,10 @@ class PlayedSchedule:
         if replay.findings:
             verdict = "failed-step" if replay.findings[0].is_failure else "violates"
         elif verdict == "played" and self.line and self.line != schedule.lines[-1][0]:
-            verdict, reason = "inconclusive", f"a known finding ends the run at line {self.line}"
+            verdict, reason = (
+                "inconclusive",
+                f"an accepted finding ends the run at line {self.line}",
+            )
         return replace(self, replay=replay, verdict=verdict, reason=reason)
 
 
@@ -110,7 +113,7 @@ class _Diverged(_EndOfRun):
         self.args = (reason,)  # unpickling passes these to the constructor
 
 
-def play_schedule(setup: ForeignSetup, schedule: TextSchedule) -> PlayedSchedule:
+def play_schedule(setup: AdapterSetup, schedule: TextSchedule) -> PlayedSchedule:
     """Play ``schedule``, and confirm a finding on a new process.
 
     Raises:
@@ -123,13 +126,13 @@ def play_schedule(setup: ForeignSetup, schedule: TextSchedule) -> PlayedSchedule
     return played
 
 
-def play_once(setup: ForeignSetup, schedule: TextSchedule) -> PlayedSchedule:
+def play_once(setup: AdapterSetup, schedule: TextSchedule) -> PlayedSchedule:
     """Like `play_schedule`, but do not confirm a finding on a new process."""
     with closing(Player(setup.adapter, setup.space, setup.profile)) as player:
         return play_on(player, setup, schedule)
 
 
-def play_on(player: Player, setup: ForeignSetup, schedule: TextSchedule) -> PlayedSchedule:
+def play_on(player: Player, setup: AdapterSetup, schedule: TextSchedule) -> PlayedSchedule:
     """Like `play_once`, on a running process."""
     setup = setup.declaring(player.reader.init.features)
     interpreter = _Interpreter(schedule, player.reader, setup)
@@ -160,7 +163,7 @@ class _Interpreter:
 
     _driver: RecordingDriver
 
-    def __init__(self, schedule: TextSchedule, reader: StepReader, setup: ForeignSetup) -> None:
+    def __init__(self, schedule: TextSchedule, reader: StepReader, setup: AdapterSetup) -> None:
         self._setup, self._lines, self._manual = setup, schedule.lines, schedule.manual
         self._features = reader.init.features
         self._hidden = reader.hidden | ({"read", "members"} - reader.init.provided)
@@ -272,7 +275,7 @@ class _Interpreter:
         if isinstance(event, Restart):  # a busy server first takes its due events
             self._driver.occur(node, event)
 
-    def _messages(self, step: MessageStep) -> list[ForeignMessage]:
+    def _messages(self, step: MessageStep) -> list[AdapterMessage]:
         """The messages that a line selects. If a message to deliver is missing, a heartbeat and the
         implementation's own kinds of messages may first prompt its sender."""
         link = step.source, step.destination
@@ -291,7 +294,7 @@ class _Interpreter:
         newest = "; ".join(map(describe_message, others[-3:])) or "none"
         raise _Diverged(f"no such message; the newest on that link: {newest}")
 
-    def _selected(self, step: MessageStep) -> list[ForeignMessage]:
+    def _selected(self, step: MessageStep) -> list[AdapterMessage]:
         """Return the messages that ``step`` selects. If there are none, return the matching fetches
         or answers of a Raft that pulls."""
         if (found := self._mailbox.selected(step)) or not (pulled := step.pulled()):
@@ -299,12 +302,12 @@ class _Interpreter:
         return [] if pulled.kind in self._manual else self._mailbox.selected(pulled)
 
     def _deliver_other_kinds(
-        self, is_wanted: Callable[[ForeignMessage], bool], is_done: Callable[[], bool]
+        self, is_wanted: Callable[[AdapterMessage], bool], is_done: Callable[[], bool]
     ) -> None:
         """Deliver wanted messages outside Figure 2, such as pre-votes, until ``is_done``. So one
         schedule fits implementations with and without them. Kinds declared ``manual`` are left."""
 
-        def is_automatic(message: ForeignMessage) -> bool:
+        def is_automatic(message: AdapterMessage) -> bool:
             return message.kind not in FIGURE_2_KINDS | self._manual and is_wanted(message)
 
         self._deliver_oldest(is_automatic, MOST_UNKNOWN * len(self._driver.run.nodes), is_done)
@@ -313,7 +316,7 @@ class _Interpreter:
         """Deliver the messages among ``nodes``, and cause their due events, until none is left.
         Fetches and answers that only repeat themselves stay in flight."""
 
-        def is_inside(message: ForeignMessage) -> bool:
+        def is_inside(message: AdapterMessage) -> bool:
             return nodes.issuperset(link_of(message))
 
         def is_idle() -> bool:
@@ -335,7 +338,7 @@ class _Interpreter:
         """Play a healing phase, and check for progress.
         Another process finds its actions; here they are checked like any other."""
         before = [moment.action for moment in self._driver.moments]
-        healing = foreign_healing(self._setup, before, step.down, step.workload, step.fault)
+        healing = adapter_healing(self._setup, before, step.down, step.workload, step.fault)
         for move in healing.run.moves[len(before) :]:
             if own := self._driver.move_of(move.action):
                 self._driver.take_alone(own)
@@ -351,7 +354,7 @@ class _Interpreter:
 
     def _deliver_oldest(
         self,
-        is_wanted: Callable[[ForeignMessage], bool],
+        is_wanted: Callable[[AdapterMessage], bool],
         limit: int,
         until: Callable[[], bool] = never,
     ) -> Stabilized:
@@ -361,20 +364,20 @@ class _Interpreter:
         again counts once, and a lost message is gone on every kind of network.
         """
 
-        def deliveries() -> Iterator[ForeignMove]:
+        def deliveries() -> Iterator[AdapterMove]:
             while (message := next(filter(is_wanted, self._mailbox.pending), None)) is not None:
                 yield delivery_of(self._in_network(message))
 
         run, take = self._driver.run, self._take_in_link_order
         return take_moves(run, deliveries(), limit=limit, until=until, take=take)
 
-    def _in_network(self, message: ForeignMessage) -> SentMessage[ForeignMessage]:
+    def _in_network(self, message: AdapterMessage) -> SentMessage[AdapterMessage]:
         """Return the copy of ``message`` that can still arrive, or make the run inconclusive."""
         if (sent := self._driver.sent_copy_of(message)) is None:
             raise _EndOfRun("inconclusive", "this network delivers a message only once")
         return sent
 
-    def _take_in_link_order(self, move: ForeignMove) -> None:
+    def _take_in_link_order(self, move: AdapterMove) -> None:
         """Deliver or lose a message. The messages ahead of it on a FIFO link are lost first, or
         delivered if the network loses none."""
         driver, (receiver, _, sent, is_lost) = self._driver, move

@@ -7,12 +7,12 @@ from dataclasses import replace
 from model_check.findings.availability import AvailabilityLimit
 from model_check.findings.settings import settings_phrase
 from model_check.findings.stall import Stall
-from model_check.stepped.protocol.observed import ForeignReplay, settings_of
+from model_check.stepped.protocol.observed import AdapterReplay, settings_of
 from model_check.stepped.schedules.writer import schedule_text
-from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.setup import AdapterSetup
 
 
-def limit_in(setup: ForeignSetup, run: ForeignReplay, stall: Stall) -> AvailabilityLimit:
+def limit_in(setup: AdapterSetup, run: AdapterReplay, stall: Stall) -> AvailabilityLimit:
     """Return the limit that ``stall``, at the end of ``run``, shows."""
     return AvailabilityLimit(
         name=stall.symptom,

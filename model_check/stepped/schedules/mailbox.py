@@ -6,9 +6,9 @@ from collections import defaultdict
 from collections.abc import Iterable
 from itertools import count, islice
 
-from model_check.encoding.messages import ForeignMessage
+from model_check.encoding.messages import AdapterMessage
 from model_check.kernel.actions import Deliver, Lose, Occur
-from model_check.stepped.protocol.schedule import ForeignAction, NetworkPart
+from model_check.stepped.protocol.schedule import AdapterAction, NetworkPart
 from model_check.stepped.schedules.steps import MessageStep
 from raft_ref import Restart
 
@@ -20,21 +20,21 @@ class Mailbox:
         self.is_fifo, self._capacity = network.name == "fifo", network.max_in_flight
         # Each sending has a number, so that none of thousands is found by a scan.
         self._next_number = count().__next__
-        self._pending: dict[int, ForeignMessage] = {}
-        self._links: defaultdict[tuple[int, int], dict[int, ForeignMessage]] = defaultdict(dict)
-        self._numbers: defaultdict[ForeignMessage, list[int]] = defaultdict(list)
-        self._delivered: dict[ForeignMessage, None] = {}
+        self._pending: dict[int, AdapterMessage] = {}
+        self._links: defaultdict[tuple[int, int], dict[int, AdapterMessage]] = defaultdict(dict)
+        self._numbers: defaultdict[AdapterMessage, list[int]] = defaultdict(list)
+        self._delivered: dict[AdapterMessage, None] = {}
 
     @property
-    def pending(self) -> Iterable[ForeignMessage]:
+    def pending(self) -> Iterable[AdapterMessage]:
         """The messages that were neither delivered nor lost since they were sent, oldest first."""
         return self._pending.values()
 
-    def is_pending(self, message: ForeignMessage) -> bool:
+    def is_pending(self, message: AdapterMessage) -> bool:
         """Whether ``message`` is among the `pending` messages."""
         return bool(self._numbers.get(message))
 
-    def record(self, action: ForeignAction, sent: Iterable[ForeignMessage] = ()) -> None:
+    def record(self, action: AdapterAction, sent: Iterable[AdapterMessage] = ()) -> None:
         """Note an action, and the messages that it has sent."""
         match action:
             case Deliver(message):
@@ -55,7 +55,7 @@ class Mailbox:
             self._numbers[message].append(number := self._next_number())
             self._pending[number] = link[number] = message
 
-    def selected(self, step: MessageStep) -> list[ForeignMessage]:
+    def selected(self, step: MessageStep) -> list[AdapterMessage]:
         """The messages that ``step`` describes."""
         link, position = self._links[step.source, step.destination], step.position
         among = self._delivered.keys() if step.verb == "redeliver" else link.values()
@@ -66,12 +66,12 @@ class Mailbox:
             return [*found]
         return [*islice(found, position, position + 1)] if position < len(among) else []
 
-    def _remove(self, message: ForeignMessage) -> None:
+    def _remove(self, message: AdapterMessage) -> None:
         if numbers := self._numbers.get(message):
             number = numbers.pop(0)
             del self._pending[number], self._links[link_of(message)][number]
 
 
-def link_of(message: ForeignMessage) -> tuple[int, int]:
+def link_of(message: AdapterMessage) -> tuple[int, int]:
     """The sender and the receiver."""
     return message.source, message.destination

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Literal, NamedTuple, TypeAlias
 
-from model_check.encoding.messages import ADAPTER_TYPES, ForeignMessage
+from model_check.encoding.messages import ADAPTER_TYPES, AdapterMessage
 from model_check.encoding.spelling import kind_spelt
 from model_check.findings.lasting_fault import LastingFault
 from model_check.findings.stall import HealingWorkload
@@ -93,7 +93,7 @@ class FieldTest(NamedTuple):
         return f"{self.name}{self.operator}{json.dumps(self.value)}"
 
 
-def fields_of(message: ForeignMessage) -> dict[str, object]:
+def fields_of(message: AdapterMessage) -> dict[str, object]:
     """The fields that a line can test. An array stands for its length."""
     fields: dict[str, object] = {
         name: len(value) if isinstance(value, list) else value
@@ -143,7 +143,7 @@ class MessageStep:
     destination: NodeId
     tests: tuple[FieldTest, ...] = ()
 
-    def matches(self, message: ForeignMessage) -> bool:
+    def matches(self, message: AdapterMessage) -> bool:
         """Whether ``message`` has this link, kind and fields."""
         if (message.source, message.destination) != (self.source, self.destination):
             return False

@@ -13,7 +13,7 @@ from dataclasses import replace
 from itertools import groupby
 from typing import cast
 
-from model_check.encoding.messages import FIGURE_2_KINDS, ForeignMessage, own_name
+from model_check.encoding.messages import FIGURE_2_KINDS, AdapterMessage, own_name
 from model_check.findings.crashes import without_traceback
 from model_check.findings.stall import Stall
 from model_check.kernel.actions import Deliver, Lose, Occur
@@ -23,8 +23,8 @@ from model_check.raft.check import RaftReplay, Setup
 from model_check.raft.custom_events import as_custom
 from model_check.runs.bursts import bursts_in, counted_texts
 from model_check.runs.configurations import voters_at_start
-from model_check.stepped.protocol.observed import Arrival, ForeignReplay, ObservedState
-from model_check.stepped.protocol.schedule import ForeignAction, NetworkPart
+from model_check.stepped.protocol.observed import AdapterReplay, Arrival, ObservedState
+from model_check.stepped.protocol.schedule import AdapterAction, NetworkPart
 from model_check.stepped.schedules.mailbox import Mailbox, link_of
 from model_check.stepped.schedules.steps import (
     APPLIES,
@@ -37,7 +37,7 @@ from model_check.stepped.schedules.steps import (
     MessageStep,
     fields_of,
 )
-from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.setup import AdapterSetup
 from raft_ref import (
     Members,
     Message,
@@ -54,7 +54,7 @@ from raft_ref.tracing import message_part
 from spec.extensions.disk.evidence import disk_of
 
 
-def schedule_text(setup: ForeignSetup, run: ForeignReplay) -> str:
+def schedule_text(setup: AdapterSetup, run: AdapterReplay) -> str:
     """A run of an implementation as a schedule."""
     given = setup.configured_like(run.initial).adapter.all_options
     options = (f"option {_word(name)}={_word(value)}" for name, value in given.items())
@@ -84,7 +84,7 @@ def members_words(members: Members) -> str:
     return " ".join(f"{name} {servers}" for name, servers in groups.items() if servers)
 
 
-def _text(space: Setup, settings: Iterable[str], run: RaftReplay | ForeignReplay) -> str:
+def _text(space: Setup, settings: Iterable[str], run: RaftReplay | AdapterReplay) -> str:
     network = NetworkPart(name=space.network, max_in_flight=space.max_in_flight, loss=space.loss)
     mailbox, steps = Mailbox(network), []
     manual = {WRITES} if disk_of(run.initial[0]) is not None else set()
@@ -143,25 +143,25 @@ def _with_bursts(steps: list[str]) -> Iterator[str]:
 
 
 def _actions(
-    run: RaftReplay | ForeignReplay,
-) -> Iterator[tuple[ForeignAction, list[ForeignMessage]]]:
+    run: RaftReplay | AdapterReplay,
+) -> Iterator[tuple[AdapterAction, list[AdapterMessage]]]:
     for moment in run.moments:
-        sent = [] if moment.outcome is None else [*map(_foreign, moment.outcome.messages)]
+        sent = [] if moment.outcome is None else [*map(_for_adapter, moment.outcome.messages)]
         match moment.action:
             case Deliver(message):
-                yield Deliver(_foreign(message)), sent
+                yield Deliver(_for_adapter(message)), sent
             case Lose(message):
-                yield Lose(_foreign(message)), sent
+                yield Lose(_for_adapter(message)), sent
             case Occur():
-                yield cast(ForeignAction, moment.action), sent
+                yield cast(AdapterAction, moment.action), sent
 
 
-def _foreign(message: Message | ForeignMessage) -> ForeignMessage:
-    if isinstance(message, ForeignMessage):
+def _for_adapter(message: Message | AdapterMessage) -> AdapterMessage:
+    if isinstance(message, AdapterMessage):
         return message
     part = message_part(message)
     fields = json.dumps(part["fields"])
-    return ForeignMessage(message.source, message.destination, str(part["kind"]), fields, "")
+    return AdapterMessage(message.source, message.destination, str(part["kind"]), fields, "")
 
 
 def event_words(node: NodeId, event: EnvironmentEvent) -> str:
@@ -186,7 +186,7 @@ def event_words(node: NodeId, event: EnvironmentEvent) -> str:
             return f"{start} {_word(str(argument))}"
 
 
-def _line(action: ForeignAction, mailbox: Mailbox, *, is_in_burst: bool) -> str:
+def _line(action: AdapterAction, mailbox: Mailbox, *, is_in_burst: bool) -> str:
     if isinstance(action, Occur):
         assert not isinstance(action.event, Arrival)
         return event_words(action.node, action.event)
@@ -196,7 +196,7 @@ def _line(action: ForeignAction, mailbox: Mailbox, *, is_in_burst: bool) -> str:
 
 
 def _describing(
-    action: Deliver[ForeignMessage] | Lose[ForeignMessage], mailbox: Mailbox, *, is_in_burst: bool
+    action: Deliver[AdapterMessage] | Lose[AdapterMessage], mailbox: Mailbox, *, is_in_burst: bool
 ) -> MessageStep:
     """A step that selects the message of ``action``."""
     message, fields = action.message, fields_of(action.message)

@@ -22,10 +22,10 @@ from model_check.stepped.confirming.determinism import (
 from model_check.stepped.confirming.difference import difference
 from model_check.stepped.confirming.failures import failure_label
 from model_check.stepped.confirming.reader import StepReader, step_in
-from model_check.stepped.confirming.step import ForeignStep, without_fingerprint
+from model_check.stepped.confirming.step import AdapterStep, without_fingerprint
 from model_check.stepped.protocol.cluster import Adapter, Cluster, OptionsRefused
 from model_check.stepped.protocol.declarations import EVENT_TYPES, PARTIAL_FINGERPRINTS
-from model_check.stepped.protocol.observed import Arrival, ForeignEvent, ObservedState
+from model_check.stepped.protocol.observed import AdapterEvent, Arrival, ObservedState
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.protocol.replies import EventReply, InitOk
 from model_check.stepped.protocol.settings import BASE, DEFAULTS, free_settings, preset_names
@@ -349,7 +349,7 @@ def _endless_fingerprints(
         history = step.history + step.history[-1:] * REPETITIONS
         with suppress(StepFailed):  # a new step, so a matter of the Raft
             replies = cluster.perform(step.node, history, from_start=True)[-REPETITIONS:]
-            states = [ForeignStep(step_in(reply, step.node, cluster).state) for reply in replies]
+            states = [AdapterStep(step_in(reply, step.node, cluster).state) for reply in replies]
             if len(set(states)) < REPETITIONS or len(set(map(without_fingerprint, states))) > 1:
                 continue
             if _counts_tokens(cluster, step.node, history, replies):
@@ -363,7 +363,7 @@ def _endless_fingerprints(
 
 
 def _counts_tokens(
-    cluster: Cluster, node: NodeId, history: Sequence[ForeignEvent], replies: Sequence[EventReply]
+    cluster: Cluster, node: NodeId, history: Sequence[AdapterEvent], replies: Sequence[EventReply]
 ) -> bool:
     """Whether the last repetition in ``history`` changes the server's messages. A counter of
     tokens does, and belongs in the fingerprint. ``replies`` are those to the repetitions."""

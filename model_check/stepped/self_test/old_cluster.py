@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from model_check.raft.age import ClusterAge
 from model_check.stepped.confirming.difference import difference
 from model_check.stepped.confirming.reader import StepReader, step_in
-from model_check.stepped.confirming.step import ForeignStep
+from model_check.stepped.confirming.step import AdapterStep
 from model_check.stepped.protocol.cluster import Adapter, Cluster
 from model_check.stepped.protocol.declarations import INITIAL_SNAPSHOT
 from model_check.stepped.protocol.observed import ObservedState
@@ -55,7 +55,7 @@ def _faults(
                 yield f"a restart fails: {failed.how}"
             return
         if _loses(first, after := step_in(reply, 1, cluster).state):
-            changed = difference(ForeignStep(first), ForeignStep(after))
+            changed = difference(AdapterStep(first), AdapterStep(after))
             yield f"a restart loses it: write the term and the snapshot to the disk; {changed}"
 
 

@@ -10,15 +10,15 @@ from collections.abc import Callable, Collection, Iterator
 from random import Random
 from typing import NamedTuple, TypeAlias
 
-from model_check.encoding.messages import ForeignMessage
+from model_check.encoding.messages import AdapterMessage
 from model_check.runs.configurations import change_towards, last_members
 from model_check.stepped.confirming.reader import step_in
-from model_check.stepped.confirming.step import ForeignStep, can_occur, outcome_of
+from model_check.stepped.confirming.step import AdapterStep, can_occur, outcome_of
 from model_check.stepped.describe import describe_event
 from model_check.stepped.protocol.cluster import Cluster
 from model_check.stepped.protocol.observed import (
+    AdapterEvent,
     Arrival,
-    ForeignEvent,
     ObservedState,
 )
 from model_check.stepped.protocol.replies import InitOk
@@ -53,9 +53,9 @@ class RecordedStep(NamedTuple):
 
     node: NodeId
     before: ObservedState
-    history: tuple[ForeignEvent, ...]
+    history: tuple[AdapterEvent, ...]
     """All events of the server in this run; the last one is that of this step."""
-    result: ForeignStep
+    result: AdapterStep
 
     @property
     def when(self) -> str:
@@ -69,8 +69,8 @@ class RunRecorder:
     def __init__(self, cluster: Cluster, initial: tuple[ObservedState, ...]) -> None:
         self._cluster = cluster
         self._states = dict(enumerate(initial, start=1))
-        self._histories: dict[NodeId, tuple[ForeignEvent, ...]] = dict.fromkeys(self._states, ())
-        self._in_flight: list[ForeignMessage] = []
+        self._histories: dict[NodeId, tuple[AdapterEvent, ...]] = dict.fromkeys(self._states, ())
+        self._in_flight: list[AdapterMessage] = []
         self._first_members = last_members(initial[0].log).servers
 
     def orderly(self) -> Iterator[RecordedStep]:
@@ -168,7 +168,7 @@ class RunRecorder:
         yield from self.losing((2, 3), 1, *["propose"] * min(lacking, MOST_DELIVERIES))
         yield from self.losing((2, 3), 1, "restart", "contact_lost", "election_timeout")
 
-    def answering(self, request: ForeignMessage) -> Iterator[RecordedStep]:
+    def answering(self, request: AdapterMessage) -> Iterator[RecordedStep]:
         """S1 gets a ``request`` from another run, and its messages are lost."""
         self._in_flight = [request]
         yield from self._settle_losing((2, 3))
@@ -246,9 +246,9 @@ class RunRecorder:
     def _provided(self, *names: str) -> list[str]:
         return [name for name in names if name in self._cluster.init.provided]
 
-    def _pending(self) -> list[tuple[NodeId, ForeignEvent]]:
+    def _pending(self) -> list[tuple[NodeId, AdapterEvent]]:
         """Each server's next write, apply turn and due event; then each link's oldest message."""
-        oldest: dict[tuple[NodeId, NodeId], ForeignMessage] = {}
+        oldest: dict[tuple[NodeId, NodeId], AdapterMessage] = {}
         for message in self._in_flight:
             oldest.setdefault((message.source, message.destination), message)
         writing = (node for node, state in self._states.items() if state.outstanding_writes)
@@ -299,7 +299,7 @@ class RunRecorder:
         }
         return EVENT_KINDS[name].event_with(arguments.get(name))
 
-    def _take(self, node: NodeId, event: ForeignEvent) -> RecordedStep:
+    def _take(self, node: NodeId, event: AdapterEvent) -> RecordedStep:
         if isinstance(event, Arrival):
             self._in_flight.remove(event.message)
         if isinstance(event, Restart):

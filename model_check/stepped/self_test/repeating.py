@@ -18,10 +18,10 @@ from model_check.stepped.confirming.determinism import (
 )
 from model_check.stepped.confirming.difference import difference
 from model_check.stepped.confirming.reader import StepReader, step_in
-from model_check.stepped.confirming.step import ForeignStep, without_fingerprint
+from model_check.stepped.confirming.step import AdapterStep, without_fingerprint
 from model_check.stepped.protocol.cluster import Adapter, Cluster
 from model_check.stepped.protocol.declarations import PARTIAL_FINGERPRINTS, REPEAT
-from model_check.stepped.protocol.observed import ForeignEvent, ObservedState
+from model_check.stepped.protocol.observed import AdapterEvent, ObservedState
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.protocol.replies import AdapterReply
 from model_check.stepped.protocol.step_failure import StepFailed
@@ -54,9 +54,9 @@ class StepRepeater:
         check_time: Callable[[], None],
     ) -> None:
         self._adapter, self._cluster, self._check_time = adapter, cluster, check_time
-        self._events: list[tuple[NodeId, ForeignEvent]] = []
+        self._events: list[tuple[NodeId, AdapterEvent]] = []
         """The events of the last run that was repeated, as far as it has come."""
-        self._initial = dict(enumerate(map(ForeignStep, initial), start=1))
+        self._initial = dict(enumerate(map(AdapterStep, initial), start=1))
         self._unstable: AdapterFailed | None = None
         """The first difference of fingerprints alone, which only the last check reports."""
 
@@ -77,7 +77,7 @@ class StepRepeater:
     ) -> Iterator[AdapterCheck]:
         initial = StepReader.of(adapter, self._cluster).initial
         for node, state in enumerate(initial, start=1):
-            pair = self._initial[node], ForeignStep(state)
+            pair = self._initial[node], AdapterStep(state)
             self._compare(*pair, _NOT_DETERMINISTIC, "At init", self._cluster.init)
         for run in runs:
             self._repeat(run, _NOT_DETERMINISTIC)
@@ -103,7 +103,7 @@ class StepRepeater:
 
     def _reset(self, node: NodeId) -> None:
         (reply,) = self._cluster.perform(node, [], from_start=True)
-        now = ForeignStep(step_in(reply, node, self._cluster).state)
+        now = AdapterStep(step_in(reply, node, self._cluster).state)
         self._compare(self._initial[node], now, _NOT_RESET, f"At S{node}", reply)
 
     def _repeat(self, steps: Sequence[RecordedStep], fault: str) -> None:
@@ -120,13 +120,13 @@ class StepRepeater:
         for step in last_steps:
             self._events = [(step.node, event) for event in step.history]
             reply = self._cluster.catch_up([step.node], {step.node: step.history})[step.node]
-            now = ForeignStep(step_in(reply, step.node, self._cluster).state)
+            now = AdapterStep(step_in(reply, step.node, self._cluster).state)
             self._compare(
-                ForeignStep(step.result.state), now, _NOT_REPEATED, f"At S{step.node}", reply
+                AdapterStep(step.result.state), now, _NOT_REPEATED, f"At S{step.node}", reply
             )
 
     def _compare(
-        self, then: ForeignStep, now: ForeignStep, fault: str, where: str, reply: AdapterReply
+        self, then: AdapterStep, now: AdapterStep, fault: str, where: str, reply: AdapterReply
     ) -> None:
         self._check_time()
         if then == now:
@@ -143,7 +143,7 @@ class StepRepeater:
             self._unstable = self._cluster.failed(f"{_UNSTABLE}; {difference(then, now)}", reply)
 
     def _difference(
-        self, start: str, then: ForeignStep, now: ForeignStep, reply: AdapterReply
+        self, start: str, then: AdapterStep, now: AdapterStep, reply: AdapterReply
     ) -> AdapterFailed:
         """Return the failure that begins with ``start``, and names the fields that differ."""
         failed = self._cluster.failed(start, reply)  # first, since decoding is a new exchange
@@ -153,7 +153,7 @@ class StepRepeater:
         """Take each step again after the shortest history that leads to the same fingerprint."""
         if self._unstable is not None:
             raise self._unstable
-        shortest: dict[tuple[NodeId, str], tuple[tuple[ForeignEvent, ...], ObservedState]] = {
+        shortest: dict[tuple[NodeId, str], tuple[tuple[AdapterEvent, ...], ObservedState]] = {
             (node, start.state.fingerprint): ((), start.state)
             for node, start in self._initial.items()
         }
@@ -161,7 +161,7 @@ class StepRepeater:
             state = step.result.state
             _, other = shortest.setdefault((step.node, state.fingerprint), (step.history, state))
             if other != state:
-                changed = difference(ForeignStep(other), ForeignStep(state))
+                changed = difference(AdapterStep(other), AdapterStep(state))
                 raise AdapterFailed(f"{_INCOMPLETE}. At S{step.node}: {changed}")
         for step in steps:
             self._check_time()

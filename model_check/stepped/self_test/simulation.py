@@ -18,7 +18,7 @@ from model_check.stepped.confirming.determinism import (
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.self_test.checks import SelfTest
 from model_check.stepped.servers.adapter import AdapterServers
-from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.setup import AdapterSetup
 from model_check.stepped.simulation.search import (
     SUSPECT,
     TRIAL_STEPS,
@@ -60,7 +60,7 @@ def with_simulation(result: SelfTest) -> SelfTest:
     if result.verdict != "passed" or result.init is None or not can_simulate(result.init, space):
         return result
     try:
-        with closing(AdapterServers(ForeignSetup(adapter=adapter, space=space))) as servers:
+        with closing(AdapterServers(AdapterSetup(adapter=adapter, space=space))) as servers:
             search = _TimedSimulation(servers, "self-test", lambda: None, simulated=0)
             for _ in search.discoveries(0):
                 pass  # violations concern the Raft

@@ -39,7 +39,7 @@ class Visibility:
     """The cost of what an adapter does not provide."""
 
     known: int
-    """The number of known bugs."""
+    """The number of mutants."""
     invisible: tuple[str, ...]
     """The ids of those that their run does not show through this adapter."""
     costs: dict[str, tuple[str, ...]]

@@ -9,7 +9,7 @@ from functools import partial
 from random import Random
 from typing import Literal, Self, TypeAlias, cast
 
-from model_check.encoding.messages import ForeignMessage
+from model_check.encoding.messages import AdapterMessage
 from model_check.encoding.parts import MOST
 from model_check.findings.promises import OpenCall
 from model_check.findings.settings import SettingValue
@@ -29,7 +29,7 @@ from model_check.stepped.confirming.difference import difference
 from model_check.stepped.confirming.failures import failure_label, waste_of
 from model_check.stepped.confirming.memoized_monitor import MemoizedMonitor
 from model_check.stepped.confirming.reader import StepReader
-from model_check.stepped.confirming.step import ForeignStep, monitored_step
+from model_check.stepped.confirming.step import AdapterStep, monitored_step
 from model_check.stepped.protocol import core as core_adapter
 from model_check.stepped.protocol.cluster import Cluster
 from model_check.stepped.protocol.declarations import (
@@ -41,9 +41,9 @@ from model_check.stepped.protocol.declarations import (
     SPLIT_WRITES,
 )
 from model_check.stepped.protocol.observed import (
+    AdapterEvent,
+    AdapterOutcome,
     Arrival,
-    ForeignEvent,
-    ForeignOutcome,
     ObservedState,
     allows_sole_voter,
     observed_event,
@@ -58,7 +58,7 @@ from model_check.stepped.servers.prefetch import Prefetch
 from model_check.stepped.servers.process import SharedProcess
 from model_check.stepped.servers.settings import draw_settings
 from model_check.stepped.servers.shortcuts import Shortcuts
-from model_check.stepped.setup import ForeignSetup, judgeable
+from model_check.stepped.setup import AdapterSetup, judgeable
 from raft_ref import NodeId, NodeState
 from raft_ref.disk import WriteCompleted
 from raft_ref.event_kinds import EnvironmentEvent
@@ -75,7 +75,7 @@ MOST_DRAWS = 4
 MOST_REFUSED_SETTINGS = 12
 """The number of refused draws after which a run gets the adapter's fixed settings."""
 
-_Events: TypeAlias = Iterable[tuple[NodeId, ForeignEvent]]
+_Events: TypeAlias = Iterable[tuple[NodeId, AdapterEvent]]
 
 
 def provided_events(init: InitOk) -> frozenset[type]:
@@ -84,7 +84,7 @@ def provided_events(init: InitOk) -> frozenset[type]:
     return frozenset(kinds[name] for name in init.provided & kinds.keys())
 
 
-class AdapterServers(Servers[ForeignMessage]):
+class AdapterServers(Servers[AdapterMessage]):
     """The servers of one adapter process, with one age and settings. Call `close` at the end.
 
     With ``shortcuts``, runs are restored by `Shortcuts`. A failure may then be due to fingerprints
@@ -94,7 +94,7 @@ class AdapterServers(Servers[ForeignMessage]):
         AdapterFailed: here or later, if the adapter is at fault.
     """
 
-    def __init__(self, setup: ForeignSetup, *, shortcuts: bool = False) -> None:
+    def __init__(self, setup: AdapterSetup, *, shortcuts: bool = False) -> None:
         self.given, self._adapter = setup, setup.adapter
         self.process = SharedProcess(self._adapter)
         self._memoized: list[MemoizedServers] = []
@@ -109,7 +109,7 @@ class AdapterServers(Servers[ForeignMessage]):
         except ProfileError:
             self._cluster.close()
             raise
-        self.outcome: ForeignOutcome | None = None
+        self.outcome: AdapterOutcome | None = None
         """The outcome of the last step that the process has taken."""
         self._begin(reader, shortcuts=shortcuts)
 
@@ -229,7 +229,7 @@ class AdapterServers(Servers[ForeignMessage]):
         """Do ``work`` on a process whose resets give the initial states of these servers."""
         self.process.resetting(self._age, self._chosen, work)
 
-    def memoized(self) -> Servers[ForeignMessage] | None:
+    def memoized(self) -> Servers[AdapterMessage] | None:
         """Return these servers with cached steps, in a process of their own; None once the cache
         has proved wrong. They are valid until servers of another age or other settings are asked
         for."""
@@ -244,7 +244,7 @@ class AdapterServers(Servers[ForeignMessage]):
 
     def restore(
         self,
-        actions: Iterable[Action[EnvironmentEvent, ForeignMessage]],
+        actions: Iterable[Action[EnvironmentEvent, AdapterMessage]],
         states: Sequence[NodeState],
     ) -> None:
         """Reset the servers and repeat the actions, all in one exchange."""
@@ -262,9 +262,9 @@ class AdapterServers(Servers[ForeignMessage]):
 
     def prefetch(
         self,
-        actions: Iterable[Action[EnvironmentEvent, ForeignMessage]],
+        actions: Iterable[Action[EnvironmentEvent, AdapterMessage]],
         states: Sequence[NodeState],
-        expected: Iterable[Action[EnvironmentEvent, ForeignMessage]],
+        expected: Iterable[Action[EnvironmentEvent, AdapterMessage]],
     ) -> None:
         """Let the adapter take the ``expected`` actions in one exchange, unless it is ahead."""
         # A subclass caches or measures single steps, and a shortcut is not the run's history.
@@ -300,8 +300,8 @@ class AdapterServers(Servers[ForeignMessage]):
         self._resetting(partial(self._repeat, ahead.history(), ahead.states))
 
     def _prefetched(
-        self, ahead: Prefetch, node: NodeId, state: ObservedState, event: ForeignEvent
-    ) -> tuple[ForeignOutcome, MonitoredStep]:
+        self, ahead: Prefetch, node: NodeId, state: ObservedState, event: AdapterEvent
+    ) -> tuple[AdapterOutcome, MonitoredStep]:
         """Return the result of a step while the servers are ``ahead`` of the run."""
         if ahead.events[0] != (node, event):
             self._rewind(ahead)
@@ -316,7 +316,7 @@ class AdapterServers(Servers[ForeignMessage]):
         return outcome, step
 
     def _repeat(
-        self, events: Sequence[tuple[NodeId, ForeignEvent]], states: Sequence[NodeState]
+        self, events: Sequence[tuple[NodeId, AdapterEvent]], states: Sequence[NodeState]
     ) -> None:
         try:
             last = self._cluster.repeat(len(states), events)
@@ -347,20 +347,20 @@ class AdapterServers(Servers[ForeignMessage]):
                 else "the servers are not deterministic: after a reset and the same events, "
                 f"server {node} is in another state"
             )
-            changed = difference(ForeignStep(expected), ForeignStep(found))
+            changed = difference(AdapterStep(expected), AdapterStep(found))
             raise self._not_repeated(self._cluster.failed(f"{fault}: {changed}", reply), events)
 
     def occur(
         self, node: NodeId, state: NodeState, event: EnvironmentEvent
-    ) -> Stepped[ForeignMessage]:
+    ) -> Stepped[AdapterMessage]:
         return self._step(node, cast(ObservedState, state), event)
 
-    def deliver(self, state: NodeState, message: ForeignMessage) -> Stepped[ForeignMessage]:
+    def deliver(self, state: NodeState, message: AdapterMessage) -> Stepped[AdapterMessage]:
         return self._step(message.destination, cast(ObservedState, state), Arrival(message))
 
     def _step(
-        self, node: NodeId, state: ObservedState, event: ForeignEvent
-    ) -> Stepped[ForeignMessage]:
+        self, node: NodeId, state: ObservedState, event: AdapterEvent
+    ) -> Stepped[AdapterMessage]:
         try:
             if ahead := self.process.prefetch:
                 outcome, step = self._prefetched(ahead, node, state, event)
@@ -379,10 +379,10 @@ class AdapterServers(Servers[ForeignMessage]):
             self._shortcuts.add(node, state.fingerprint, event, outcome.state.fingerprint)
         return Stepped(step, outcome.messages)
 
-    def arrival(self, message: ForeignMessage) -> ObservedEvent:
+    def arrival(self, message: AdapterMessage) -> ObservedEvent:
         return observed_event(Arrival(message))
 
-    def arrival_from(self, sender: NodeState, message: ForeignMessage) -> ObservedEvent:
+    def arrival_from(self, sender: NodeState, message: AdapterMessage) -> ObservedEvent:
         return observed_event(Arrival(message), sender)
 
     def allows_sole_voter(self, state: NodeState) -> bool:
@@ -419,27 +419,27 @@ class MemoizedServers(AdapterServers):
 
     _shortcuts: Shortcuts
 
-    def __init__(self, setup: ForeignSetup) -> None:
+    def __init__(self, setup: AdapterSetup) -> None:
         super().__init__(setup, shortcuts=True)
 
     def _begin(self, reader: StepReader, *, shortcuts: bool) -> None:
         super()._begin(reader, shortcuts=shortcuts)
-        self._known: dict[tuple[NodeId, str, ForeignEvent], Stepped[ForeignMessage]] = {}
-        self._ahead: dict[NodeId, tuple[str, tuple[ForeignEvent, ...]]] = {}
+        self._known: dict[tuple[NodeId, str, AdapterEvent], Stepped[AdapterMessage]] = {}
+        self._ahead: dict[NodeId, tuple[str, tuple[AdapterEvent, ...]]] = {}
         """A fingerprint, and the events that lead there from where the server in the process is."""
         self.is_misled = False
         """Whether the adapter has seemed to fail, as it does if its fingerprints omit something."""
 
     def restore(
         self,
-        actions: Iterable[Action[EnvironmentEvent, ForeignMessage]],
+        actions: Iterable[Action[EnvironmentEvent, AdapterMessage]],
         states: Sequence[NodeState],
     ) -> None:
         """Do nothing: a server is restored only when it must take a new step."""
 
     def _step(
-        self, node: NodeId, state: ObservedState, event: ForeignEvent
-    ) -> Stepped[ForeignMessage]:
+        self, node: NodeId, state: ObservedState, event: AdapterEvent
+    ) -> Stepped[AdapterMessage]:
         key, before = (node, state.fingerprint, event), state.fingerprint
         if (stepped := self._known.get(key)) is not None:
             after, ahead = _fingerprint_after(stepped), self._ahead.get(node)
@@ -476,5 +476,5 @@ class MemoizedServers(AdapterServers):
         self._ahead = others
 
 
-def _fingerprint_after(stepped: Stepped[ForeignMessage]) -> str:
+def _fingerprint_after(stepped: Stepped[AdapterMessage]) -> str:
     return cast(ObservedState, stepped.step.after).fingerprint

@@ -20,7 +20,7 @@ from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.declarations import INITIAL_SNAPSHOT
 from model_check.stepped.protocol.settings import BASE
 from model_check.stepped.servers.adapter import AdapterServers
-from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.setup import AdapterSetup
 from spec.monitor.checker import RuleChecker
 from spec.monitor.run import RuleViolation
 from spec.properties import PROPERTY_NAMES
@@ -99,7 +99,7 @@ class AdapterBuild:
             self._root = None
 
 
-def _fixed_parts(setup: ForeignSetup) -> tuple[object, ...]:
+def _fixed_parts(setup: AdapterSetup) -> tuple[object, ...]:
     """Return the parts of a setup that all servers of one process share."""
     return setup.adapter, setup.profile, setup.space.properties, setup.baseline
 
@@ -119,7 +119,7 @@ class ComparedFinding(NamedTuple):
 
 
 def compare_finding(
-    setup: ForeignSetup, finding: Finding, checker: RuleChecker, *, is_thorough: bool
+    setup: AdapterSetup, finding: Finding, checker: RuleChecker, *, is_thorough: bool
 ) -> ComparedFinding:
     """Return which violations in the run of ``finding`` the base of ``setup`` shows too. With
     ``is_thorough``, variations of the run are tried as well."""
@@ -134,7 +134,7 @@ def compare_finding(
         if judge.shows(signature):
             old.append(breach)
     judge.follow(run)
-    monitor, violation = run.checker.known, finding.violation
+    monitor, violation = run.checker.baseline_monitor, finding.violation
     if own := [breach for breach, _ in signatures.breaches if breach.rule.id == name]:
         is_old = all(breach in old for breach in own)
     elif name not in PROPERTY_NAMES:
@@ -142,5 +142,5 @@ def compare_finding(
         is_old = judge.shows(ending, violation if isinstance(violation, Stall) else None)
     else:
         causes = [found for breach, found in signatures.breaches if protects(breach.rule, name)]
-        is_old = judge.shows_harm(monitor.of_last_step(name), causes)
+        is_old = judge.shows_consequence(monitor.of_last_step(name), causes)
     return ComparedFinding(is_old, old)

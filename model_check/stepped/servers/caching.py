@@ -12,11 +12,11 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 from functools import partial
 
-from model_check.encoding.messages import ForeignMessage
+from model_check.encoding.messages import AdapterMessage
 from model_check.kernel.actions import Action
 from model_check.runs.servers import Stepped
 from model_check.stepped.confirming.reader import StepReader
-from model_check.stepped.protocol.observed import ForeignEvent, ForeignOutcome, ObservedState
+from model_check.stepped.protocol.observed import AdapterEvent, AdapterOutcome, ObservedState
 from model_check.stepped.protocol.schedule import local_event
 from model_check.stepped.protocol.step_failure import StepFailed
 from model_check.stepped.servers.adapter import AdapterServers
@@ -28,9 +28,9 @@ from raft_ref.event_kinds import EnvironmentEvent
 class _EventTree:
     """A node in the trie of one server's histories."""
 
-    events: tuple[ForeignEvent, ...] = ()
+    events: tuple[AdapterEvent, ...] = ()
     """The history: all events at the server since its start."""
-    steps: dict[ForeignEvent, tuple[_EventTree, Stepped[ForeignMessage], ForeignOutcome | None]] = (
+    steps: dict[AdapterEvent, tuple[_EventTree, Stepped[AdapterMessage], AdapterOutcome | None]] = (
         field(default_factory=dict)
     )
     """For each event that has followed this history: the child node, and the step's results."""
@@ -55,7 +55,7 @@ class CachingServers(AdapterServers):
 
     def restore(
         self,
-        actions: Iterable[Action[EnvironmentEvent, ForeignMessage]],
+        actions: Iterable[Action[EnvironmentEvent, AdapterMessage]],
         states: Sequence[NodeState],
     ) -> None:
         """Move to the histories after ``actions``, which must be cached. The adapter is not
@@ -65,8 +65,8 @@ class CachingServers(AdapterServers):
             self._histories[node] = self._histories[node].steps[event][0]
 
     def _step(
-        self, node: NodeId, state: ObservedState, event: ForeignEvent
-    ) -> Stepped[ForeignMessage]:
+        self, node: NodeId, state: ObservedState, event: AdapterEvent
+    ) -> Stepped[AdapterMessage]:
         """The result of ``event`` from the cache, or else from the adapter."""
         history = self._histories[node]
         if (cached := history.steps.get(event)) is None:

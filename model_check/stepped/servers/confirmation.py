@@ -7,7 +7,7 @@ from contextlib import closing
 from dataclasses import replace
 from typing import Any, cast
 
-from model_check.encoding.messages import ForeignMessage
+from model_check.encoding.messages import AdapterMessage
 from model_check.findings.promises import is_promise
 from model_check.findings.stall import Stall
 from model_check.runs.healing.phase import with_phase_of
@@ -29,18 +29,18 @@ from model_check.stepped.confirming.promises import promise_finding, promise_fin
 from model_check.stepped.confirming.reader import StepReader
 from model_check.stepped.confirming.recheck import recheck
 from model_check.stepped.protocol.observed import (
-    ForeignReplay,
+    AdapterReplay,
     ObservedState,
 )
 from model_check.stepped.protocol.reuse import start_or_reuse
 from model_check.stepped.servers.adapter import AdapterServers
-from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.setup import AdapterSetup
 from spec.monitor.run import rule_violations
 from spec.properties import PROPERTY_NAMES
 from spec.rules import RULES_BY_ID
 
 
-def confirmed(setup: ForeignSetup, run: Run[ForeignMessage]) -> Finding:
+def confirmed(setup: AdapterSetup, run: Run[AdapterMessage]) -> Finding:
     """Return the finding of ``run``, after checking its moves again on new servers, and repeating
     them on a new process.
 
@@ -77,7 +77,7 @@ def confirmed(setup: ForeignSetup, run: Run[ForeignMessage]) -> Finding:
     return Finding(finding.run, first_rule_violation(finding.run, checker))
 
 
-def repeated_on(servers: AdapterServers, finding: Finding) -> Run[ForeignMessage] | None:
+def repeated_on(servers: AdapterServers, finding: Finding) -> Run[AdapterMessage] | None:
     """Take the run of ``finding`` on ``servers``, and return it if the violation recurs."""
     stall = finding.violation if isinstance(finding.violation, Stall) else None
     name = finding.label if is_promise(finding.label) else finding.violation.property
@@ -88,7 +88,7 @@ def repeated_on(servers: AdapterServers, finding: Finding) -> Run[ForeignMessage
 
 
 def _last_like(
-    first: Finding, run: ForeignReplay, alone: ForeignSetup, hidden: frozenset[str]
+    first: Finding, run: AdapterReplay, alone: AdapterSetup, hidden: frozenset[str]
 ) -> Finding:
     """Return the last breach in ``run`` of the rule or promise that ``first`` breaks. The setup
     ``alone`` checks no other rule."""
@@ -101,7 +101,7 @@ def _last_like(
     ][-1]
 
 
-def _ends_in(replay: ForeignReplay, run: Run[ForeignMessage]) -> bool:
+def _ends_in(replay: AdapterReplay, run: Run[AdapterMessage]) -> bool:
     """Whether all moves of ``run`` were taken, with the same result. Fingerprints may differ."""
     states = cast("Sequence[ObservedState]", run.states)
     return len(replay.moments) == len(run.moves) and all(

@@ -12,12 +12,12 @@ from itertools import islice
 from typing import TypeAlias
 
 from model_check.stepped.protocol.cluster import MOST_PREFETCHED
-from model_check.stepped.protocol.observed import ForeignEvent
+from model_check.stepped.protocol.observed import AdapterEvent
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.protocol.replies import EventReply
 from raft_ref import NodeId, NodeState
 
-LocalEvent: TypeAlias = tuple[NodeId, ForeignEvent]
+LocalEvent: TypeAlias = tuple[NodeId, AdapterEvent]
 
 
 class Prefetch:

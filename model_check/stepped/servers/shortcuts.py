@@ -9,13 +9,13 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from model_check.stepped.protocol.observed import ForeignEvent
+from model_check.stepped.protocol.observed import AdapterEvent
 from raft_ref import NodeId
 
 
 class _Way(NamedTuple):
     length: int
-    last: ForeignEvent | None = None
+    last: AdapterEvent | None = None
     earlier: _Way | None = None
 
 
@@ -25,14 +25,14 @@ class Shortcuts:
     def __init__(self, fingerprints: list[str]) -> None:
         self._ways = [{each: _Way(0)} for each in fingerprints]
 
-    def add(self, node: NodeId, before: str, event: ForeignEvent, after: str) -> None:
+    def add(self, node: NodeId, before: str, event: AdapterEvent, after: str) -> None:
         """Note a step between two fingerprints; the first must have been reached before."""
         ways = self._ways[node - 1]
         earlier, known = ways[before], ways.get(after)
         if known is None or earlier.length + 1 < known.length:
             ways[after] = _Way(earlier.length + 1, event, earlier)
 
-    def to(self, node: NodeId, fingerprint: str) -> list[ForeignEvent]:
+    def to(self, node: NodeId, fingerprint: str) -> list[AdapterEvent]:
         """Events that lead a server from its initial state to that fingerprint."""
         way, events = self._ways[node - 1][fingerprint], []
         while way.last is not None and way.earlier is not None:

@@ -17,11 +17,11 @@ from model_check.stepped.protocol.observed import settings_of
 from model_check.stepped.protocol.settings import BASE, options_for
 from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.servers.confirmation import repeated_on
-from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.setup import AdapterSetup
 
 
 def simplest_settings(
-    setup: ForeignSetup, finding: Finding, deadline: Deadline
+    setup: AdapterSetup, finding: Finding, deadline: Deadline
 ) -> tuple[SettingValue, ...]:
     """Return the simplest settings with which a shortened run still shows ``finding``. Return none
     if they are the run's own, or if the run was saved with explicitly chosen settings.

@@ -14,7 +14,7 @@ import msgspec
 from msgspec import UNSET
 
 from model_check.encoding.decoding import AdapterProtocolError, decode_strictly
-from model_check.encoding.messages import ForeignMessage
+from model_check.encoding.messages import AdapterMessage
 from model_check.kernel.actions import Action, Deliver, Lose, Occur
 from model_check.raft.custom_events import CustomEvent, custom_event
 from model_check.runs.guided.continuing import ContinuingChecker
@@ -42,8 +42,8 @@ _REMEDY = "remove clocks, random numbers and unordered maps, and any state that 
 
 
 def replayed_moves(
-    returned: ReturnedRun, run: Run[ForeignMessage]
-) -> Iterator[RunMove[ForeignMessage]]:
+    returned: ReturnedRun, run: Run[AdapterMessage]
+) -> Iterator[RunMove[AdapterMessage]]:
     """Yield the moves of ``returned`` for a new ``run``. Take each before asking for the next.
 
     They end early at an event that is impossible after a violation: the adapter tracks leases and
@@ -56,7 +56,7 @@ def replayed_moves(
         parts = decode_strictly(bytes(returned.moves), _MOVES)
     except AdapterProtocolError as error:
         raise AdapterFailed(f"the moves of a simulated run are malformed: {error}") from None
-    sent: list[SentMessage[ForeignMessage]] = []
+    sent: list[SentMessage[AdapterMessage]] = []
     is_traced, prefetched = returned.surprise == TRACED, 0
     for number, part in enumerate(parts, start=1):
         is_last, lacks_result = number == len(parts), part.after is None and part.lose is None
@@ -95,9 +95,9 @@ def replayed_moves(
 
 def _known_actions(
     parts: Iterable[SimulatedMove],
-    run: Run[ForeignMessage],
-    sent: list[SentMessage[ForeignMessage]],
-) -> Iterator[Action[EnvironmentEvent, ForeignMessage]]:
+    run: Run[AdapterMessage],
+    sent: list[SentMessage[AdapterMessage]],
+) -> Iterator[Action[EnvironmentEvent, AdapterMessage]]:
     """Yield the actions of ``parts``, up to the first whose message is not ``sent`` yet. A
     malformed part ends them too, and is reported in its turn."""
     with suppress(AdapterProtocolError):
@@ -112,15 +112,15 @@ def _known_actions(
                 return
 
 
-def _inputs_of(run: Run[ForeignMessage]) -> RunInputs:
+def _inputs_of(run: Run[AdapterMessage]) -> RunInputs:
     adapter = cast(AdapterServers, run.servers).given.adapter
     return RunInputs.of(adapter, (move.action for move in run.moves))
 
 
-def _has_violation(run: Run[ForeignMessage]) -> bool:
+def _has_violation(run: Run[AdapterMessage]) -> bool:
     """Return whether ``run`` has gone on after a new or accepted violation."""
     checker = cast(ContinuingChecker, run.checker)
-    return bool(checker.broken or checker.is_harmed or checker.known.has_accepted)
+    return bool(checker.broken or checker.is_corrupted or checker.baseline_monitor.has_accepted)
 
 
 def _describe(number: int, part: SimulatedMove) -> str:
@@ -129,8 +129,8 @@ def _describe(number: int, part: SimulatedMove) -> str:
 
 
 def _move(
-    part: SimulatedMove, run: Run[ForeignMessage], sent: list[SentMessage[ForeignMessage]]
-) -> RunMove[ForeignMessage]:
+    part: SimulatedMove, run: Run[AdapterMessage], sent: list[SentMessage[AdapterMessage]]
+) -> RunMove[AdapterMessage]:
     """Return the move that ``part`` encodes. It names a message by its position in ``sent``."""
     if part.node not in run.nodes:
         raise AdapterProtocolError("there is no such server")
@@ -149,7 +149,7 @@ def _move(
     return delivery_of(message) if part.lose is None else loss_of(message)
 
 
-def _event(part: RepeatedEvent, run: Run[ForeignMessage]) -> EnvironmentEvent:
+def _event(part: RepeatedEvent, run: Run[AdapterMessage]) -> EnvironmentEvent:
     if not isinstance(part, CustomAgain):
         return within_cluster(REPEATED_EVENTS.event(part), len(run.nodes))
     declared = cast(AdapterServers, run.servers).reader.custom

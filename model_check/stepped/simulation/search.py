@@ -14,7 +14,7 @@ from math import ceil, inf
 from random import Random
 from typing import NamedTuple
 
-from model_check.encoding.messages import ForeignMessage
+from model_check.encoding.messages import AdapterMessage
 from model_check.encoding.values import age_part
 from model_check.raft.check import Setup
 from model_check.runs.guided.continuing import ContinuingSearch
@@ -111,7 +111,7 @@ class _WaitingRun(NamedTuple):
         return max(self.returned.surprise, 2 * VERY_SURPRISING if self.returned.heal else 0)
 
 
-class SimulationSearch(ContinuingSearch[ForeignMessage]):
+class SimulationSearch(ContinuingSearch[AdapterMessage]):
     """A search in which the adapter takes ``simulated`` steps by itself. The base class collects
     the violations."""
 
@@ -134,7 +134,7 @@ class SimulationSearch(ContinuingSearch[ForeignMessage]):
         """The number of suspect runs for whose replay no steps were left."""
         return sum(run.returned.surprise > SUSPECT for run in self._waiting)
 
-    def _runs(self, steps: int, strata: Sequence[Stratum] = ()) -> Iterator[Run[ForeignMessage]]:
+    def _runs(self, steps: int, strata: Sequence[Stratum] = ()) -> Iterator[Run[AdapterMessage]]:
         """Yield the replayed runs, which have about this many ``steps``, or more if many runs are
         suspect or very surprising."""
         count, waiting = ceil(self._simulated / self._request_steps), self._waiting
@@ -151,7 +151,7 @@ class SimulationSearch(ContinuingSearch[ForeignMessage]):
             done += not waiting or waiting[-1].returned.surprise != TRACED
             yield from self._replays(steps, progress=done / count)
 
-    def _replays(self, steps: int, progress: float) -> Iterator[Run[ForeignMessage]]:
+    def _replays(self, steps: int, progress: float) -> Iterator[Run[AdapterMessage]]:
         """Yield the replays of the waiting runs, as far as their `_share` of ``steps`` allows."""
         waiting = self._waiting
         while waiting:
@@ -183,7 +183,7 @@ class SimulationSearch(ContinuingSearch[ForeignMessage]):
         waiting.sort(key=lambda run: run.priority)
         del waiting[:-MOST_WAITING]
 
-    def _replay(self, returned: ReturnedRun, servers: AdapterServers) -> Run[ForeignMessage]:
+    def _replay(self, returned: ReturnedRun, servers: AdapterServers) -> Run[AdapterMessage]:
         """Return a simulated run, taken again with all checks. A suspected stall gets a fault-free
         phase."""
         run, coverage = self._begin(servers).resume(), self.coverage

@@ -19,10 +19,10 @@ from model_check.runs.run import Run
 from model_check.runs.shorten import shortened
 from model_check.stepped.describe import AnyMoment, AnyReplay, describe_action
 from model_check.stepped.describe_violation import violation_title
-from model_check.stepped.protocol.observed import ForeignReplay
+from model_check.stepped.protocol.observed import AdapterReplay
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.schedules.writer import schedule_text
-from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.setup import AdapterSetup
 from model_check.stepped.state_changes import changes
 from raft_ref.entry.judge import run_command
 from spec.rules import RULES_BY_ID
@@ -54,7 +54,7 @@ def failure_of(
     return "\n".join([*_lines(short, replay), *advice(short, replay)])
 
 
-def replay_advice(setup: ForeignSetup, run: ForeignReplay) -> Iterator[str]:
+def replay_advice(setup: AdapterSetup, run: AdapterReplay) -> Iterator[str]:
     """Save ``run``, and yield its replay command; for a class, also the suspicious functions."""
     text = schedule_text(setup, run).encode()
     path = user_cache() / "schedules" / f"{sha256(text).hexdigest()[:12]}.txt"

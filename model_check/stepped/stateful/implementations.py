@@ -29,7 +29,7 @@ from model_check.stepped.protocol.reuse import start_or_reuse
 from model_check.stepped.self_test.fixed_size import describe_undeclared_size, undeclared_size
 from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.servers.confirmation import confirmed
-from model_check.stepped.setup import ForeignSetup, unjudged
+from model_check.stepped.setup import AdapterSetup, unjudged
 from model_check.stepped.stateful.cluster import CheckedCluster, Source
 from model_check.stepped.stateful.failure import (
     RaftViolation,
@@ -241,29 +241,29 @@ class OfAdapter(_Implementation):
         super()._try_out()
 
     def _advice(self, run: Run[Any], replay: Any) -> Iterable[str]:
-        return replay_advice(self._foreign(run.servers.setup), replay)
+        return replay_advice(self._for_adapter(run.servers.setup), replay)
 
-    def _foreign(self, setup: Setup) -> ForeignSetup:
+    def _for_adapter(self, setup: Setup) -> AdapterSetup:
         bounds = setup.bounds
         if MEMBERSHIP.isdisjoint(self._declared) or bounds.voters == bounds.servers:
             bounds = replace(bounds, voters=None)
-        return ForeignSetup(
+        return AdapterSetup(
             adapter=replace(self.adapter, servers=bounds.servers),
             space=replace(setup, bounds=bounds),
             profile=profile_named(setup.profile),
         ).declaring(self._declared)
 
     def _servers(self, setup: Setup, features: frozenset[str]) -> AdapterServers:
-        return AdapterServers(self._foreign(setup))
+        return AdapterServers(self._for_adapter(setup))
 
     def _repeated(self, run: Run[Any]) -> AnyReplay:
-        return confirmed(self._foreign(run.servers.setup), run).run
+        return confirmed(self._for_adapter(run.servers.setup), run).run
 
     def _check_observed(self, cluster: CheckedCluster) -> None:
         hidden = cluster.unobserved
         if "disk" not in hidden and self.sizes[0] == 1:
             raise ValueError("servers: with an asynchronous disk, give at least 2")
-        space = self._foreign(self.setup).space
+        space = self._for_adapter(self.setup).space
         lacking = {*unjudged(space, hidden)}
         _require_some(space, self._declared, lacking)
         if names := ", ".join(name for name in FIGURE_3 if name in lacking):

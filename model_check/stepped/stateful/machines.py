@@ -61,7 +61,7 @@ def step_machine(
             and ``fifo`` only loses them.
         only: the properties and rules to assert; by default, all.
         ignore: those not to assert.
-        profile: the name or file of the departures from the rules that are allowed. By default,
+        profile: the name or file of the deviations from the rules that are allowed. By default,
             the harmless ones that ``raft-ref check`` tolerates; ``strict`` allows none.
 
     Raises:

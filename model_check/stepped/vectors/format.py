@@ -111,7 +111,7 @@ class FlagPart(VectorPart, frozen=True, kw_only=True):
     title: str
     """The behaviour of a server with this bug."""
     explanation: str
-    """The harm that this does."""
+    """The consequence of this."""
     figure_2: str
     """The rule of Figure 2 that is broken, or the section of the paper."""
     breaks: str | None

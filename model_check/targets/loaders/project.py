@@ -52,7 +52,7 @@ class _ProjectTarget(Target):
     file_options: frozenset[str]
 
     def reference_release(self) -> tuple[str, list[KnownBug]] | None:
-        """Return the revision that has most of the known bugs whose harm is on record."""
+        """Return the revision that has most of the known bugs whose consequence is on record."""
         if not (recorded := [bug for bug in self.known_bugs if bug.harm and bug.versions]):
             return None
         revision = mode(version for bug in recorded for version in bug.versions)

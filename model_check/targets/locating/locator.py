@@ -21,10 +21,10 @@ from model_check.runs.configurations import voters_at_start
 from model_check.stepped.confirming.confirm import outcome_change
 from model_check.stepped.confirming.live_servers import LiveServers
 from model_check.stepped.confirming.reader import StepReader
-from model_check.stepped.protocol.observed import ForeignReplay
+from model_check.stepped.protocol.observed import AdapterReplay
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.protocol.schedule import local_event
-from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.setup import AdapterSetup
 from model_check.targets.base import BuiltBase
 from model_check.targets.errors import TargetError
 from model_check.targets.locating.changes import changed_lines
@@ -65,14 +65,14 @@ class SourceLocator:
     """Locates the findings of a check with ``setup``, by the probes of the target's ``build``."""
 
     def __init__(
-        self, build: ProbedBuild, setup: ForeignSetup, base: BuiltBase | None = None
+        self, build: ProbedBuild, setup: AdapterSetup, base: BuiltBase | None = None
     ) -> None:
         self._build, self._table, self._base = build, build.table, base
         adapter = replace(setup.adapter, command=build.command)
         self._setup = replace(setup, adapter=adapter, base=None, baseline=())
 
     def locate(
-        self, causes: Mapping[int, tuple[ForeignReplay, RuleViolation | None]]
+        self, causes: Mapping[int, tuple[AdapterReplay, RuleViolation | None]]
     ) -> Iterator[CauseLocation]:
         """Yield the location of each numbered cause, given its run and the breach to blame, if any.
 
@@ -101,7 +101,7 @@ class SourceLocator:
             pool.shutdown(cancel_futures=True)
 
     def _location(
-        self, cause: int, run: ForeignReplay, breach: RuleViolation | None, spectra: RunSpectra
+        self, cause: int, run: AdapterReplay, breach: RuleViolation | None, spectra: RunSpectra
     ) -> CauseLocation:
         """Return the suspicious functions of one cause, and its stack if it is a crash."""
         table, setup = self._table, self._setup_of(run)
@@ -165,14 +165,14 @@ class SourceLocator:
         base = self._build.sources_of(self._base) if self._base else None
         return changed_lines(self._table.sources, base) if base else {}
 
-    def _setup_of(self, run: ForeignReplay) -> ForeignSetup:
+    def _setup_of(self, run: AdapterReplay) -> AdapterSetup:
         """Return the setup in which the servers start as in ``run``."""
         setup, servers = self._setup.configured_like(run.initial), len(run.initial)
         bounds = replace(setup.space.bounds, servers=servers, voters=voters_at_start(run.initial))
         space = replace(setup.space, bounds=bounds, age=setup.space.age or age_of(run.initial))
         return replace(setup, adapter=replace(setup.adapter, servers=servers), space=space)
 
-    def _divergence(self, setup: ForeignSetup, run: ForeignReplay) -> int | None:
+    def _divergence(self, setup: AdapterSetup, run: AdapterReplay) -> int | None:
         """Return the number of the first action that has another outcome on the base, if any."""
         if self._base is None:
             return None

@@ -23,7 +23,7 @@ from typing import NamedTuple
 from model_check.findings.stall import Stall
 from model_check.kernel.actions import Deliver
 from model_check.kernel.monitor import TOTALITY
-from model_check.stepped.protocol.observed import ForeignReplay
+from model_check.stepped.protocol.observed import AdapterReplay
 from model_check.targets.probes.table import ProbeTable
 from model_check.targets.source_code import SourceFunction, code_lines
 
@@ -48,7 +48,7 @@ class SuspectFunction(NamedTuple):
     score: float
 
 
-def step_weights(run: ForeignReplay, decisive: int) -> list[float]:
+def step_weights(run: AdapterReplay, decisive: int) -> list[float]:
     """Return the weight of the servers' start, and of each action, given the number of the
     ``decisive`` action.
 

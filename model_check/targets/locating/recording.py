@@ -15,17 +15,17 @@ from pathlib import Path
 from tempfile import NamedTemporaryFile
 from typing import NamedTuple, TypeAlias
 
-from model_check.encoding.messages import ForeignMessage
-from model_check.findings.cost import CASCADING_VIOLATIONS, risks_no_data
+from model_check.encoding.messages import AdapterMessage
+from model_check.findings.consequence import CASCADING_VIOLATIONS, risks_no_data
 from model_check.kernel.monitor import TOTALITY
 from model_check.runs.guided.search import GuidedSearch
 from model_check.runs.run import Run
 from model_check.runs.servers import Stepped
-from model_check.stepped.protocol.observed import ForeignEvent, ForeignReplay, ObservedState
+from model_check.stepped.protocol.observed import AdapterEvent, AdapterReplay, ObservedState
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.protocol.schedule import local_event
 from model_check.stepped.servers.adapter import AdapterServers
-from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.setup import AdapterSetup
 from model_check.targets.probes.table import VARIABLE, ProbeTable
 from raft_ref import NodeId
 from spec.rules import RULES_BY_ID
@@ -56,7 +56,7 @@ class _ProbedServers(AdapterServers):
     """Servers that append the spectrum of each step to `spectra`, a list that their copies with
     other settings share."""
 
-    def __init__(self, setup: ForeignSetup, hits: mmap.mmap) -> None:
+    def __init__(self, setup: AdapterSetup, hits: mmap.mmap) -> None:
         super().__init__(setup)
         self._hits = hits
         self.spectra = [self._blocks()]
@@ -65,14 +65,14 @@ class _ProbedServers(AdapterServers):
         return frozenset(hit.start() for hit in re.finditer(b"\1", self._hits[:]))
 
     def _step(
-        self, node: NodeId, state: ObservedState, event: ForeignEvent
-    ) -> Stepped[ForeignMessage]:
+        self, node: NodeId, state: ObservedState, event: AdapterEvent
+    ) -> Stepped[AdapterMessage]:
         self._hits[:] = bytes(len(self._hits))
         stepped = super()._step(node, state, event)
         self.spectra.append(self._blocks())
         return stepped
 
-    def repeat(self, run: ForeignReplay, errors: Path) -> None:
+    def repeat(self, run: AdapterReplay, errors: Path) -> None:
         """Take the actions of ``run``, and empty the file ``errors`` before the last."""
         for number, moment in enumerate(run.moments, start=1):
             if number == len(run.moments):
@@ -95,7 +95,7 @@ class PassingSpectra(NamedTuple):
     function runs, which must not make that function look rare in the search for another bug."""
 
 
-class _PassingSearch(GuidedSearch[ForeignMessage]):
+class _PassingSearch(GuidedSearch[AdapterMessage]):
     """A search that takes random runs, and discards the spectrum of each violating step."""
 
     def __init__(self, servers: _ProbedServers) -> None:
@@ -109,7 +109,7 @@ class _PassingSearch(GuidedSearch[ForeignMessage]):
             if self._probed.waste > PASSING_STEPS:
                 return
 
-    def _goes_on_after(self, run: Run[ForeignMessage]) -> bool:
+    def _goes_on_after(self, run: Run[AdapterMessage]) -> bool:
         """Go on, unless the cluster is damaged. If a second, harmless bug ended every run early,
         all code after it would look as rare as the bug that is sought."""
         spectrum = self._probed.spectra.pop()
@@ -122,7 +122,7 @@ class _PassingSearch(GuidedSearch[ForeignMessage]):
 
 
 @contextmanager
-def _probed(setup: ForeignSetup, table: ProbeTable) -> Iterator[_ProbedServers]:
+def _probed(setup: AdapterSetup, table: ProbeTable) -> Iterator[_ProbedServers]:
     """Provide servers in a new process whose probes write to a temporary file."""
     with NamedTemporaryFile() as file:
         file.truncate(len(table.probes) or 1)  # an empty file cannot be mapped
@@ -132,7 +132,7 @@ def _probed(setup: ForeignSetup, table: ProbeTable) -> Iterator[_ProbedServers]:
             yield servers
 
 
-def run_spectra(setup: ForeignSetup, table: ProbeTable, run: ForeignReplay) -> RunSpectra:
+def run_spectra(setup: AdapterSetup, table: ProbeTable, run: AdapterReplay) -> RunSpectra:
     """Repeat ``run`` on a new process of its own ``setup``, and return what it executes."""
     with NamedTemporaryFile() as file:
         errors, command = Path(file.name), ("sh", "-c", _WITH_STACKS, file.name)
@@ -145,9 +145,9 @@ def run_spectra(setup: ForeignSetup, table: ProbeTable, run: ForeignReplay) -> R
 
 
 def passing_spectra(
-    setup: ForeignSetup, table: ProbeTable, *, is_brief: bool = False
+    setup: AdapterSetup, table: ProbeTable, *, is_brief: bool = False
 ) -> PassingSpectra:
-    """Return the spectra of random steps that do no harm. They are the same on each call."""
+    """Return the spectra of random steps that are harmless. They are the same on each call."""
     is_brief |= setup.adapter.runs_test_class
     with _probed(setup, table) as servers:
         search = _PassingSearch(servers)

@@ -14,7 +14,7 @@ from typing import Any
 from model_check.kernel.actions import Lose
 from model_check.kernel.counterexample import Replay
 from model_check.kernel.monitor import Violation
-from model_check.present.pytest_file import Redoing, as_foreign_pytest, as_pytest
+from model_check.present.pytest_file import Redoing, as_adapter_pytest, as_pytest
 from model_check.present.text.runs import as_mermaid
 from model_check.stepped.schedules.writer import core_schedule_text, schedule_text
 from model_check.web.explorer.address import RunAddress
@@ -53,7 +53,7 @@ def exports(
     played = replace(run, moments=moments)
     if subject.kind == "rules":  # only the explorer can tell these servers which step to take
         return forms
-    setup = subject.foreign
+    setup = subject.adapter_setup
 
     def schedule() -> str:
         return schedule_text(setup, played) if setup else core_schedule_text(subject.setup, played)
@@ -62,7 +62,7 @@ def exports(
         if setup is None:
             return as_pytest(replace(subject.setup, rules=True), played)
         redoing = Redoing(run.violation, schedule(), setup.profile.name)
-        return as_foreign_pytest([redoing], setup.adapter.arguments)
+        return as_adapter_pytest([redoing], setup.adapter.arguments)
 
     def scripted_test() -> str:
         # After a violation, the states are those that a correct implementation must not reach.

@@ -43,5 +43,7 @@ def _judged_by(subject: ExploredSubject, profile: Profile) -> ExploredSubject:
     """It is cached, since positions are cached by the identity of their subject."""
     if profile == subject.checker.profile:
         return subject
-    foreign = subject.foreign and replace(subject.foreign, profile=profile)
-    return replace(subject, checker=replace(subject.checker, profile=profile), foreign=foreign)
+    adapter_setup = subject.adapter_setup and replace(subject.adapter_setup, profile=profile)
+    return replace(
+        subject, checker=replace(subject.checker, profile=profile), adapter_setup=adapter_setup
+    )

@@ -67,7 +67,7 @@ def statuses(positions: Sequence[LivePosition]) -> Iterator[CheckStatus]:
     ]
     unknown = {each.name for each in properties if each not in here.subject.properties}
     unknown |= {rule.id for rule in rules if rule.observes & checker.unobserved}
-    unknown |= {each.rule.id for each in checker.profile.departures} | set(here.monitor.undecided)
+    unknown |= {each.rule.id for each in checker.profile.deviations} | set(here.monitor.undecided)
     needs = {each.name: each.exercised_by for each in properties}
     untested = unexercised(needs | {rule.id: (rule.exercised_by,) for rule in rules}, here.reached)
     statements = {each.name: each.statement for each in properties}
@@ -92,8 +92,8 @@ class RunPage:
         self.address, self.name = address, source.name
         self.trace = source if isinstance(source, TracedRun) else None
         self.subject = None if isinstance(source, TracedRun) else as_needed_for(source, address.run)
-        given = source.checker.profile.departures if isinstance(source, ExploredSubject) else ()
-        in_force = self.subject.checker.profile.departures if self.subject else ()
+        given = source.checker.profile.deviations if isinstance(source, ExploredSubject) else ()
+        in_force = self.subject.checker.profile.deviations if self.subject else ()
         self.tolerated = [each for each in in_force if each not in given]
         self.hidden = source.hidden if isinstance(source, TracedRun) else source.checker.unobserved
         if self.trace and (address.run or address.branches):

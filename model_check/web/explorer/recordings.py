@@ -15,22 +15,22 @@ from pathlib import Path
 import msgspec
 from msgspec import Struct
 
-from model_check.encoding.messages import ForeignMessage, understood
+from model_check.encoding.messages import AdapterMessage, understood
 from model_check.findings.crashes import without_traceback
 from model_check.findings.promises import BrokenPromise
 from model_check.kernel.node import Node, Outcome
 from model_check.raft.check import Setup
 from model_check.stepped.confirming.losses import RunLosses
-from model_check.stepped.confirming.step import ForeignStep, outcome_of, step_in_outcome
+from model_check.stepped.confirming.step import AdapterStep, outcome_of, step_in_outcome
 from model_check.stepped.exploring.table import LocalEvent
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.observed import (
     NO_READS,
+    AdapterEvent,
+    AdapterOutcome,
+    AdapterOutput,
+    AdapterReplay,
     Arrival,
-    ForeignEvent,
-    ForeignOutcome,
-    ForeignOutput,
-    ForeignReplay,
     ObservedState,
 )
 from model_check.stepped.protocol.process import STEP_TIMEOUT
@@ -42,9 +42,9 @@ from model_check.stepped.protocol.schedule import (
 )
 from model_check.stepped.protocol.states import ReadProgress
 from model_check.stepped.schedules.steps import TextSchedule
-from model_check.stepped.setup import ForeignSetup, schedule_of
+from model_check.stepped.setup import AdapterSetup, schedule_of
 from model_check.web.explorer.address import UNBOUNDED
-from model_check.web.explorer.subjects import ExploredSubject, foreign_subject
+from model_check.web.explorer.subjects import ExploredSubject, implementation_subject
 from raft_ref import (
     Apply,
     Members,
@@ -67,7 +67,7 @@ class FindingDisk(Struct):
     """An asynchronous disk."""
 
     durable: PersistentState
-    waiting: tuple[ForeignMessage, ...]
+    waiting: tuple[AdapterMessage, ...]
     writes: list[tuple[PersistentState, list[int]]]
     """Each with the places in `waiting` of the messages that the rules can read."""
 
@@ -96,7 +96,7 @@ class FindingStep(Struct, omit_defaults=True):
     persistent: PersistentState
     role: RoleName
     commit_index: int
-    messages: tuple[ForeignMessage, ...] = ()
+    messages: tuple[AdapterMessage, ...] = ()
     applied: tuple[Apply, ...] = ()
     redirect: int | None = None
     failure: str | None = None
@@ -129,11 +129,11 @@ def finding_files() -> dict[str, Path]:
     return {each.name.removesuffix(".gz").rpartition(".")[0]: each for each in files}
 
 
-def record(name: str, setup: ForeignSetup, hidden: frozenset[str], run: ForeignReplay) -> bytes:
+def record(name: str, setup: AdapterSetup, hidden: frozenset[str], run: AdapterReplay) -> bytes:
     """The recording of a run of the implementation ``name``."""
     needs_members = run.violation is not None and run.violation.property.startswith("MEMBERS-")
 
-    def recorded(step: ForeignStep) -> FindingStep:
+    def recorded(step: AdapterStep) -> FindingStep:
         return FindingStep(
             step.state.persistent,
             role_name(step.state.role),
@@ -157,7 +157,7 @@ def record(name: str, setup: ForeignSetup, hidden: frozenset[str], run: ForeignR
         setup.profile.name,
         sorted(hidden - {"answers"}),  # the explorer does not check them
         msgspec.Raw(write_schedule(schedule).strip()),
-        [recorded(ForeignStep(state)) for state in run.initial],
+        [recorded(AdapterStep(state)) for state in run.initial],
         [
             recorded(step_in_outcome(each.outcome))
             for each in run.moments
@@ -170,7 +170,7 @@ def record(name: str, setup: ForeignSetup, hidden: frozenset[str], run: ForeignR
 
 def setup_for(
     schedule: Schedule | TextSchedule, command: tuple[str, ...], profile: Profile
-) -> ForeignSetup:
+) -> AdapterSetup:
     """The adapter ``command`` with the servers, options and network of ``schedule``, unbounded."""
     servers, network = schedule.servers, schedule.network
     options = tuple(sorted(schedule.options.items()))
@@ -182,7 +182,7 @@ def setup_for(
         max_in_flight=network.max_in_flight,
         loss=network.loss,
     )
-    return ForeignSetup(adapter=adapter, space=space, profile=profile)
+    return AdapterSetup(adapter=adapter, space=space, profile=profile)
 
 
 @cache
@@ -194,15 +194,17 @@ def read_recording(path: Path) -> tuple[ExploredSubject, Schedule]:
         recording.features
     )
     node, hidden = _RecordedNode(recording, schedule), frozenset(recording.hidden)
-    return foreign_subject("recording", recording.name, setup, hidden, lambda _: node), schedule
+    return implementation_subject(
+        "recording", recording.name, setup, hidden, lambda _: node
+    ), schedule
 
 
-class _RecordedNode(Node[ObservedState, ForeignEvent, ForeignOutput, ForeignMessage]):
+class _RecordedNode(Node[ObservedState, AdapterEvent, AdapterOutput, AdapterMessage]):
     """Servers that can take the recorded steps, and no others."""
 
     def __init__(self, recording: FindingRecord, schedule: Schedule) -> None:
         self._initial = [_learnt(each, 0).state for each in recording.initial]
-        self._outcomes: dict[LocalEvent, tuple[ForeignOutcome, ...]] = {}
+        self._outcomes: dict[LocalEvent, tuple[AdapterOutcome, ...]] = {}
         states, losses = dict(enumerate(self._initial, start=1)), RunLosses(self.count)
         steps = zip(filter(None, map(local_event, schedule.actions)), recording.steps, strict=True)
         for number, ((node, event), step) in enumerate(steps, start=1):
@@ -220,26 +222,26 @@ class _RecordedNode(Node[ObservedState, ForeignEvent, ForeignOutput, ForeignMess
     def initial(self, node: NodeId) -> ObservedState:
         return self._initial[node - 1]
 
-    def events(self, node: NodeId, state: ObservedState) -> Iterator[ForeignEvent]:
+    def events(self, node: NodeId, state: ObservedState) -> Iterator[AdapterEvent]:
         own = (event for at, before, event in self._outcomes if (at, before) == (node, state))
         return (event for event in own if not isinstance(event, Arrival))
 
     def outcomes(
-        self, node: NodeId, state: ObservedState, event: ForeignEvent
-    ) -> tuple[ForeignOutcome, ...]:
+        self, node: NodeId, state: ObservedState, event: AdapterEvent
+    ) -> tuple[AdapterOutcome, ...]:
         return self._outcomes.get((node, state, event), ())
 
-    def arrival(self, message: ForeignMessage) -> tuple[NodeId, ForeignEvent]:
+    def arrival(self, message: AdapterMessage) -> tuple[NodeId, AdapterEvent]:
         return message.destination, Arrival(message)
 
-    def sender(self, message: ForeignMessage) -> NodeId:
+    def sender(self, message: AdapterMessage) -> NodeId:
         return message.source
 
-    def is_restart(self, event: ForeignEvent) -> bool:
+    def is_restart(self, event: AdapterEvent) -> bool:
         return isinstance(event, Restart)
 
 
-def _learnt(step: FindingStep, number: int) -> ForeignStep:
+def _learnt(step: FindingStep, number: int) -> AdapterStep:
     """States may differ where nobody can see it, so each has the number of its step."""
     role = BARE_ROLES[step.role]
     state = ObservedState(
@@ -253,7 +255,7 @@ def _learnt(step: FindingStep, number: int) -> ForeignStep:
     )
     if step.disk is not None:
         state = step.disk.added_to(state)
-    return ForeignStep(
+    return AdapterStep(
         state,
         step.messages,
         step.applied,

@@ -239,7 +239,7 @@ def _step(
     if outcome.failure is not None:
         return moment, None
     step = step_of(moment, event)
-    return moment, step if position.subject.foreign is None else in_core_terms(step)
+    return moment, step if position.subject.adapter_setup is None else in_core_terms(step)
 
 
 def _messages_after(

@@ -19,7 +19,7 @@ from model_check.stepped.protocol import core as mutant_adapter
 from model_check.stepped.protocol.schedule import Schedule
 from model_check.stepped.schedules.interpreter import play_once
 from model_check.stepped.schedules.steps import EventStep, TextSchedule
-from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.setup import AdapterSetup
 from model_check.web.explorer.address import UNBOUNDED, ClusterAddress, cluster_of
 from model_check.web.explorer.moves import AddressError
 from model_check.web.explorer.recordings import setup_for
@@ -28,7 +28,7 @@ from raft_ref import ClientRequest, ContactLost, TransferTimeout
 from spec.monitor.profiles import PAPER
 
 
-def on_adapter(schedule: Schedule | TextSchedule, setup: ForeignSetup) -> Sequence[SubjectAction]:
+def on_adapter(schedule: Schedule | TextSchedule, setup: AdapterSetup) -> Sequence[SubjectAction]:
     """The actions of ``schedule``, up to an expectation that is not met.
 
     Raises:

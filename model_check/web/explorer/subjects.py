@@ -17,12 +17,12 @@ from model_check.raft.custom_events import as_custom
 from model_check.raft.disk import monitor_of
 from model_check.raft.most_general import most_general_system
 from model_check.rules.necessity import NECESSITY
-from model_check.stepped.confirming.servers import foreign_system
+from model_check.stepped.confirming.servers import adapter_system
 from model_check.stepped.confirming.step import can_occur
-from model_check.stepped.exploring.foreign_node import ForeignNode
 from model_check.stepped.exploring.learner import Learner
-from model_check.stepped.protocol.observed import ForeignEvent, ForeignOutcome, ObservedState
-from model_check.stepped.setup import JUDGED_AS_RULES, ForeignSetup, judgeable
+from model_check.stepped.exploring.learnt_node import LearntNode
+from model_check.stepped.protocol.observed import AdapterEvent, AdapterOutcome, ObservedState
+from model_check.stepped.setup import JUDGED_AS_RULES, AdapterSetup, judgeable
 from model_check.web.explorer.address import UNBOUNDED
 from raft_ref import NodeId
 from spec.monitor.checker import RuleChecker
@@ -32,7 +32,7 @@ from spec.properties import properties_of
 from spec.property_forms import Property
 
 AnySystem: TypeAlias = System[Any, Any, Any, Any, Any, Memory]
-"""Servers whose states are `NodeState`s. Their events and messages are ours, or foreign ones."""
+"""Servers whose states are `NodeState`s. Their events and messages are ours, or an adapter's."""
 ServersKind: TypeAlias = Literal["core", "mutant", "rules", "adapter", "recording"]
 
 
@@ -47,10 +47,10 @@ class ExploredSubject:
     """The servers within some bounds, with properties to check."""
     properties: tuple[Property, ...]
     checker: RuleChecker
-    foreign: ForeignSetup | None = None
+    adapter_setup: AdapterSetup | None = None
     """The adapter, for another implementation."""
     fallbacks: Fallbacks = ()
-    """The departures that are added to the checker's profile if a run needs them."""
+    """The deviations that are added to the checker's profile if a run needs them."""
 
     @property
     def is_ours(self) -> bool:
@@ -109,10 +109,10 @@ def _checking(system: AnySystem, bounds: Bounds, properties: Iterable[Property])
     return System(system.node, system.network, monitor_of(bounds, properties))
 
 
-def foreign_subject(
+def implementation_subject(
     kind: ServersKind,
     name: str,
-    setup: ForeignSetup,
+    setup: AdapterSetup,
     hidden: frozenset[str],
     node: Callable[[Bounds], Node[Any, Any, Any, Any]],
 ) -> ExploredSubject:
@@ -123,28 +123,30 @@ def foreign_subject(
         kind,
         name,
         setup.space,
-        lambda bounds, properties: foreign_system(node(bounds), setup.space, properties),
+        lambda bounds, properties: adapter_system(node(bounds), setup.space, properties),
         judged,
         setup.checker(hidden),
         setup,
     )
 
 
-def adapter_subject(setup: ForeignSetup, learner: Learner) -> ExploredSubject:
+def adapter_subject(setup: AdapterSetup, learner: Learner) -> ExploredSubject:
     """The servers behind an adapter. ``learner`` asks them for each step once."""
     setup = setup.declaring(learner.table.init.features)
     name, hidden = learner.table.init.name, learner.table.hidden
-    return foreign_subject("adapter", name, setup, hidden, lambda at: _AskedNode(learner, at))
+    return implementation_subject(
+        "adapter", name, setup, hidden, lambda at: _AskedNode(learner, at)
+    )
 
 
-class _AskedNode(ForeignNode):
+class _AskedNode(LearntNode):
     """Servers behind an adapter, of which every failure is shown."""
 
     def __init__(self, learner: Learner, bounds: Bounds) -> None:
         super().__init__(learner, bounds)
         self.tracks_losses = True  # the user's steps cannot be repeated
 
-    def allows(self, node: NodeId, state: ObservedState, event: ForeignEvent) -> bool:
+    def allows(self, node: NodeId, state: ObservedState, event: AdapterEvent) -> bool:
         """Whether ``event`` can occur. That includes the adapter's custom events, so that saved
         runs can be opened."""
         if (custom := as_custom(event)) is None:
@@ -154,6 +156,6 @@ class _AskedNode(ForeignNode):
         except AdapterProtocolError:
             return False
 
-    def step(self, node: NodeId, state: ObservedState, event: ForeignEvent) -> ForeignOutcome:
+    def step(self, node: NodeId, state: ObservedState, event: AdapterEvent) -> AdapterOutcome:
         failure = self._learner.step((node, state.as_reported, event)).failure
         return Outcome(state, failure=failure) if failure else super().step(node, state, event)

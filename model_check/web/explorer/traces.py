@@ -13,7 +13,7 @@ from typing import NamedTuple, TypeVar
 
 from msgspec import UnsetType
 
-from model_check.encoding.messages import ForeignMessage
+from model_check.encoding.messages import AdapterMessage
 from model_check.kernel.actions import Deliver, Occur
 from model_check.kernel.counterexample import Moment
 from model_check.kernel.node import Outcome
@@ -33,7 +33,7 @@ from model_check.recorded.traces.steps import (
     UnmodelledEvent,
 )
 from model_check.recorded.traces.whole import Trace
-from model_check.stepped.protocol.observed import ForeignSend
+from model_check.stepped.protocol.observed import AdapterSend
 from model_check.web.explorer.run import RunAlarm, RunPosition, SubjectAction, SubjectMoment
 from model_check.web.pages.states import MOST_CELLS
 from raft_ref import (
@@ -159,18 +159,18 @@ def _moment(step: TraceStep, before: NodeState, state: NodeState, servers: int) 
         action = Occur(step.server, HeartbeatTimeout())  # see `TracedRun.headings`
     sent = [_message(each.message) for each in step.sent]
     outputs = (
-        ForeignSend(each) if isinstance(each, ForeignMessage) else Send(each) for each in sent
+        AdapterSend(each) if isinstance(each, AdapterMessage) else Send(each) for each in sent
     )
     carried = tuple(each for each in sent if each.destination <= servers)
     return Moment(action, step.server, before, Outcome(state, tuple(outputs), carried))
 
 
-def _message(message: ObservedMessage) -> Message | ForeignMessage:
+def _message(message: ObservedMessage) -> Message | AdapterMessage:
     if isinstance(message, OpaqueMessage):
-        return ForeignMessage(message.source, message.destination, message.kind, "{}", "")
+        return AdapterMessage(message.source, message.destination, message.kind, "{}", "")
     if isinstance(message, ElidedEntries):
         request, kind = message.request, f"AppendEntries of {message.count} entries "
         names = ("term", "prev_log_index", "prev_log_term", "leader_commit")
         fields = json.dumps({name: getattr(request, name) for name in names})
-        return ForeignMessage(request.source, request.destination, kind, fields, "")
+        return AdapterMessage(request.source, request.destination, kind, fields, "")
     return message

@@ -14,7 +14,7 @@ from typing import Any
 
 from msgspec.structs import replace as replace_fields
 
-from model_check.encoding.messages import ForeignMessage
+from model_check.encoding.messages import AdapterMessage
 from model_check.kernel.actions import Deliver, Occur
 from model_check.kernel.counterexample import Moment
 from model_check.kernel.node import Outcome
@@ -24,7 +24,7 @@ from model_check.recorded.wire.recording import WireRecording
 from model_check.recorded.wire.report import QuotedRecord, WireVerdict
 from model_check.recorded.wire.text import quoted_fields, quoted_what, wire_headline
 from model_check.recorded.wire.verdict import quoted
-from model_check.stepped.protocol.observed import ForeignSend
+from model_check.stepped.protocol.observed import AdapterSend
 from model_check.web.explorer.run import RunAlarm, RunPosition, SubjectAction
 from model_check.web.explorer.traces import ShownProof, TracedRun
 from raft_ref import HeartbeatTimeout, NodeState, PersistentState, Restart, RoleName
@@ -45,7 +45,7 @@ class _WireAction:
     heading: str
     state: NodeState
     records: list[QuotedRecord]
-    sent: list[ForeignMessage] = field(default_factory=list)
+    sent: list[AdapterMessage] = field(default_factory=list)
 
 
 def wire_run(wire: WireRecording, verdict: WireVerdict) -> TracedRun:
@@ -68,7 +68,7 @@ def wire_run(wire: WireRecording, verdict: WireVerdict) -> TracedRun:
         alarms.setdefault(at, []).append(RunAlarm(at or 0, each.rule, explanation))
     for number, action in enumerate(actions, start=1):
         before, states[action.server - 1] = states[action.server - 1], action.state
-        outcome = Outcome(action.state, tuple(map(ForeignSend, action.sent)), tuple(action.sent))
+        outcome = Outcome(action.state, tuple(map(AdapterSend, action.sent)), tuple(action.sent))
         position = RunPosition(
             servers=tuple(states),
             number=number,
@@ -144,9 +144,9 @@ class _WireActions:
         fields = json.dumps(shown.fields)
         if reply is None:  # with a space, so that it is not taken for a message of an adapter
             kind = f"{shortened(method, 40)} "
-            message = ForeignMessage(sender, receiver, kind, fields, str(request.line))
+            message = AdapterMessage(sender, receiver, kind, fields, str(request.line))
         else:
-            message = ForeignMessage(receiver, sender, _kind_of(reply), fields, str(reply.line))
+            message = AdapterMessage(receiver, sender, _kind_of(reply), fields, str(reply.line))
         if event in ("deliver", "return"):
             server = message.destination
             return _WireAction(server, Deliver(message), "", self._states[server], [shown])

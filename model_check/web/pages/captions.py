@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from types import MappingProxyType
 from typing import Any, TypeAlias, assert_never
 
-from model_check.encoding.messages import ForeignMessage, understood
+from model_check.encoding.messages import AdapterMessage, understood
 from model_check.kernel.actions import Deliver, Lose, Occur
 from model_check.kernel.node import Outcome
 from model_check.raft.custom_events import as_custom
@@ -91,15 +91,15 @@ def kind_of(message: AnyMessage) -> str:
             return "ReadIndex"
         case ReadIndexReply(index=index):
             return f"read index {index}"
-        case ForeignMessage():
-            return _foreign_kind(message)
+        case AdapterMessage():
+            return _adapter_kind(message)
         case Forged():
             return f"forged {kind_of(message.message)}"
         case _:
             assert_never(message)
 
 
-def _foreign_kind(message: ForeignMessage) -> str:
+def _adapter_kind(message: AdapterMessage) -> str:
     if (known := understood(message)) is None:
         return message.kind
     kind = type(known).__name__ if isinstance(known, PullMessage) else kind_of(known)
@@ -111,7 +111,7 @@ def brief(message: AnyMessage) -> str:
     match message:
         case Forged(sender, forged):
             return f"{brief(forged)}, forged by S{sender}"
-        case ForeignMessage():
+        case AdapterMessage():
             known = understood(message)
             if known is None or isinstance(known, PullMessage):
                 return describe_message(message)

@@ -21,7 +21,7 @@ from model_check.present.text.locations import location_rows
 from model_check.present.text.runs import RunRow, rows_of
 from model_check.present.text.summary import count, statement_of
 from model_check.present.text.verdict_text import VerdictText
-from model_check.stepped.protocol.observed import ForeignReplay, settings_of
+from model_check.stepped.protocol.observed import AdapterReplay, settings_of
 from model_check.stepped.schedules.writer import schedule_text
 from model_check.web.pages.captions import alarms_of
 from model_check.web.pages.diagram import folded_diagram
@@ -75,7 +75,7 @@ def _actions(
 ) -> Iterator[tuple[RunRow, str, tuple[str, ...]]]:
     """For each move: what happened, the fields that the server showed after it, and what is wrong
     with it."""
-    run, alarms = cast(ForeignReplay, finding.run), alarms_of(finding.run, finding.breach)
+    run, alarms = cast(AdapterReplay, finding.run), alarms_of(finding.run, finding.breach)
     for row in rows_of(run, alarms):
         moment, number = row.move.moment, row.move.numbers[0]
         then = "" if moment.outcome is None else describe_state(moment.outcome.state, hidden)

@@ -18,7 +18,7 @@ def untrue_fetch(fetch: LastEntryReply, log: Log) -> Mismatch | None:
     """The mismatch if the sender's ``log`` lacks the entry that a fetch or a reply names."""
     index, term = fetch.last_log_index, fetch.last_log_term
     held = log.term_at(index) if index else 0
-    # A discarded entry is committed, so no acknowledgement of it can do harm.
+    # A discarded entry is committed, so no acknowledgement of it can be harmful.
     if term == held or (0 < index < log.snapshot_index and term <= log.snapshot_term):
         return None
     where = f"the term of entry {index} in the {type(fetch).__name__}"

@@ -2,7 +2,7 @@
 
 A server that answers a round of that term, sent after the read began, was in no later term when the
 read began. If a quorum does so, no later leader had committed anything by then. It does not matter
-what the leader has done by the time that the answers arrive. Only departures read this evidence.
+what the leader has done by the time that the answers arrive. Only deviations read this evidence.
 """
 
 from __future__ import annotations

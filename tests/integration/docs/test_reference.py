@@ -12,7 +12,7 @@ import click
 import pytest
 
 from model_check.cli.main import cli
-from model_check.findings.cost import CONSEQUENCES, COST_KINDS
+from model_check.findings.consequence import CONSEQUENCE_KINDS, CONSEQUENCES
 from model_check.present.text.summary import STATEMENTS
 from model_check.recorded.traces import verdict as trace_verdict
 from model_check.recorded.wire.checks import REASONS
@@ -113,7 +113,7 @@ def test_every_name_of_a_finding_is_listed() -> None:
 def test_every_consequence_is_listed_in_its_order() -> None:
     places = [text_of("plan").index(f"| {words} |") for words in CONSEQUENCES.values()]
     assert places == sorted(places)
-    assert all(f"| `{each}` |" in text_of("plan") for each in COST_KINDS)
+    assert all(f"| `{each}` |" in text_of("plan") for each in CONSEQUENCE_KINDS)
 
 
 def test_the_example_of_a_cluster_configuration_is_valid(tmp_path: Path) -> None:

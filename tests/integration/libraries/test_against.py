@@ -18,7 +18,7 @@ from model_check.runs.run import Run
 from model_check.runs.stabilize import stabilize
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.servers.adapter import AdapterServers
-from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.setup import AdapterSetup
 from model_check.targets import catalogue
 from model_check.targets.errors import TargetError
 from raft_ref import ElectionTimeout, HeartbeatTimeout
@@ -62,7 +62,7 @@ def conform(monkeypatch, capsys, tmp_path):
         "model_check.plan.subject.Subject.plan", lambda *_: [guided("adapter", 400)]
     )
     monkeypatch.setattr("model_check.plan.execution.missed_situations", lambda *_: ())
-    monkeypatch.setattr("model_check.plan.costs.STEPS", {"standard": 20})
+    monkeypatch.setattr("model_check.plan.consequences.STEPS", {"standard": 20})
     monkeypatch.setattr(nearby, "MOST_TRIES", 12)
     monkeypatch.setattr(catalogue, "SHIPPED", tmp_path)
     monkeypatch.chdir(tmp_path)
@@ -263,7 +263,7 @@ def test_a_new_breach_is_blamed_only_for_harm_that_needs_it(
     conform, assertion, violated, monkeypatch
 ):
     """After the restart, the base has no leader, so it shows neither crash in the same run."""
-    monkeypatch.setattr("model_check.plan.costs.STEPS", {"standard": 300})
+    monkeypatch.setattr("model_check.plan.consequences.STEPS", {"standard": 300})
     fails = "        self.log.append(", f"        assert {assertion}\n        self.log.append("
     saves_role = "vote=vote,", "vote=vote, role=self.role,"
     leads_on = (
@@ -303,7 +303,7 @@ def test_a_wrong_message_is_old_if_the_change_only_sends_it_sooner(
             command=(sys.executable, str(tmp_path / name)), servers=3, step_timeout=60
         )
         space = Setup(bounds=Bounds(), rules=True)
-        return closing(AdapterServers(ForeignSetup(adapter=adapter, space=space)))
+        return closing(AdapterServers(AdapterSetup(adapter=adapter, space=space)))
 
     with servers("base.py", in_base) as base, servers("changed.py", lies_after(1)) as changed:
         taken = Run(changed)

@@ -1,4 +1,4 @@
-"""The default answers on runs of the libraries show the steps that lead to the harm."""
+"""The default answers on runs of the libraries show the steps that lead to the consequence."""
 
 from __future__ import annotations
 

@@ -34,7 +34,7 @@ def _small_plan(repository, monkeypatch):
         "model_check.plan.subject.Subject.plan", lambda *_: [guided("adapter", 400)]
     )
     monkeypatch.setattr("model_check.plan.execution.missed_situations", lambda *_: ())
-    monkeypatch.setattr("model_check.plan.costs.STEPS", {"quick": 20, "standard": 20})
+    monkeypatch.setattr("model_check.plan.consequences.STEPS", {"quick": 20, "standard": 20})
     monkeypatch.setattr(nearby, "MOST_TRIES", 12)
     monkeypatch.setenv("RAFT_REF_VERBOSE", "0")
 

@@ -82,7 +82,7 @@ def test_a_wrong_setting_is_refused(option: str, remedy: str) -> None:
     assert (code > 1, remedy in text) == (True, True), text
 
 
-def test_a_commit_by_pre_vote_is_a_tolerated_departure() -> None:
+def test_a_commit_by_pre_vote_is_a_tolerated_deviation() -> None:
     schedule = FILES / "commits-by-pre-vote.txt"
     assert replayed(schedule)[0] == 0
     assert "violates: COMMIT-CLAIMED" in replayed(schedule, "--profile=paper")[1]

@@ -9,12 +9,12 @@ from tests.recorded.test_traces_changes import recorded
 from tests.support.recorded_runs import placed
 
 
-def test_hashicorp_needs_each_of_its_departures():
+def test_hashicorp_needs_each_of_its_deviations():
     trace, profile = read(placed(recorded("hashicorp"))), PROFILES["hashicorp"]
     assert judge_trace(trace, profile).verdict == "conforms"
     with_only = {
-        only.id: judge_trace(trace, replace(profile, departures=(only,))).verdict
-        for only in profile.safety_departures
+        only.id: judge_trace(trace, replace(profile, deviations=(only,))).verdict
+        for only in profile.safety_deviations
     }
     assert with_only == {
         "commits-a-change-by-the-old-quorum": "inconclusive",

@@ -216,7 +216,7 @@ def test_a_baseline_accepts_only_its_findings(tmp_path: Path) -> None:
     some += ["-k", "vote-not-persisted or truncate-without-conflict"]
     code, out = pytest_in(tmp_path, *some, "--raft-option=bug=votes-twice")
     assert code == 0
-    assert "1 of 1 known finding seen again" in out
+    assert "1 of 1 accepted finding seen again" in out
     assert pytest_in(tmp_path, *some, "--raft-option=bug=truncates", "-x")[0] == 1
     (tmp_path / "known.toml").write_text(KNOWN[:-2])
     code, out = pytest_in(tmp_path, *some)

@@ -23,7 +23,7 @@ from model_check.plan.text import (
     SLOW_SIMULATION,
     describe_last_search,
     describe_progress,
-    text_of_foreign_plan,
+    text_of_adapter_plan,
 )
 from model_check.plan.verdict import PlanResult
 from model_check.raft.bounds import Bounds
@@ -31,7 +31,7 @@ from model_check.raft.check import Setup
 from model_check.stepped.protocol.cluster import Adapter, Cluster
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.servers.adapter import AdapterServers
-from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.setup import AdapterSetup
 from model_check.stepped.simulation import requests
 from model_check.stepped.simulation.search import REQUEST_STEPS, TRIAL_STEPS, SimulationSearch
 from model_check.targets.checkout import mirror
@@ -51,7 +51,7 @@ def _small_searches(monkeypatch, tmp_path):
     monkeypatch.setattr("model_check.stepped.simulation.search.REQUEST_STEPS", 500)
     monkeypatch.setattr("model_check.stepped.self_test.checks.RANDOM_RUNS", 0)
     monkeypatch.setattr("model_check.plan.execution.missed_situations", lambda *_: ())
-    monkeypatch.setattr("model_check.plan.costs.STEPS", {"standard": 20})
+    monkeypatch.setattr("model_check.plan.consequences.STEPS", {"standard": 20})
     # On a slow machine, the self-test would send more requests, and meet the fault of the third.
     clock = count(step=0.01).__next__
     monkeypatch.setattr("model_check.stepped.self_test.simulation.perf_counter", clock)
@@ -63,7 +63,7 @@ def setup_of(faulty, network="replayable", timeout=60, **options):
     adapter = Adapter(
         command=(str(faulty),), servers=3, options=(*options.items(),), step_timeout=timeout
     )
-    return ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True, network=network))
+    return AdapterSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True, network=network))
 
 
 def searched(setup, simulated=1500, steps=300):
@@ -140,7 +140,7 @@ def test_conform_tells_of_a_slow_simulation(faulty, steps, is_slow):
         result = PlanResult(
             subject=subject, planned=(SEARCH,), results=results, stopped_by="a limit"
         )
-        advice = text_of_foreign_plan(result, subject).advice_if_undecided
+        advice = text_of_adapter_plan(result, subject).advice_if_undecided
     assert ("lower simulation speed" in advice) == is_slow
     for describe in (describe_progress, describe_last_search):
         assert (SLOW_SIMULATION in describe(result)) == is_slow

@@ -12,7 +12,7 @@ from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.servers.adapter import AdapterServers
-from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.setup import AdapterSetup
 from model_check.stepped.simulation.search import SimulationSearch
 from tests.integration.packaging.shell import succeed
 from tests.integration.simulation.skeletons import java_launcher, write_skeleton
@@ -53,7 +53,7 @@ def built(tmp_path_factory):
 def setup_of(directory, variant="none", network="replayable"):
     command = (str(java_launcher(directory, "Adapter")),)
     adapter = Adapter(command=command, servers=3, options=(("variant", variant),), step_timeout=60)
-    return ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True, network=network))
+    return AdapterSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True, network=network))
 
 
 def searched(setup, simulated=8000, until=any):

@@ -50,7 +50,7 @@ def test_its_pre_votes_are_judged(ra: str, capsys: pytest.CaptureFixture[str]) -
     assert not any("PREVOTE" in rule for rule in (*report["unjudged"], *report["vacuous"]))
 
 
-DEPARTING = {
+DEVIATING = {
     "REJOIN": "manual raft.PreVote; timeout 1; settle; request 1; timeout 2; settle 2 3; "
     "timeout 3; deliver AppendEntries 1 -> 3",
     "VOTE-ONCE": "timeout 1; timeout 2; settle 1 3; deliver AppendEntries 1 -> 2",
@@ -61,11 +61,11 @@ DEPARTING = {
 }
 
 
-@pytest.mark.parametrize("rule", DEPARTING)
-def test_each_departure_is_needed(rule: str, ra: str) -> None:
-    text = f"network fifo; option basic=true; {DEPARTING[rule]}".replace("; ", "\n")
-    others = tuple(each for each in PROFILES["ra"].departures if each.rule.id != rule)
-    breach = played(text, (ra,), replace(PROFILES["ra"], departures=others)).replay.breach
+@pytest.mark.parametrize("rule", DEVIATING)
+def test_each_deviation_is_needed(rule: str, ra: str) -> None:
+    text = f"network fifo; option basic=true; {DEVIATING[rule]}".replace("; ", "\n")
+    others = tuple(each for each in PROFILES["ra"].deviations if each.rule.id != rule)
+    breach = played(text, (ra,), replace(PROFILES["ra"], deviations=others)).replay.breach
     assert breach is not None
     assert breach.rule.id == rule
     assert played(text, (ra,), PROFILES["ra"]).verdict == "played"

@@ -14,7 +14,7 @@ from model_check.raft.check import Setup
 from model_check.stepped.confirming.promises import promise_findings
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.servers.adapter import AdapterServers
-from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.setup import AdapterSetup
 from model_check.stepped.simulation.search import SimulationSearch
 from tests.slow.etcd_raft import ATOMIC_SNAPSHOTS
 from tests.support.edits import edited_release, read_edits
@@ -75,7 +75,7 @@ def retimed(tmp_path_factory) -> tuple[str, ...]:
 
 
 def setup_of(command):
-    return ForeignSetup(
+    return AdapterSetup(
         adapter=Adapter(
             command=command, servers=4, voters=3, options=ATOMIC_SNAPSHOTS, step_timeout=60
         ),

@@ -9,7 +9,7 @@ from model_check.raft.bounds import Bounds
 from model_check.raft.check import Setup
 from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.servers.adapter import AdapterServers
-from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.setup import AdapterSetup
 from model_check.stepped.simulation.search import SimulationSearch
 from tests.support.libraries import adapter_command
 
@@ -27,7 +27,7 @@ def test_runs_are_legal_and_repeat(library, network, leases, monkeypatch):
     options = (("read_only_option", LEASES[library]),) if leases else ()
     adapter = Adapter(command=command, servers=4, voters=3, options=options, step_timeout=60)
     space = Setup(bounds=Bounds(servers=4, voters=3), rules=True, network=network)
-    with closing(AdapterServers(ForeignSetup(adapter=adapter, space=space))) as servers:
+    with closing(AdapterServers(AdapterSetup(adapter=adapter, space=space))) as servers:
         search = SimulationSearch(servers, "0", lambda: None, 30_000)
         assert len([*search.discoveries(4000)]) > 10
     assert search.coverage.steps > 3000

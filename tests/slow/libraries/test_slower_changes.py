@@ -14,7 +14,7 @@ from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.schedules.interpreter import play_schedule
 from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.servers.against import AdapterBuild
-from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.setup import AdapterSetup
 from model_check.targets.build import built
 from model_check.targets.catalogue import choose
 from model_check.targets.checkout import mirror
@@ -37,7 +37,7 @@ def played(choice, release, path, ignored=frozenset()):
         read_schedule(LIBRARIES / path),
     )
     setup = scheduled_setup(
-        schedule, ForeignSetup(adapter=adapter, space=space, profile=target.first_profile())
+        schedule, AdapterSetup(adapter=adapter, space=space, profile=target.first_profile())
     )
     first = play_schedule(setup, schedule=schedule).replay.findings[0]
     build = AdapterBuild(tuple(built(choose(f"{choice.library.name}@{release}"))))

@@ -91,7 +91,7 @@ def test_the_core_itself_holds_within_the_bounds_of_every_mutant(
 
 @pytest.mark.parametrize("name", [name for name in OF_FEATURES if MUTANTS[name].kind != "bug"])
 def test_a_legal_variant_of_a_feature_breaks_no_rule(name: str) -> None:
-    """None but as a built-in departure allows."""
+    """None but as a built-in deviation allows."""
     setup = Setup(bounds=WIDER.get(name, MUTANTS[name].bounds), mutant=name, rules=True)
     checked = partial(check, means=Means(eager=True))
     found = check_with_fallbacks(checked, setup, FALLBACKS).exploration

@@ -48,10 +48,10 @@ def played(script: str, mutant: str, path: Path) -> int:
 
 @pytest.mark.parametrize("control", CASES)
 def test_a_control_passes(control: str, tmp_path: Path, capsys) -> None:
-    script, departure = CASES[control]
+    script, deviation = CASES[control]
     assert played(script, control, tmp_path / "run.txt") == 0
     out = capsys.readouterr().out
-    assert f"tolerates {departure}" in out if departure else "tolerates" not in out
+    assert f"tolerates {deviation}" in out if deviation else "tolerates" not in out
 
 
 @pytest.mark.parametrize(

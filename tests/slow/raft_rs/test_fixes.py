@@ -1,4 +1,4 @@
-"""The diagnoses of raft-rs's known findings are right: a small fix removes each, and no other."""
+"""The diagnoses of raft-rs's known bugs are right: a small fix removes each, and no other."""
 
 from __future__ import annotations
 

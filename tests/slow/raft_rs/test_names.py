@@ -1,4 +1,4 @@
-"""Further symptoms of raft-rs's known findings get their names."""
+"""Further symptoms of raft-rs's known bugs get their names."""
 
 from dataclasses import replace
 from types import SimpleNamespace
@@ -8,8 +8,8 @@ import pytest
 from model_check.cli.schedule import read_schedule
 from model_check.conform import known_bugs
 from model_check.findings.cause import Cause
-from model_check.findings.cost import Cost
-from model_check.findings.harm import lesser_harm
+from model_check.findings.consequence import Consequence
+from model_check.findings.lesser_consequences import lesser_consequence
 from model_check.kernel.deadline import Deadline
 from model_check.plan.adapter.subject import search_finding
 from model_check.plan.verdict import PlanResult
@@ -28,20 +28,29 @@ def checks_the_release(monkeypatch):
     monkeypatch.setattr(known_bugs, "target_of", lambda _: library_target("raft-rs@0.7.0"))
 
 
-def names_of(schedule, *, is_shortened=True, has_full_harm=False):
+def names_of(schedule, *, is_shortened=True, has_full_consequence=False):
     """The names of a cause whose only finding is that of the schedule."""
     played = played_on("raft-rs", schedule).replay
     (found,) = played.findings
     violated = found.violation.property
-    harm = None if has_full_harm else lesser_harm(found.violation, monitored_steps(found.run))
+    lesser = (
+        None
+        if has_full_consequence
+        else lesser_consequence(found.violation, monitored_steps(found.run))
+    )
     finding = replace(
         search_finding(found, is_shortened=is_shortened),
         signatures=signatures_of(found, played.setup.checker(played.hidden)),
     )
-    cost = Cost(rules=(), violated=(violated,), lesser=((violated, harm.words),) if harm else ())
+    consequence = Consequence(
+        rules=(), violated=(violated,), lesser=((violated, lesser.words),) if lesser else ()
+    )
     subject = SimpleNamespace(setup=played.setup, base=None)
     result = PlanResult(
-        subject=subject, planned=[], results=(), causes=(Cause(findings=(finding,), cost=cost),)
+        subject=subject,
+        planned=[],
+        results=(),
+        causes=(Cause(findings=(finding,), consequence=consequence),),
     )
     (cause,) = known_bugs.with_names(result, subject, BuildSession(), Deadline()).causes
     return [match.name for match in cause.known]
@@ -59,7 +68,7 @@ def test_a_panic_on_corrupt_state_is_named_only_in_a_shortened_run(name):
 @pytest.mark.parametrize("schedule", ["leads-in-memory", "leads-a-later-term-in-memory"])
 def test_a_harmless_deviation_names_no_real_harm(schedule):
     assert names_of(schedule) == ["leads-in-memory"]
-    assert names_of(schedule, has_full_harm=True) == []
+    assert names_of(schedule, has_full_consequence=True) == []
 
 
 @pytest.mark.parametrize("schedule", ["priority-over-a-newer-log", "priority-of-a-non-voter"])

@@ -24,7 +24,7 @@ _GOAL = (
 
 
 def described(finding: RunFinding) -> AnswerCause:
-    """Return ``finding`` as the answer shows it, without its harm and its frequency."""
+    """Return ``finding`` as the answer shows it, without its consequence and its frequency."""
     match evidence := finding.evidence:
         case WireFinding():
             (cause,) = wire_causes([evidence], {})

@@ -16,7 +16,7 @@ from model_check.findings.location import CauseLocation
 from model_check.findings.promises import LibraryPromise
 from model_check.findings.settings import SettingValue, changed_settings
 from model_check.present.json.against import AgainstPart
-from model_check.present.json.conform import CheckedLibrary, KnownPart, known_parts
+from model_check.present.json.conform import AcceptedPart, CheckedLibrary, accepted_parts
 from model_check.present.json.report import Count, Report, ReportPart
 from model_check.recorded.threaded.causes import FindingGroup
 from model_check.recorded.threaded.sources import FindingSource
@@ -78,7 +78,7 @@ class ThreadedReport(Report, frozen=True, kw_only=True):
 
     command: Literal["conform threads"] = "conform threads"
     verdict: Literal["violates", "inconclusive", "conforms"]
-    """The verdict. With known findings alone it is `violates`, but the exit code is 0."""
+    """The verdict. With accepted findings alone it is `violates`, but the exit code is 0."""
     reason: str
     library: CheckedLibrary
     seed: Count
@@ -90,7 +90,7 @@ class ThreadedReport(Report, frozen=True, kw_only=True):
     """The causes that the baseline does not accept: unknown ones first, and then the worst."""
     doubts: Sequence[str]
     """The reasons why the check is incomplete."""
-    baseline: Sequence[KnownPart]
+    baseline: Sequence[AcceptedPart]
     against: AgainstPart | None = None
     locations: Sequence[CauseLocation] = ()
     code_coverage: CodeCoverage | None = None
@@ -114,7 +114,7 @@ def threaded_report(outcome: ThreadedOutcome) -> ThreadedReport:
         reached=result.reached,
         causes=[_cause_part(cause, outcome) for cause in outcome.causes],
         doubts=result.inconclusive_reasons,
-        baseline=known_parts(outcome.baseline.entries, outcome.baseline.seen),
+        baseline=accepted_parts(outcome.baseline.entries, outcome.baseline.seen),
         against=compared_base(outcome),
         locations=outcome.locations,
         code_coverage=outcome.reached_code.coverage,
@@ -136,7 +136,7 @@ def _cause_part(cause: Cause[FindingGroup], outcome: ThreadedOutcome) -> Threade
         max_rate=group.exceeded.max_rate if group.exceeded else None,
         also=sorted(group.also - {finding.rule}),
         summary=finding.summary,
-        consequence=finding.harm[0] if finding.harm else None,
+        consequence=finding.consequence[0] if finding.consequence else None,
         seed=group.run.seed,
         settings=changed_settings(group.run.settings),
         promise=finding.promise,

@@ -10,7 +10,7 @@ from model_check.conform.output.text import compared_base, notes_on_locating, no
 from model_check.conform.output.threads.findings import described
 from model_check.conform.threads import ThreadedOutcome
 from model_check.findings.cause import Cause
-from model_check.findings.cost import CONSEQUENCES
+from model_check.findings.consequence import CONSEQUENCES
 from model_check.findings.promises import is_promise
 from model_check.findings.settings import settings_phrase
 from model_check.findings.severity import severity_of
@@ -162,16 +162,18 @@ def _caveats(outcome: ThreadedOutcome) -> Iterator[Caveat]:
 
 
 def _answer_cause(cause: Cause[FindingGroup], outcome: ThreadedOutcome) -> AnswerCause:
-    """Return a cause for display, with rows on its harm, its frequency and its recording. The harm
-    is the run's worst consequence, with its line."""
+    """Return a cause for display, with rows on its consequence, its frequency and its recording.
+    The consequence is the run's worst, with its line."""
     group, finding = cause.worst, cause.worst.finding
     shown = described(finding)
     effect = CONSEQUENCES.get(finding.rule) or risk_of([finding.rule])
-    if finding.harm:
-        harm, line = finding.harm
-        words = "does not recover" if harm == PROGRESS else CONSEQUENCES[harm]
+    if finding.consequence:
+        consequence, line = finding.consequence
+        words = "does not recover" if consequence == PROGRESS else CONSEQUENCES[consequence]
         effect = f"the same run then {words} (line {line})"
-        shown = replace(shown, severity=severity_of([finding.rule, harm], unseen=UNSEEN_REASONS))
+        shown = replace(
+            shown, severity=severity_of([finding.rule, consequence], unseen=UNSEEN_REASONS)
+        )
     known = ""
     if group.exceeded and group.exceeded.max_rate:
         known = (

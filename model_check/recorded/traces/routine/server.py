@@ -53,7 +53,7 @@ ABSENT_QUANTITIES = frozenset(
         "sent.read_index_is_committed",
     }
 )
-"""The quantities that never occur in a routine step, so that a departure's side conditions on them
+"""The quantities that never occur in a routine step, so that a deviation's side conditions on them
 hold trivially."""
 
 

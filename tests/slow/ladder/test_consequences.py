@@ -1,4 +1,4 @@
-"""The large cases of `tests.plan.test_costs`."""
+"""The large cases of `tests.plan.test_consequences`."""
 
 from __future__ import annotations
 
@@ -8,11 +8,11 @@ import pytest
 
 from model_check.cli.main import run
 from model_check.kernel.deadline import Deadline
-from model_check.plan.costs import with_costs
+from model_check.plan.consequences import with_consequences
 from model_check.plan.detection import HARMFUL_MUTANTS
 from model_check.stepped.protocol.core import COMMAND
 from tests.detection.consequences import is_shown, measured, read
-from tests.plan.test_costs import first_finding
+from tests.plan.test_consequences import first_finding
 from tests.plan.test_surveys import assert_apart, causes_of, guided, with_bugs
 
 OF_NOTE = ["vote-requested-before-own-is-durable", "change-before-own-term-commit"]
@@ -34,9 +34,9 @@ def test_the_plain_command_finds_the_lost_commit(bug, tmp_path):
 
 
 def test_a_rule_that_serves_liveness_is_followed_to_a_stall():
-    result = with_costs(first_finding("transfer-blocks-forever", 3000), Deadline())
+    result = with_consequences(first_finding("transfer-blocks-forever", 3000), Deadline())
     assert [each.names[0] for each in result.findings] == ["Progress", "TRANSFER-TARGET"]
-    assert result.costs[0].consequence == "can stop progress"
+    assert result.consequences[0].worst_text == "can stop progress"
 
 
 @pytest.mark.parametrize(
@@ -50,6 +50,6 @@ def test_a_rule_that_serves_liveness_is_followed_to_a_stall():
 )
 def test_three_bugs_have_three_causes_with_their_consequences(bugs, monkeypatch):
     searches = [guided("core", 10_000, name) for name in ("random-1", "random-2")]
-    costs = causes_of(with_bugs(monkeypatch, *bugs), *searches)
-    assert_apart(costs, bugs)
-    assert [each.kind for each in costs] == ["safety"] * 3
+    consequences = causes_of(with_bugs(monkeypatch, *bugs), *searches)
+    assert_apart(consequences, bugs)
+    assert [each.kind for each in consequences] == ["safety"] * 3

@@ -16,14 +16,14 @@ import pytest
 from model_check.cli.main import run
 from model_check.conform.known_bugs import _one_for_each_bug
 from model_check.findings.cause import Cause
-from model_check.findings.cost import CONSEQUENCES, DATA_DAMAGE, Cost
+from model_check.findings.consequence import CONSEQUENCES, DATA_DAMAGE, Consequence
 from model_check.findings.known import KnownMatch
 from model_check.findings.promises import PROGRESS_PROMISE, SAFETY_PROMISE
 from model_check.kernel.actions import Occur
 from model_check.kernel.deadline import Deadline, OutOfTime
-from model_check.plan import costs
+from model_check.plan import consequences
+from model_check.plan.consequences import with_consequences
 from model_check.plan.core import CoreSubject
-from model_check.plan.costs import with_costs
 from model_check.plan.detection import HARMFUL_MUTANTS
 from model_check.plan.execution import Workers, run_plan
 from model_check.plan.results import SearchFinding, SearchResult
@@ -44,7 +44,7 @@ from model_check.targets.checkout import read_files, without_saved_runs
 from raft_ref import ClientRequest, ElectionTimeout, TransferRequest, TransferTimeout
 from spec.monitor.run import RuleViolation
 from spec.rules import RULES_BY_ID
-from tests.detection import consequences
+from tests.detection import consequences as recorded
 from tests.detection.consequences import setup_of
 from tests.plan.test_plan import FILES, PLAIN, TOY, Prepared, only, search_named, written
 from tests.support import in_process
@@ -55,7 +55,7 @@ __all__ = ["only"]  # fixtures
 @pytest.fixture
 def steps(monkeypatch):
     """Sets the steps of a search."""
-    return lambda count: monkeypatch.setattr(costs, "STEPS", dict.fromkeys(DEPTHS, count))
+    return lambda count: monkeypatch.setattr(consequences, "STEPS", dict.fromkeys(DEPTHS, count))
 
 
 def violated_by(rule, features=(), *, network="replayable", steps=3000, cut=None, **options):
@@ -217,8 +217,8 @@ def test_a_known_bug_is_not_searched_but_the_new_bug_beside_it_is(
     monkeypatch.setattr(
         two_broken_rules.subject, "is_known", lambda found, _: "TERM-ADOPT" in found.names
     )
-    new, known = with_costs(two_broken_rules, Deadline()).costs
-    assert (new.rules, new.consequence) == (("VOTE-UP-TO-DATE",), "loses a committed entry")
+    new, known = with_consequences(two_broken_rules, Deadline()).consequences
+    assert (new.rules, new.worst_text) == (("VOTE-UP-TO-DATE",), "loses a committed entry")
     assert (known.rules, known.steps, known.kind) == (("TERM-ADOPT",), 0, "unknown")
 
 
@@ -226,8 +226,8 @@ def test_a_known_bug_is_not_searched_but_the_new_bug_beside_it_is(
 def test_workers_take_over_the_fruitless_searches_and_change_no_cost(two_broken_rules, steps):
     steps(400)
     found, pool = two_broken_rules, AtOnce()
-    alone = with_costs(found, Deadline()).costs
-    assert with_costs(found, Deadline(), workers=Workers(pool, 2)).costs == alone
+    alone = with_consequences(found, Deadline()).consequences
+    assert with_consequences(found, Deadline(), workers=Workers(pool, 2)).consequences == alone
     assert [each.kind for each in alone] == ["safety", "none"]
     assert alone[1].steps in pool.results
 
@@ -305,8 +305,10 @@ def test_fail_on_tolerates_a_finding_only_after_the_whole_plan(only, options, co
 
 
 def test_kinds_fail_from_the_chosen_one_upwards():
-    worst_first = [Cost(rules=(), violated=each) for each in (("CommitStability",), ("Totality",))]
-    worst_first += [Cost(rules=(), violated=each) for each in (("Progress",), ())]
+    worst_first = [
+        Consequence(rules=(), violated=each) for each in (("CommitStability",), ("Totality",))
+    ]
+    worst_first += [Consequence(rules=(), violated=each) for each in (("Progress",), ())]
     assert all(one.order < other.order for one, other in pairwise(worst_first))
     for count, level in enumerate(("safety", "failure", "progress", "any"), start=1):
         fails = [replace(each, fail_on=level).fails for each in worst_first]
@@ -316,30 +318,34 @@ def test_kinds_fail_from_the_chosen_one_upwards():
 def test_a_search_that_is_cut_short_does_not_say_that_there_is_no_consequence():
     found, deadline = first_finding("commit-by-half", 500), Deadline()
     deadline.interrupted(OutOfTime("the budget"))
-    result = with_costs(found, deadline, fail_on="safety")
-    (cost,) = result.costs
-    assert (cost.kind, "stopped by the budget" in str(cost)) == ("unknown", True)
+    result = with_consequences(found, deadline, fail_on="safety")
+    (consequence,) = result.consequences
+    assert (consequence.kind, "stopped by the budget" in str(consequence)) == ("unknown", True)
     assert replace(result, planned=(), results=()).why_worse_may_be_missed is not None
 
 
 def test_the_skipped_search_of_a_known_bug_does_not_say_that_there_is_no_consequence(steps):
     steps(5)
     found = first_finding("commit-by-half", 500)
-    (full,) = with_costs(found, Deadline()).costs
+    (full,) = with_consequences(found, Deadline()).consequences
     found.subject.is_known = lambda *_: True
-    (brief,) = with_costs(found, Deadline()).costs
-    assert (full.kind, brief.kind, brief.stopped_by) == ("none", "unknown", costs.CUT_SHORT)
+    (brief,) = with_consequences(found, Deadline()).consequences
+    assert (full.kind, brief.kind, brief.stopped_by) == ("none", "unknown", consequences.CUT_SHORT)
     assert brief.steps == 0 < full.steps
 
 
 @pytest.mark.expensive
 def test_a_unit_test_searches_briefly_only_if_it_fails_anyway(steps, monkeypatch):
     steps(5)
-    monkeypatch.setattr(costs, "BRIEF_STEPS", 2)
+    monkeypatch.setattr(consequences, "BRIEF_STEPS", 2)
     found = first_finding("commit-by-half", 500)
 
     def searched(depth="quick", **options):
-        return with_costs(replace(found, depth=depth), Deadline(), **options).costs[0].steps
+        return (
+            with_consequences(replace(found, depth=depth), Deadline(), **options)
+            .consequences[0]
+            .steps
+        )
 
     usual = searched()
     found.subject.is_unit_test = True
@@ -349,11 +355,11 @@ def test_a_unit_test_searches_briefly_only_if_it_fails_anyway(steps, monkeypatch
 @pytest.mark.expensive
 def test_stop_at_first_searches_briefly_unless_the_verdict_depends_on_it(steps, monkeypatch):
     steps(5)
-    monkeypatch.setattr(costs, "STEPS_AT_FIRST", 2)
+    monkeypatch.setattr(consequences, "STEPS_AT_FIRST", 2)
     found = replace(first_finding("commit-by-half", 500), depth="quick")
 
     def searched(**options):
-        return with_costs(found, Deadline(), **options).costs[0].steps
+        return with_consequences(found, Deadline(), **options).consequences[0].steps
 
     usual = searched()
     assert searched(stop_at_first=True) < usual == searched(stop_at_first=True, fail_on="safety")
@@ -362,18 +368,24 @@ def test_stop_at_first_searches_briefly_unless_the_verdict_depends_on_it(steps, 
 def test_causes_with_one_confirmed_name_are_listed_once():
     def merged(*causes, is_confirmed=True):
         known = (KnownMatch("amnesia", "bug", is_confirmed),)
-        named = (Cause(findings=(each,), cost=each, known=known) for each in causes)
-        return [(cause.cost, [*cause.findings]) for cause in _one_for_each_bug(named)]
+        named = (Cause(findings=(each,), consequence=each, known=known) for each in causes)
+        return [(cause.consequence, [*cause.findings]) for cause in _one_for_each_bug(named)]
 
-    rule = Cost(rules=("VOTE-ONCE",), violated=(), needs=("restart",))
-    stall = Cost(rules=(), violated=("Progress",), lesser=(("Progress", "blocks a read"),))
-    hang = Cost(rules=(), violated=("Totality",), hangs=True, needs=("snapshot",))
-    ((cost, order),) = merged(rule, stall, hang)
-    assert (str(cost), cost.rules, cost.needs) == ("hangs a server; blocks a read", rule.rules, ())
+    rule = Consequence(rules=("VOTE-ONCE",), violated=(), needs=("restart",))
+    stall = Consequence(rules=(), violated=("Progress",), lesser=(("Progress", "blocks a read"),))
+    hang = Consequence(rules=(), violated=("Totality",), hangs=True, needs=("snapshot",))
+    ((consequence, order),) = merged(rule, stall, hang)
+    assert (str(consequence), consequence.rules, consequence.needs) == (
+        "hangs a server; blocks a read",
+        rule.rules,
+        (),
+    )
     assert order == [hang, stall, rule]
     assert len(merged(rule, hang, is_confirmed=False)) == 2
-    unseen = Cost(rules=(), violated=("ElectionSafety",), lesser=(("ElectionSafety", "unseen"),))
-    assert [cost.kind for cost, _ in merged(rule, unseen)] == ["none", "none"]
+    unseen = Consequence(
+        rules=(), violated=("ElectionSafety",), lesser=(("ElectionSafety", "unseen"),)
+    )
+    assert [consequence.kind for consequence, _ in merged(rule, unseen)] == ["none", "none"]
 
 
 def first_finding(mutant, steps):
@@ -387,7 +399,9 @@ def test_nothing_is_called_harmless_if_commits_cannot_be_observed(steps):
     found = first_finding("commit-by-half", 500)
     hidden = dict.fromkeys(("LeaderCompleteness", "StateMachineSafety"), ("log",))
     blind = replace(found, results=(replace(found.results[0], unjudged=hidden),))
-    assert [with_costs(each, Deadline()).costs[0].kind for each in (found, blind)] == [
+    assert [
+        with_consequences(each, Deadline()).consequences[0].kind for each in (found, blind)
+    ] == [
         "none",
         "unknown",
     ]
@@ -424,7 +438,7 @@ def test_every_property_has_a_consequence():
 
 def test_nine_of_ten_known_bugs_are_recorded_with_their_consequence():
     """``.ci/slow plan`` measures a sample of the record again."""
-    lines = consequences.read()
-    shown = [each for each in lines if consequences.is_shown(each.bug, each.violated)]
+    lines = recorded.read()
+    shown = [each for each in lines if recorded.is_shown(each.bug, each.violated)]
     assert {each.bug for each in lines} <= {*HARMFUL_MUTANTS}
     assert len(shown) >= 0.9 * len(HARMFUL_MUTANTS)

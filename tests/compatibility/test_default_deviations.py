@@ -13,7 +13,7 @@ from model_check import Bounds, Means, Setup, check
 from model_check.cli.main import run
 from spec.monitor.profiles import BUILT_IN, parse_profile
 from tests.stepped.test_elections import HEAD, START, stands_twice
-from tests.support.departing_steps import STEPS
+from tests.support.deviating_steps import STEPS
 
 EXEMPTED = "retries-without-pre-vote", "counts-a-late-pre-vote", "votes-for-its-former-leader"
 RETRYING = Setup(

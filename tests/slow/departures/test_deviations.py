@@ -1,4 +1,4 @@
-"""The large cases of `tests.spec.test_departures`."""
+"""The large cases of `tests.spec.test_deviations`."""
 
 from __future__ import annotations
 
@@ -14,12 +14,12 @@ from model_check.cli.main import run
 from model_check.raft.bounds import Bounds
 from model_check.raft.check import Means, Setup, check
 from model_check.raft.mutants import commit_by_vote
-from model_check.rules import departures
-from model_check.rules.departures import explore_departures, scopes_for
+from model_check.rules import deviations
+from model_check.rules.deviations import explore_deviations, scopes_for
 from model_check.rules.necessity import NECESSITY, SearchScope
 from spec import formats
 from spec.monitor.profiles import BUILT_IN, PROFILES, lock_of, parse_profile
-from tests.spec.test_departures import EXAMPLE, HARMLESS, RA, RAFT_RS
+from tests.spec.test_deviations import EXAMPLE, HARMLESS, RA, RAFT_RS
 
 PYSYNCOBJ = """
 [departure.truncates-what-matches]
@@ -34,10 +34,10 @@ ONE_ELECTION = SearchScope(max_term=1, max_log=0, restarts=False, reduced=True)
     ("condition", "code"),
     [("before.role == candidate", 0), ("self == self", 1), ("before.role == leader", 4)],
 )
-def test_only_a_safe_departure_that_was_used_gets_a_lock(
+def test_only_a_safe_deviation_that_was_used_gets_a_lock(
     condition: str, code: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    for module in (departures, rules):
+    for module in (deviations, rules):
         monkeypatch.setattr(module, "scopes_for", lambda _: (ONE_ELECTION,))
     path, report = tmp_path / "raft-ref.toml", tmp_path / "report.json"
     path.write_text(EXAMPLE.replace("before.role == candidate", condition))
@@ -64,7 +64,7 @@ WIDER = {
 
 
 @pytest.mark.parametrize("name", WIDER)
-def test_a_wider_departure_is_refuted(name: str) -> None:
+def test_a_wider_deviation_is_refuted(name: str) -> None:
     profile = parse_profile("", WIDER[name])
     scopes = [each for each in scopes_for(profile) if not each.configurations]
     # One of the scopes that judge it, or a part of the first.
@@ -74,12 +74,12 @@ def test_a_wider_departure_is_refuted(name: str) -> None:
         "candidate that asks": replace(scopes[0], max_term=1, max_log=0),
         "candidate clears any vote": replace(scopes[0], max_term=1, max_log=0),
     }.get(name, replace(scopes[0], candidates=(1, 2)))
-    assert explore_departures(profile, scope).exploration.verdict == "violated"
+    assert explore_deviations(profile, scope).exploration.verdict == "violated"
 
 
-def test_the_harmless_departures_keep_an_election_safe_on_asynchronous_disks() -> None:
+def test_the_harmless_deviations_keep_an_election_safe_on_asynchronous_disks() -> None:
     scope = replace(ONE_ELECTION, restarts=True, asynchronous_disks=True, direct_replies=True)
-    assert explore_departures(PROFILES["harmless"], scope).exploration.verdict == "holds"
+    assert explore_deviations(PROFILES["harmless"], scope).exploration.verdict == "holds"
 
 
 def test_a_core_that_commits_by_vote(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -99,8 +99,8 @@ def test_a_core_that_commits_by_vote(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.parametrize("rule", ["SNAPSHOT-AHEAD", "READ-CONFIRMED"])
-def test_the_departure_of_etcd_is_also_safe_with_snapshots_and_with_reads(rule: str) -> None:
-    found = explore_departures(PROFILES["etcd"], NECESSITY[rule].searches[0]).exploration
+def test_the_deviation_of_etcd_is_also_safe_with_snapshots_and_with_reads(rule: str) -> None:
+    found = explore_deviations(PROFILES["etcd"], NECESSITY[rule].searches[0]).exploration
     assert (found.verdict, [*found.reached]) == ("holds", ["acknowledges-what-is-committed"])
 
 
@@ -108,12 +108,12 @@ def test_rolling_back_is_refuted_without_its_promise() -> None:
     text = (BUILT_IN / "openraft.toml").read_text("utf-8").replace("promises", "# promises")
     profile = parse_profile("", text)
     scope = next(each for each in scopes_for(profile) if each.joint)
-    assert explore_departures(profile, scope).exploration.verdict == "violated"
+    assert explore_deviations(profile, scope).exploration.verdict == "violated"
 
 
 def test_a_non_voter_may_ask_for_votes_once_only_its_term_is_durable() -> None:
     scope = replace(ONE_ELECTION, configurations=((2, 3),), restarts=True, asynchronous_disks=True)
-    found = explore_departures(PROFILES["hashicorp"], scope).exploration
+    found = explore_deviations(PROFILES["hashicorp"], scope).exploration
     assert (found.verdict, "nonvoter-keeps-its-vote" in found.reached) == ("holds", True)
 
 
@@ -121,7 +121,7 @@ def test_a_sole_voter_may_not_commit_older_entries_after_a_joint_configuration()
     text = (BUILT_IN / "cowsql.toml").read_text("utf-8")
     profile = parse_profile("", text.replace("single_server_changes", "joint_consensus"))
     (scope,) = {*scopes_for(profile)} - {*scopes_for(PROFILES["cowsql"])}
-    assert explore_departures(profile, scope).exploration.verdict == "violated"
+    assert explore_deviations(profile, scope).exploration.verdict == "violated"
 
 
 def test_a_read_below_the_applied_index_is_refuted() -> None:
@@ -129,10 +129,10 @@ def test_a_read_below_the_applied_index_is_refuted() -> None:
     profile = parse_profile(
         "", text.replace("read.reflects_applied == true", "after.role == leader")
     )
-    assert explore_departures(profile, scopes_for(profile)[0]).exploration.verdict == "violated"
+    assert explore_deviations(profile, scopes_for(profile)[0]).exploration.verdict == "violated"
 
 
 def test_a_vote_may_move_to_the_leader_on_an_asynchronous_disk() -> None:
     scope = replace(ONE_ELECTION, restarts=True, asynchronous_disks=True)
-    found = explore_departures(PROFILES["fixed-members"], scope).exploration
+    found = explore_deviations(PROFILES["fixed-members"], scope).exploration
     assert (found.verdict, "moves-its-vote-to-the-leader" in found.reached) == ("holds", True)

@@ -11,7 +11,7 @@ import pytest
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.explore import without_garbage_collection
 from model_check.plan.adapter.subject import adapter_subject
-from model_check.plan.costs import with_costs
+from model_check.plan.consequences import with_consequences
 from model_check.plan.execution import run_plan
 from model_check.plan.garbage import MOST_GROWTH
 from model_check.plan.plan import SEARCHES, WITH_SIMULATIONS, estimated_seconds
@@ -27,7 +27,7 @@ from model_check.stepped.protocol.cluster import Adapter
 from model_check.stepped.protocol.process import AdapterFailed
 from model_check.stepped.servers.adapter import AdapterServers
 from model_check.stepped.servers.shortcuts import Shortcuts
-from model_check.stepped.setup import ForeignSetup
+from model_check.stepped.setup import AdapterSetup
 from spec.monitor.profiles import PAPER
 from tests.plan.test_plan import search_named
 from tests.support import in_process, odd_raft
@@ -46,7 +46,7 @@ def test_shortcuts_that_lead_elsewhere_change_no_result(options, monkeypatch):
     monkeypatch.setattr(Adapter, "start", in_process.start)
     command = sys.executable, str(PEERS / "toy/adapter.py")
     adapter = Adapter(command=command, servers=3, options=options, step_timeout=60)
-    setup = ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
+    setup = AdapterSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
     search = replace(search_named("adapter", "random-1"), steps=300)
     with adapter_subject(setup, Deadline()) as subject:
         expected, to, taken = result(), Shortcuts.to, []
@@ -71,7 +71,7 @@ def test_a_failure_that_shortcuts_do_not_explain_is_reported(failing, monkeypatc
     monkeypatch.setattr(AdapterServers, "deliver", flaky)
     command = sys.executable, str(PEERS / "toy/adapter.py")
     adapter = Adapter(command=command, servers=3, step_timeout=60)
-    setup = ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
+    setup = AdapterSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
     search = replace(search_named("adapter", "random-1"), steps=50)
     with adapter_subject(setup, Deadline()) as subject:
         assert (
@@ -86,7 +86,7 @@ def test_beyond_quick_three_servers_take_no_shortcuts(monkeypatch):
     monkeypatch.delattr(Shortcuts, "to")
     command = sys.executable, str(PEERS / "toy/adapter.py")
     adapter = Adapter(command=command, servers=3, step_timeout=60)
-    setup = ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
+    setup = AdapterSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
     search = replace(search_named("adapter", "random-8"), steps=200)
     with adapter_subject(setup, Deadline()) as subject:
         assert subject.search(search, frozenset(), Deadline()).size == 200
@@ -97,7 +97,7 @@ def toy(monkeypatch, shared_self_tests):
     monkeypatch.setattr(Adapter, "start", in_process.start)
     command = sys.executable, str(PEERS / "toy/adapter.py")
     adapter = Adapter(command=command, servers=3, step_timeout=60)
-    setup = ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
+    setup = AdapterSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
     with adapter_subject(setup, Deadline()) as subject:
         yield subject
 
@@ -151,7 +151,7 @@ def test_quick_brings_a_leader_a_reply_of_its_earlier_term(has_bug):
     bug = ["bug=old-ack"] * has_bug
     command = sys.executable, str(PEERS / "asyncio_raft/adapter.py"), "Calls", *bug
     adapter = Adapter(command=command, servers=search.bounds.servers, step_timeout=120)
-    setup = ForeignSetup(adapter=adapter, space=Setup(bounds=search.bounds, rules=True))
+    setup = AdapterSetup(adapter=adapter, space=Setup(bounds=search.bounds, rules=True))
     with adapter_subject(setup, Deadline()) as subject:
         result = subject.search(replace(search, steps=200), frozenset(), Deadline())
     found = {name for finding in result.findings for name in finding.names}
@@ -163,13 +163,15 @@ def test_a_check_that_stops_at_first_allows_what_a_whole_check_allows():
     options = (("habits", "loser-clears-its-vote,vote-keeps-the-timer"),)
     command = sys.executable, odd_raft.__file__
     adapter = Adapter(command=command, servers=3, options=options, step_timeout=120)
-    setup = ForeignSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
+    setup = AdapterSetup(adapter=adapter, space=Setup(bounds=Bounds(), rules=True))
     search = replace(search_named("adapter", "random-1"), steps=100)
     with adapter_subject(setup, Deadline()) as subject:
         found = replace(run_plan(subject, [search], Deadline(), stop_at_first=True), depth="quick")
         assert subject.profile == PAPER  # only the search for consequences meets the deviation
-        costs = with_costs(found, Deadline(), stop_at_first=True).costs
-    assert [(cost.rules, cost.violated) for cost in costs] == [(("TIMER-RESET",), ())]
+        consequences = with_consequences(found, Deadline(), stop_at_first=True).consequences
+    assert [(consequence.rules, consequence.violated) for consequence in consequences] == [
+        (("TIMER-RESET",), ())
+    ]
 
 
 @pytest.mark.expensive

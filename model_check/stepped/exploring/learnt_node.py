@@ -9,21 +9,21 @@ from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from math import inf
 
-from model_check.encoding.messages import ForeignMessage, understood
+from model_check.encoding.messages import AdapterMessage, understood
 from model_check.findings.promises import LibraryPromise
 from model_check.kernel.actions import Action, Occur
 from model_check.kernel.node import Outcome
 from model_check.raft.bounds import Bounds
 from model_check.raft.system import change_requests, environment_events
 from model_check.stepped.confirming.losses import with_losable
-from model_check.stepped.confirming.servers import ForeignServers
+from model_check.stepped.confirming.servers import AdapterNode
 from model_check.stepped.confirming.step import can_occur, kind_of_failure, outcome_of
 from model_check.stepped.exploring.learner import Learner
 from model_check.stepped.exploring.table import LocalEvent
 from model_check.stepped.protocol.observed import (
+    AdapterEvent,
+    AdapterOutcome,
     Arrival,
-    ForeignEvent,
-    ForeignOutcome,
     ObservedState,
 )
 from raft_ref import (
@@ -49,7 +49,7 @@ from spec.observation.answers import ClientAnswer
 from spec.observation.observed_step import stays_leader
 
 
-class ForeignNode(ForeignServers):
+class LearntNode(AdapterNode):
     """The servers behind an adapter, whose steps are taken from a table and learnt on demand."""
 
     def __init__(self, learner: Learner, bounds: Bounds) -> None:
@@ -82,7 +82,7 @@ class ForeignNode(ForeignServers):
         self.tracks_losses |= is_new
         return is_new
 
-    def events(self, node: NodeId, state: ObservedState) -> Iterator[ForeignEvent]:
+    def events(self, node: NodeId, state: ObservedState) -> Iterator[AdapterEvent]:
         """The events that the bounds allow and the adapter can cause."""
         usual = self.supported(environment_events(self._bounds, node, state))
         yield from (each for each in usual if not (state.is_busy and isinstance(each, Restart)))
@@ -132,8 +132,8 @@ class ForeignNode(ForeignServers):
             yield LeaseExpired(reads.expired + 1)
 
     def outcomes(
-        self, node: NodeId, state: ObservedState, event: ForeignEvent
-    ) -> tuple[ForeignOutcome, ...]:
+        self, node: NodeId, state: ObservedState, event: AdapterEvent
+    ) -> tuple[AdapterOutcome, ...]:
         """A step that submits a write is not enabled once the bound on writes is reached, nor a
         forwarded command once the leader's log is full, nor a read or heartbeat that begins a round
         too many. Nor is a refused change, which would only use up a limit."""
@@ -156,7 +156,7 @@ class ForeignNode(ForeignServers):
         must_wait = self._most_writes <= state.outstanding_writes < outcome.state.outstanding_writes
         return () if must_wait and not isinstance(event, Restart | WriteCompleted) else (outcome,)
 
-    def step(self, node: NodeId, state: ObservedState, event: ForeignEvent) -> ForeignOutcome:
+    def step(self, node: NodeId, state: ObservedState, event: AdapterEvent) -> AdapterOutcome:
         learnt = self._learner.step((node, reported := state.as_reported, event))
         if learnt.failure is not None:
             kind = kind_of_failure(learnt.failure)
@@ -173,14 +173,14 @@ class ForeignNode(ForeignServers):
         self._learner.learn((node, state.as_reported, event) for node, state, event in steps)
 
 
-class ScheduledNode(ForeignNode):
+class ScheduledNode(LearntNode):
     """Servers that experience only the events of a schedule. Any failure counts as a violation."""
 
     def __init__(
         self,
         learner: Learner,
         bounds: Bounds,
-        actions: Iterable[Action[ForeignEvent, ForeignMessage]],
+        actions: Iterable[Action[AdapterEvent, AdapterMessage]],
     ) -> None:
         super().__init__(learner, bounds)
         self._most_writes = self._most_entries = self._most_rounds = inf
@@ -191,16 +191,16 @@ class ScheduledNode(ForeignNode):
             if isinstance(action, Occur) and not isinstance(action.event, Arrival)
         }
 
-    def events(self, node: NodeId, state: ObservedState) -> Iterator[ForeignEvent]:
+    def events(self, node: NodeId, state: ObservedState) -> Iterator[AdapterEvent]:
         own = (event for at, event in self._events if at == node)
         return self.supported(each for each in own if can_occur(each, state))
 
-    def step(self, node: NodeId, state: ObservedState, event: ForeignEvent) -> ForeignOutcome:
+    def step(self, node: NodeId, state: ObservedState, event: AdapterEvent) -> AdapterOutcome:
         outcome = super().step(node, state, event)
         return replace(outcome, failure=next(iter(self.failures.values()), None))
 
 
-def _refuses(outcome: ForeignOutcome, state: ObservedState) -> bool:
+def _refuses(outcome: AdapterOutcome, state: ObservedState) -> bool:
     """Whether a step does nothing but answer the client."""
     answers = tuple(each for each in outcome.outputs if isinstance(each, ClientAnswer))
     return outcome == Outcome(state, answers)

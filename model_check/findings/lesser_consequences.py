@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import NamedTuple, cast
 
-from model_check.findings.cost import SAFETY_VIOLATIONS
+from model_check.findings.consequence import SAFETY_VIOLATIONS
 from model_check.findings.stall import GoalKey, Stall
 from model_check.findings.visibility import UNSEEN_REASONS
 from model_check.kernel.monitor import Violation
@@ -40,28 +40,28 @@ from spec.properties import LeaderCompleteness
 from spec.properties.figure_3 import RaftStep, newly_committed
 
 
-class LesserHarm(NamedTuple):
+class LesserConsequence(NamedTuple):
     """A consequence in a user's words, and why the run shows no more than that."""
 
     words: str
     reason: str = ""
 
 
-LOW_READ_INDEX = LesserHarm(
+LOW_READ_INDEX = LesserConsequence(
     "gives too low a read index", "the server had applied every command that the read must see"
 )
-HIGH_READ_INDEX = LesserHarm(
+HIGH_READ_INDEX = LesserConsequence(
     "gives too high a read index", "the answer includes no uncommitted command"
 )
-UNSEEN_LEADER = LesserHarm(
+UNSEEN_LEADER = LesserConsequence(
     "elects a second leader in a term whose first leader nobody saw",
     "the first leader reached no server, and committed nothing",
 )
-UNWRITTEN_LEADER = LesserHarm(
+UNWRITTEN_LEADER = LesserConsequence(
     "commits an entry that only an unseen leader lacked",
     "that leader crashed before it wrote its term, reached no server, and committed nothing",
 )
-NOT_YET_APPLIED = LesserHarm(
+NOT_YET_APPLIED = LesserConsequence(
     "commits different entries at one index", "the run ends before both are seen to be applied"
 )
 
@@ -82,29 +82,31 @@ _OF_GOALS: Mapping[str, tuple[GoalKey, ...]] = {
 """The stalls in which the cluster may still commit commands, by their consequence."""
 
 
-def lesser_harm(violation: Violation, steps: Iterable[MonitoredStep | None]) -> LesserHarm | None:
-    """Return the harm of a run that ends with ``violation``; None if that is the usual consequence
-    of the property. A step is None where a message was lost."""
+def lesser_consequence(
+    violation: Violation, steps: Iterable[MonitoredStep | None]
+) -> LesserConsequence | None:
+    """Return the consequence of a run that ends with ``violation``; None if that is the usual
+    consequence of the property. A step is None where a message was lost."""
     if isinstance(violation, Stall):
         fitting = (words for words, goals in _OF_GOALS.items() if violation.key in goals)
-        return next(map(LesserHarm, fitting), None)
+        return next(map(LesserConsequence, fitting), None)
     name = violation.property
     if not (name in _JUDGES or name in UNSEEN_REASONS) or not (taken := [*filter(None, steps)]):
         return None
     if name in _JUDGES:
         return _JUDGES[name](taken)
     reason = UNSEEN_REASONS[name](taken)
-    return None if reason is None else LesserHarm(SAFETY_VIOLATIONS[name], reason)
+    return None if reason is None else LesserConsequence(SAFETY_VIOLATIONS[name], reason)
 
 
 def is_unconvincing(name: str | None, steps: Iterable[MonitoredStep | None]) -> bool:
     """Whether a run that violates the property ``name`` shows nothing that a user would notice."""
-    return name in MAY_NOT_CONVINCE and lesser_harm(Violation(name, ""), steps) is not None
+    return name in MAY_NOT_CONVINCE and lesser_consequence(Violation(name, ""), steps) is not None
 
 
-def _of_read(steps: Sequence[MonitoredStep]) -> LesserHarm | None:
-    """Return the lesser harm of the reads that the last step answers; None if a read misses a
-    committed command, or includes an uncommitted command."""
+def _of_read(steps: Sequence[MonitoredStep]) -> LesserConsequence | None:
+    """Return the lesser consequence of the reads that the last step answers; None if a read misses
+    a committed command, or includes an uncommitted command."""
     last, asked = steps[-1], _commands(steps)
     committed = steps[0].before.log.snapshot_index
     # These are the indexes of committed commands. An initial snapshot counts as a command.
@@ -145,14 +147,14 @@ def _is_command(entry: Entry, asked: tuple[str, ...]) -> bool:
     return entry.payload is not None and entry.payload.startswith(asked)
 
 
-def _of_election(steps: Sequence[MonitoredStep]) -> LesserHarm | None:
+def _of_election(steps: Sequence[MonitoredStep]) -> LesserConsequence | None:
     """Return `UNSEEN_LEADER`, unless an earlier leader of the last step's term still leads, or has
     left a trace."""
     second, term = steps[-1].node, steps[-1].after.current_term
     return None if _has_visible_leader(steps, term, besides=second) else UNSEEN_LEADER
 
 
-def _of_completeness(steps: Sequence[MonitoredStep]) -> LesserHarm | None:
+def _of_completeness(steps: Sequence[MonitoredStep]) -> LesserConsequence | None:
     """Return `UNWRITTEN_LEADER` if Leader Completeness holds except for leaders that a crash has
     undone without a trace; otherwise None."""
     led, lost = set[tuple[NodeId, Term]](), set[tuple[NodeId, Term]]()
@@ -198,7 +200,7 @@ def _has_visible_leader(
     return any(leads.values())
 
 
-def _of_divergence(steps: Sequence[MonitoredStep]) -> LesserHarm | None:
+def _of_divergence(steps: Sequence[MonitoredStep]) -> LesserConsequence | None:
     """Return `NOT_YET_APPLIED`, unless different entries were really applied at one index. The
     property already counts a committed entry as applied."""
     first: dict[Index, Entry] = {}
@@ -209,12 +211,12 @@ def _of_divergence(steps: Sequence[MonitoredStep]) -> LesserHarm | None:
     return None if differs else NOT_YET_APPLIED
 
 
-_JUDGES: Mapping[str, Callable[[Sequence[MonitoredStep]], LesserHarm | None]] = {
+_JUDGES: Mapping[str, Callable[[Sequence[MonitoredStep]], LesserConsequence | None]] = {
     "LinearizableReads": _of_read,
     "ElectionSafety": _of_election,
     "LeaderCompleteness": _of_completeness,
     "StateMachineSafety": _of_divergence,
 }
 MAY_NOT_CONVINCE = frozenset({"LinearizableReads", "ElectionSafety", "LeaderCompleteness"})
-"""The properties for which searches and shortening prefer a run with the full harm. State Machine
-Safety is not among them, since committed entries are applied sooner or later."""
+"""The properties for which searches and shortening prefer a run with the full consequence. State
+Machine Safety is not among them, since committed entries are applied sooner or later."""

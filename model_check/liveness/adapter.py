@@ -9,20 +9,20 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Hashable, Iterable
 
-from model_check.encoding.messages import ForeignMessage, understood
+from model_check.encoding.messages import AdapterMessage, understood
 from model_check.kernel.actions import Deliver, Occur
 from model_check.kernel.node import Outcome
 from model_check.liveness.assumptions import Assumptions
 from model_check.liveness.servers import TIMERS, ExtensionTimer, OutsideModel, TimedServers
-from model_check.stepped.confirming.servers import ForeignServers
+from model_check.stepped.confirming.servers import AdapterNode
 from model_check.stepped.confirming.step import outcome_of
 from model_check.stepped.exploring.learner import Learner
 from model_check.stepped.protocol.observed import (
-    ForeignEvent,
-    ForeignMoment,
-    ForeignOutcome,
-    ForeignReplay,
-    ForeignSend,
+    AdapterEvent,
+    AdapterMoment,
+    AdapterOutcome,
+    AdapterReplay,
+    AdapterSend,
     ObservedState,
 )
 from raft_ref import (
@@ -44,7 +44,7 @@ _NEEDED = (
 )
 
 
-class _LearntServers(ForeignServers):
+class _LearntServers(AdapterNode):
     """Servers without bounds, whose events the timing network chooses."""
 
     def __init__(self, learner: Learner) -> None:
@@ -54,7 +54,7 @@ class _LearntServers(ForeignServers):
     def events(self, node: NodeId, state: ObservedState) -> tuple[()]:
         return ()
 
-    def step(self, node: NodeId, state: ObservedState, event: ForeignEvent) -> ForeignOutcome:
+    def step(self, node: NodeId, state: ObservedState, event: AdapterEvent) -> AdapterOutcome:
         learnt = self._learner.step((node, state, event))
         if learnt.failure is not None:
             return Outcome(state, failure=learnt.failure)
@@ -70,7 +70,7 @@ class TimedAdapter(TimedServers):
         """The names of the further timer events."""
         timers = (TIMERS[name] for name in self.offered)
         super().__init__(_LearntServers(learner), timers, has_term_quotient=False)
-        self._sent_by_leader: set[tuple[ForeignMessage, Term]] = set()
+        self._sent_by_leader: set[tuple[AdapterMessage, Term]] = set()
 
     def require(self, assumptions: Assumptions) -> None:
         """A timer that the adapter cannot fire would make a correct implementation look stuck."""
@@ -94,13 +94,13 @@ class TimedAdapter(TimedServers):
             return None
         return ElectionTimeout()
 
-    def resets_timer(self, moment: ForeignMoment) -> bool:
+    def resets_timer(self, moment: AdapterMoment) -> bool:
         """The server leads, votes, or hears from the leader of its term."""
         before, outcome = moment.before, moment.outcome
         assert before is not None
         assert outcome is not None
         term = outcome.state.current_term
-        made = [each.message for each in outcome.outputs if isinstance(each, ForeignSend)]
+        made = [each.message for each in outcome.outputs if isinstance(each, AdapterSend)]
         if isinstance(outcome.state.role, Leader):
             self._sent_by_leader.update((each, term) for each in made)
             return True
@@ -117,7 +117,7 @@ class TimedAdapter(TimedServers):
             return (moment.action.message, term) in self._sent_by_leader
         return isinstance(known, LeaderRequest) and known.term == term
 
-    def prompt_events(self, moment: ForeignMoment) -> Iterable[Hashable]:
+    def prompt_events(self, moment: AdapterMoment) -> Iterable[Hashable]:
         """Disks are faster than timers, too: each write that the step submits is completed, and
         each custom event that it makes due happens."""
         assert moment.before is not None
@@ -129,6 +129,6 @@ class TimedAdapter(TimedServers):
         newly_due = Counter[Hashable](moment.outcome.state.due) - waiting
         return [*[WriteCompleted()] * (more + completed), *newly_due.elements()]
 
-    def confirm(self, run: ForeignReplay) -> None:
+    def confirm(self, run: AdapterReplay) -> None:
         """Repeat ``run`` on a new process."""
         self._learner.confirm(run)

@@ -2,15 +2,15 @@
 
 import pytest
 
-from model_check.findings.cost import Cost
+from model_check.findings.consequence import Consequence
 from model_check.findings.severity import severity_of
 
 MINOR, CRASH, LOSS = "PREVOTE-QUORUM", "Totality", "LeaderCompleteness"
 ENDED = "the search for consequences ended after 0 steps: a limit"
 
 
-def cost(*violated, **fields):
-    return Cost(**{"rules": (), "violated": violated} | fields)
+def consequence(*violated, **fields):
+    return Consequence(**{"rules": (), "violated": violated} | fields)
 
 
 @pytest.mark.parametrize(
@@ -31,19 +31,19 @@ def test_the_worst_violation_decides_the_severity(names, severity):
 
 
 def test_one_rule_of_safety_puts_a_cause_first():
-    assert cost(rules=(MINOR, "VOTE-ONCE")).order < cost(rules=(MINOR,)).order
+    assert consequence(rules=(MINOR, "VOTE-ONCE")).order < consequence(rules=(MINOR,)).order
 
 
 @pytest.mark.parametrize(
     ("found", "words"),
     [
-        (cost(), "no consequence found within 0 steps"),
-        (cost(promise="window"), "breaks the promise window"),
-        (cost(LOSS, steps=5), "loses a committed entry"),
-        (cost(CRASH, steps=5), "crashes a server; nothing worse found within 5 steps"),
-        (cost(CRASH, stopped_by="a limit"), f"crashes a server; {ENDED}"),
-        (cost(CRASH, "Progress", hangs=True), "hangs a server; can stop progress"),
-        (cost(CRASH, "Progress", survives=True), "throws an exception; can stop progress"),
+        (consequence(), "no consequence found within 0 steps"),
+        (consequence(promise="window"), "breaks the promise window"),
+        (consequence(LOSS, steps=5), "loses a committed entry"),
+        (consequence(CRASH, steps=5), "crashes a server; nothing worse found within 5 steps"),
+        (consequence(CRASH, stopped_by="a limit"), f"crashes a server; {ENDED}"),
+        (consequence(CRASH, "Progress", hangs=True), "hangs a server; can stop progress"),
+        (consequence(CRASH, "Progress", survives=True), "throws an exception; can stop progress"),
     ],
 )
 def test_the_words_say_how_far_the_search_got(found, words):
@@ -53,9 +53,9 @@ def test_the_words_say_how_far_the_search_got(found, words):
 @pytest.mark.parametrize("limits", [("a limit", None), (None, "a limit")])
 def test_a_merged_cause_keeps_its_full_harm_and_an_unfinished_search(limits):
     lesser = (LOSS, "unseen"), ("Progress", "a read hangs")
-    worse = cost(LOSS, steps=1, stopped_by=limits[0])
+    worse = consequence(LOSS, steps=1, stopped_by=limits[0])
     names = LOSS, CRASH, "Progress"
-    milder = cost(*names, steps=2, stopped_by=limits[1], hangs=True, lesser=lesser)
-    assert worse.including(milder) == cost(
+    milder = consequence(*names, steps=2, stopped_by=limits[1], hangs=True, lesser=lesser)
+    assert worse.including(milder) == consequence(
         *names, steps=3, stopped_by="a limit", hangs=True, lesser=lesser[1:]
     )

@@ -1,4 +1,4 @@
-"""A departure: the weaker rule that an implementation keeps in place of one rule, and its table in
+"""A deviation: the weaker rule that an implementation keeps in place of one rule, and its table in
 a profile (`spec.monitor.profiles`)."""
 
 from __future__ import annotations
@@ -13,18 +13,18 @@ from spec.rules import RULES_BY_ID
 
 
 @dataclass(frozen=True, slots=True)
-class Departure:
+class Deviation:
     """Something that a rule forbids and an implementation does on purpose."""
 
     id: str
     rule: Rule
-    """The rule that it departs from."""
+    """The rule that it deviates from."""
     statement: str
     """The behaviour of the implementation, and why it is safe."""
     tolerates: Callable[[ObservedStep], bool]
     """Whether a step that breaks the rule does no more than that."""
     promises: StepConditions = field(default_factory=StepConditions)
-    """Conditions on all steps, without which the departure would not be safe."""
+    """Conditions on all steps, without which the deviation would not be safe."""
 
     def __hash__(self) -> int:
         """Only the id is hashed: the choice of a profile builds thousands of sets of these."""
@@ -53,7 +53,7 @@ class Departure:
         return self.tolerates if isinstance(self.tolerates, StepConditions) else StepConditions()
 
     @property
-    def only_promises(self) -> Departure:
+    def only_promises(self) -> Deviation:
         """Its promises, with nothing tolerated."""
         return replace(self, tolerates=_nothing)
 
@@ -81,20 +81,20 @@ def _nothing(_step: ObservedStep) -> bool:
     return False
 
 
-def departures_in(tables: dict[str, object]) -> Iterator[Departure]:
-    """The departures in these tables of a profile, by id.
+def deviations_in(tables: dict[str, object]) -> Iterator[Deviation]:
+    """The deviations in these tables of a profile, by id.
 
     Raises:
         ValueError: if one is not valid.
     """
     for key, table in tables.items():
         try:
-            yield _departure(key, table)
+            yield _deviation(key, table)
         except ValueError as error:
-            raise ValueError(f"departure {key}: {error}") from None
+            raise ValueError(f"deviation {key}: {error}") from None
 
 
-def _departure(key: str, table: object) -> Departure:
+def _deviation(key: str, table: object) -> Deviation:
     match table:
         case {"rule": str(name), "reason": str(reason), **rest} if reason.strip():
             if unknown := rest.keys() - {"keeps", "promises"}:
@@ -115,7 +115,7 @@ def _departure(key: str, table: object) -> Departure:
             promises = _conditions(rest.get("promises", []), ("after", *about))
             if not all(any(it in str(each) for it in about) for each in promises.parts):
                 raise ValueError("a promise must be about a message, or about a change of members")
-            return Departure(key, rule, " ".join(reason.split()), keeps, promises)
+            return Deviation(key, rule, " ".join(reason.split()), keeps, promises)
         case _:
             raise ValueError("it needs a rule and a reason, both as text")
 

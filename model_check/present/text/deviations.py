@@ -1,7 +1,7 @@
 """The lines of the ``--verbose`` output that list the allowed deviations from Raft's rules.
 
 Real libraries deviate from the paper in ways that are known to be safe. A `Profile` is the set of
-such deviations (`Departure` in the code) that a check does not report. A pass must name them.
+such deviations that a check does not report. A pass must name them.
 """
 
 from __future__ import annotations
@@ -13,25 +13,25 @@ from raft_ref.files.text import abridged
 from spec.monitor.profiles import REPLACING, Profile
 
 
-def describe_departures(profile: Profile) -> str:
+def describe_deviations(profile: Profile) -> str:
     """Return the clause that ends the headline of a pass by naming the rules that ``profile``
     weakens; empty if it weakens none."""
-    rules = ", ".join(dict.fromkeys(departure.rule.id for departure in profile.departures))
-    return rules and f", with departures from {rules} tolerated"
+    rules = ", ".join(dict.fromkeys(deviation.rule.id for deviation in profile.deviations))
+    return rules and f", with deviations from {rules} tolerated"
 
 
-def notes_on_departures(profile: Profile, harmful: Collection[str] = ()) -> Iterator[Note]:
+def notes_on_deviations(profile: Profile, harmful: Collection[str] = ()) -> Iterator[Note]:
     """Yield a note for each deviation that ``profile`` allows, whether or not a step used it.
 
     The note argues why the deviation is safe, unless its rule is among the ``harmful`` rules, which
-    a run of this check broke on its way to harm. Further notes name the properties that the
-    profile replaces with other properties.
+    a run of this check broke on its way to a consequence. Further notes name the properties that
+    the profile replaces with other properties.
     """
-    for departure in profile.departures:
-        text = f"tolerates {departure.id}, a departure from {departure.rule.id}"
-        if departure.rule.id not in harmful:
-            purpose = ", which serves only liveness" if departure.rule.serves_liveness else ""
-            text = abridged(f"{text}{purpose}: {departure.statement}", 2000)
+    for deviation in profile.deviations:
+        text = f"tolerates {deviation.id}, a deviation from {deviation.rule.id}"
+        if deviation.rule.id not in harmful:
+            purpose = ", which serves only liveness" if deviation.rule.serves_liveness else ""
+            text = abridged(f"{text}{purpose}: {deviation.statement}", 2000)
         yield Note(text, is_verbose_only=True)  # the default output has the row "allowed"
     for name in sorted(profile.replaced_properties):
         yield Note(f"{name} is checked as {REPLACING[name]}")

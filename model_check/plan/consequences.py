@@ -1,18 +1,19 @@
 """Searches for the worst consequence of each bug that a check has found.
 
 The searches of the plan mostly find breaches. A user wants to know how many bugs there are, and
-whether each can lose data. So `with_costs` takes these steps:
+whether each can lose data. So `with_consequences` takes these steps:
 
 - It blames each finding on rules, and groups the findings into causes, or presumed bugs.
 - For each cause, it runs a `ConsequenceSearch` for a run that violates a safety property. The
   search avoids the rules of other causes, so that a harmless bug is not blamed for another bug.
 - It searches once more with all causes together that did no damage alone.
-- It returns each `Cause` with its `Cost`: the consequences, such as "loses a committed entry".
+- It returns each `Cause` with its `Consequence`: the consequences, such as "loses a committed
+  entry".
 
 A cause is *open* while a worse consequence may still be found. *Routine* rules are broken even in a
 fault-free run, so no search can avoid them. A run is *unconvincing* if it violates a property with
-less than the usual harm, as a stale read that misses only a no-op does. ``--depth quick`` may skip
-the search for a known bug.
+a milder consequence than usual, as a stale read that misses only a no-op does. ``--depth quick``
+may skip the search for a known bug.
 """
 
 from __future__ import annotations
@@ -23,7 +24,14 @@ from dataclasses import replace
 from typing import Any, Generic
 
 from model_check.findings.cause import Cause, numbered
-from model_check.findings.cost import CONSEQUENCES, DATA_DAMAGE, SURVIVED, Cost, FailOn, rank
+from model_check.findings.consequence import (
+    CONSEQUENCES,
+    DATA_DAMAGE,
+    SURVIVED,
+    Consequence,
+    FailOn,
+    rank,
+)
 from model_check.findings.promises import is_promise
 from model_check.kernel.deadline import Deadline, enforced
 from model_check.kernel.monitor import TOTALITY
@@ -72,7 +80,7 @@ different entries. That happens soon, and a lost commit would be the worse findi
 CUT_SHORT = "--depth quick skips it for a known bug"
 
 
-def with_costs(
+def with_consequences(
     result: PlanResult[CounterexampleT],
     deadline: Deadline,
     *,
@@ -94,9 +102,9 @@ def with_costs(
     try:
         with enforced(deadline), deadline.phase("looking for consequences"):
             # The searches report each violated property once, so an old finding may have hidden a
-            # new finding. It is kept if --fail-on makes the verdict depend on the harm.
+            # new finding. It is kept if --fail-on makes the verdict depend on the consequence.
             if result.subject.base and fail_on == "any":
-                analysis.drop_old_harm()
+                analysis.drop_old_consequences()
             analysis.search_all(on_search)
     except KeyboardInterrupt as interrupt:
         analysis.stopped_by = f"stopped by {deadline.interrupted(interrupt)}"
@@ -145,8 +153,8 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
 
     def _is_searched(self, cause: FindingGroup[CounterexampleT]) -> bool:
         """Whether every part of ``cause`` has had its search. A new finding may have merged a cause
-        that was searched with a cause that still waits, or shown undocumented harm of a known
-        bug, which then needs a full search."""
+        that was searched with a cause that still waits, or shown an undocumented consequence of a
+        known bug, which then needs a full search."""
         names = {*cause.names}
         if names & self._cut_short and not self._is_known(cause):
             return False
@@ -170,16 +178,18 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
     def causes(self, fail_on: FailOn) -> tuple[Cause[SearchFinding[CounterexampleT]], ...]:
         """Return the causes with their consequences, the worst first."""
         groups = (group for group in self._groups.causes(all_causes) if group.findings)
-        costs = [(self._cost(group), group) for group in map(self._groups.ranked, groups)]
+        consequences = [
+            (self._consequence(group), group) for group in map(self._groups.ranked, groups)
+        ]
         return numbered(
             Cause(
                 findings=tuple(finding.reported for finding in group.findings),
-                cost=replace(cost, fail_on=fail_on),
+                consequence=replace(consequence, fail_on=fail_on),
             )
-            for cost, group in sorted(costs, key=lambda pair: pair[0].order)
+            for consequence, group in sorted(consequences, key=lambda pair: pair[0].order)
         )
 
-    def _cost(self, cause: FindingGroup[CounterexampleT]) -> Cost:
+    def _consequence(self, cause: FindingGroup[CounterexampleT]) -> Consequence:
         """Return the consequences of a ranked cause, and why worse ones may have been missed."""
         names, findings, worst = cause.names, cause.findings, cause.findings[0]
         needs = [
@@ -189,9 +199,9 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
         ]
         failures = [*filter(is_failure, (finding.reported.labels[0] for finding in findings))]
         survived = [label.startswith(f"{TOTALITY}: {SURVIVED}") for label in failures]
-        # Reversed, so that each name keeps the harm of its first, worst finding.
-        best = {finding.name: finding.lesser_harm for finding in reversed(findings)}
-        return Cost(
+        # Reversed, so that each name keeps the consequence of its first, worst finding.
+        best = {finding.name: finding.lesser_consequence for finding in reversed(findings)}
+        return Consequence(
             rules=tuple(name for name in cause.violated if name in RULES_BY_ID),
             violated=tuple(
                 dict.fromkeys(finding.name for finding in findings if finding.name in CONSEQUENCES)
@@ -207,7 +217,7 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
             if worst.name in CONSEQUENCES
             else (),
             promise=names[0].partition(": ")[2] if is_promise(names[0]) else "",
-            lesser=tuple((name, harm.words) for name, harm in best.items() if harm),
+            lesser=tuple((name, lesser.words) for name, lesser in best.items() if lesser),
             together_with=violated_by(
                 name for name in self._groups.blame(worst).blamed_on if name not in names
             ),
@@ -228,9 +238,9 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
 
     # --- searches ------------------------------------------------------------------------------
 
-    def drop_old_harm(self) -> None:
-        """Drop each finding whose harm is old or in the baseline, if the rules that its run breaks
-        have findings of their own.
+    def drop_old_consequences(self) -> None:
+        """Drop each finding whose consequence is old or in the baseline, if the rules that its run
+        breaks have findings of their own.
 
         For example, a run breaks a new rule and then loses a commit, but the base loses that commit
         without the breach. Only the finding of the rule stays.
@@ -241,7 +251,7 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
             finding
             for finding in findings
             if not reported.issuperset(breach.rule.id for breach in finding.breaches)
-            or not self._subject.is_accepted_harm(finding.reported, self._deadline)
+            or not self._subject.is_accepted_consequence(finding.reported, self._deadline)
         ]
 
     def search_all(self, on_search: Callable[[str], None]) -> None:
@@ -415,7 +425,7 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
         )
         if self._subject.accepts(finding := self._subject.with_signatures(finding)):
             return False
-        if self._subject.is_accepted_harm(finding, self._deadline):
+        if self._subject.is_accepted_consequence(finding, self._deadline):
             return False
         # A check that has stopped at its first finding may not have enabled this deviation yet.
         if self._subject.would_clear(finding):

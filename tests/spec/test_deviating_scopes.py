@@ -1,4 +1,4 @@
-"""The choices and the property that the most general server has only for departures."""
+"""The choices and the property that the most general server has only for deviations."""
 
 from dataclasses import replace
 

@@ -1,6 +1,6 @@
-"""Whether departures are safe: searches with the most general server that the weaker rules allow.
+"""Whether deviations are safe: searches with the most general server that the weaker rules allow.
 
-All departures of a profile are explored together, since two may be unsafe only in combination.
+All deviations of a profile are explored together, since two may be unsafe only in combination.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from model_check.rules.necessity import (
     SearchScope,
     explore_most_general,
 )
-from spec.monitor.departures import Departure
+from spec.monitor.deviations import Deviation
 from spec.monitor.profiles import (
     ON_APPLY,
     Profile,
@@ -33,7 +33,7 @@ from spec.property_forms import Milestone
 from spec.rule_forms import Mismatch, Rule
 from spec.rules.commit import commit_current_term
 
-DepartureVerdict: TypeAlias = Literal["holds", "violated", "inconclusive"]
+DeviationVerdict: TypeAlias = Literal["holds", "violated", "inconclusive"]
 
 _FOR_EVERY_PROFILE = (
     SearchScope(restarts=False),
@@ -115,7 +115,7 @@ _AFTER_JOINT = (
         participants=((1, 2), (2, 3)),
     ),
 )
-"""For departures in the configuration that follows a joint one."""
+"""For deviations in the configuration that follows a joint one."""
 _SOLE_SURVIVOR = _changing(
     max_term=5,
     values=0,
@@ -147,25 +147,25 @@ _BY_NEED = {
         replace(NECESSITY["READ-CONFIRMED"].searches[0], late_applying=True),
     ),
 }
-"""The scopes of departures whose conditions are never true in those of their rule."""
+"""The scopes of deviations whose conditions are never true in those of their rule."""
 
 
 def scopes_for(profile: Profile) -> tuple[SearchScope, ...]:
-    """The scopes that show what each departed rule is needed for, those for every profile, and
+    """The scopes that show what each weakened rule is needed for, those for every profile, and
     those of its variant of membership."""
-    of_rules = [scope for each in profile.safety_departures for scope in _scopes_of(each)]
-    needs = {name for each in profile.departures for name in each.keeps.needs | each.promises.needs}
+    of_rules = [scope for each in profile.safety_deviations for scope in _scopes_of(each)]
+    needs = {name for each in profile.deviations for name in each.keeps.needs | each.promises.needs}
     chosen = [*of_rules, *_FOR_EVERY_PROFILE, *(_EVEN if "even_servers" in needs else ())]
     chosen += [_EVEN_READERS] if "even_readers" in needs else []
-    kinds = [each.keeps.needs & {"configurations", "joint"} for each in profile.safety_departures]
-    if kinds and all(kinds):  # with fixed members, such departures tolerate nothing
+    kinds = [each.keeps.needs & {"configurations", "joint"} for each in profile.safety_deviations]
+    if kinds and all(kinds):  # with fixed members, such deviations tolerate nothing
         chosen = [*of_rules]
     if any("configurations" in each for each in kinds):
         chosen += _AFTER_A_CHANGE
     if "joint" in needs:  # also if only a promise is about it
         chosen += _AFTER_JOINT
     if "joint_consensus" in (profile.membership or ()):
-        chosen += [_SOLE_SURVIVOR for _ in profile.departing_from(commit_current_term)]
+        chosen += [_SOLE_SURVIVOR for _ in profile.deviating_from(commit_current_term)]
     if profile.membership:
         chosen += [*_CHANGING, *map(_with_removal, filter(_has_other_feature, of_rules))]
     chosen += [_CANDIDATE_LOSES_AN_ENTRY] if "CANDIDATE-NEW-TERM" in profile.weakened else []
@@ -183,14 +183,14 @@ def scopes_for(profile: Profile) -> tuple[SearchScope, ...]:
     return tuple(dict.fromkeys(scopes))
 
 
-def _scopes_of(departure: Departure) -> Iterator[SearchScope]:
-    """The scopes in which the departure can do the harm that its rule prevents."""
-    own = [scope for need in sorted(departure.keeps.needs) for scope in _BY_NEED.get(need, ())]
-    scopes = own or [*NECESSITY[departure.rule.id].searches]
-    if departure.rule.id == "READ-ROUND":  # a leader of two terms uses each round's number twice
+def _scopes_of(deviation: Deviation) -> Iterator[SearchScope]:
+    """The scopes in which the deviation can have the consequence that its rule prevents."""
+    own = [scope for need in sorted(deviation.keeps.needs) for scope in _BY_NEED.get(need, ())]
+    scopes = own or [*NECESSITY[deviation.rule.id].searches]
+    if deviation.rule.id == "READ-ROUND":  # a leader of two terms uses each round's number twice
         scopes.append(_two_readers(candidates=(1, 1)))
     return (
-        it for it in scopes if it.configurations or "configurations" not in departure.keeps.needs
+        it for it in scopes if it.configurations or "configurations" not in deviation.keeps.needs
     )
 
 
@@ -216,7 +216,7 @@ class ExploredProfile:
 
     @property
     def unused(self) -> tuple[str, ...]:
-        """The departures that no explored step has used, so that nothing is known of them. With a
+        """The deviations that no explored step has used, so that nothing is known of them. With a
         variant of membership, only the scopes with changing members count."""
         counted = (
             each
@@ -224,13 +224,13 @@ class ExploredProfile:
             if each.search.configurations or not self.profile.membership
         )
         used = {name for each in counted for name in each.exploration.reached}
-        return tuple(each.id for each in self.profile.safety_departures if each.id not in used)
+        return tuple(each.id for each in self.profile.safety_deviations if each.id not in used)
 
     @property
-    def verdict(self) -> DepartureVerdict:
-        """``holds`` only if all scopes were explored, and every departure was used; or if no
-        departure concerns safety, and nothing was explored."""
-        if not (self.explored or self.profile.safety_departures):
+    def verdict(self) -> DeviationVerdict:
+        """``holds`` only if all scopes were explored, and every deviation was used; or if no
+        deviation concerns safety, and nothing was explored."""
+        if not (self.explored or self.profile.safety_deviations):
             return "holds"
         verdicts = [each.exploration.verdict for each in self.explored]
         if "violated" in verdicts:
@@ -239,7 +239,7 @@ class ExploredProfile:
         return "holds" if is_complete and not self.unused else "inconclusive"
 
 
-def explore_departures(
+def explore_deviations(
     profile: Profile,
     scope: SearchScope,
     budget: Budget = UNLIMITED,
@@ -248,9 +248,9 @@ def explore_departures(
     """Check the properties on servers that do everything that ``profile`` tolerates."""
     steps, replaced = StepChecker(scope.servers), profile.replaced_properties
 
-    def uses(departure: Departure, step: object) -> bool:
+    def uses(deviation: Deviation, step: object) -> bool:
         return any(
-            departure.rule.predicate(each) and departure.tolerates(each)
+            deviation.rule.predicate(each) and deviation.tolerates(each)
             for each in steps.observed(cast(MonitoredStep, step))
         )
 
@@ -262,7 +262,7 @@ def explore_departures(
         on_progress,
         [
             Milestone(each.id, each.statement, partial(uses, each))
-            for each in profile.safety_departures
+            for each in profile.safety_deviations
         ],
         [ReadsOfAppliedWrites()] if "LinearizableReads" in replaced and scope.rounds else [],
     )
@@ -272,14 +272,14 @@ def _guards(profile: Profile) -> Iterator[Rule]:
     """The weakened rules, and the promises. These have new ids, so the most general server takes
     none of the shortcuts that rely on the original rules."""
     for rule in GUARDS:
-        departures = tuple(each for each in profile.departing_from(rule) if each.concerns_safety)
-        if departures:
+        deviations = tuple(each for each in profile.deviating_from(rule) if each.concerns_safety)
+        if deviations:
             yield replace(
                 rule,
                 id=f"{rule.id}, weakened",
-                observes=rule.observes.union(*(each.keeps.observes for each in departures)),
+                observes=rule.observes.union(*(each.keeps.observes for each in deviations)),
                 allowed_by=profile.evidence_for(rule),
-                predicate=partial(_weakened, rule, departures),
+                predicate=partial(_weakened, rule, deviations),
             )
         else:
             yield rule
@@ -295,13 +295,13 @@ def _guards(profile: Profile) -> Iterator[Rule]:
                 )
 
 
-def _weakened(rule: Rule, departures: tuple[Departure, ...], step: ObservedStep) -> Mismatch | None:
+def _weakened(rule: Rule, deviations: tuple[Deviation, ...], step: ObservedStep) -> Mismatch | None:
     mismatch = rule.predicate(step)
-    return None if mismatch and any(each.tolerates(step) for each in departures) else mismatch
+    return None if mismatch and any(each.tolerates(step) for each in deviations) else mismatch
 
 
 def lock_text(result: ExploredProfile) -> str:
-    """The contents of the lock file of a profile whose departures keep the properties."""
+    """The contents of the lock file of a profile whose deviations keep the properties."""
     scopes = "".join(f'  "{each.search}",\n' for each in result.explored)
     return (
         "# Written by raft-ref rules sufficient --departure: the properties hold in these scopes.\n"

@@ -1,16 +1,16 @@
-"""A finding is named for the harm that its run shows."""
+"""A finding is named for the consequence that its run shows."""
 
 from dataclasses import replace
 
 import pytest
 
-from model_check.findings import harm
-from model_check.findings.cost import DATA_DAMAGE, Cost
+from model_check.findings import lesser_consequences
+from model_check.findings.consequence import DATA_DAMAGE, Consequence
 from model_check.findings.stall import Stall
 from model_check.kernel.deadline import Deadline
 from model_check.kernel.monitor import Violation
+from model_check.plan.consequences import with_consequences
 from model_check.plan.core import CoreSubject
-from model_check.plan.costs import with_costs
 from model_check.plan.plan import SEARCHES
 from model_check.plan.results import SearchResult
 from model_check.plan.verdict import PlanResult
@@ -39,7 +39,7 @@ READS, TICK = "LinearizableReads", HeartbeatTimeout()
 
 
 def shown(name, *steps):
-    return harm.lesser_harm(Violation(name, ""), steps)
+    return lesser_consequences.lesser_consequence(Violation(name, ""), steps)
 
 
 def at(node, event, *outputs, after=None):
@@ -54,9 +54,9 @@ def commits(entry):
     ("earlier", "expected"),
     [
         ([commits(A)], None),
-        ([commits(Entry(1, None))], harm.LOW_READ_INDEX),
-        ([commits(Entry(1, "internal"))], harm.LOW_READ_INDEX),
-        ([commits(A), at(1, TICK, Apply(1, A))], harm.LOW_READ_INDEX),
+        ([commits(Entry(1, None))], lesser_consequences.LOW_READ_INDEX),
+        ([commits(Entry(1, "internal"))], lesser_consequences.LOW_READ_INDEX),
+        ([commits(A), at(1, TICK, Apply(1, A))], lesser_consequences.LOW_READ_INDEX),
         ([commits(A), at(2, TICK, Apply(1, A))], None),
         ([commits(A), at(1, TICK, Apply(1, A)), at(1, Restart())], None),
     ],
@@ -65,7 +65,9 @@ def test_a_read_is_stale_only_if_a_command_is_missing(earlier, expected):
     assert shown(READS, *earlier, at(1, ReadRequest(1), ReadReady(1, 0))) == expected
 
 
-@pytest.mark.parametrize(("entry", "expected"), [(A, None), (Entry(1, None), harm.HIGH_READ_INDEX)])
+@pytest.mark.parametrize(
+    ("entry", "expected"), [(A, None), (Entry(1, None), lesser_consequences.HIGH_READ_INDEX)]
+)
 def test_a_read_has_uncommitted_data_only_with_a_command(entry, expected):
     answer = at(1, ReadRequest(1), ReadReady(1, 1), after=server(log=(entry,)))
     assert shown(READS, at(1, ClientRequest("a")), answer) == expected
@@ -75,12 +77,12 @@ def test_a_read_has_uncommitted_data_only_with_a_command(entry, expected):
     ("between", "expected"),
     [
         ([], None),
-        ([at(2, Restart())], harm.UNSEEN_LEADER),
+        ([at(2, Restart())], lesser_consequences.UNSEEN_LEADER),
         ([at(2, Restart()), at(1, Receive(append()))], None),
-        ([at(2, Restart()), at(1, Receive(append(term=2)))], harm.UNSEEN_LEADER),
+        ([at(2, Restart()), at(1, Receive(append(term=2)))], lesser_consequences.UNSEEN_LEADER),
         ([at(2, Restart()), at(1, UnknownMessage(2, "Other"))], None),
-        ([at(2, Restart()), at(1, UnknownMessage(3, "Other"))], harm.UNSEEN_LEADER),
-        ([at(2, TICK, after=server(2, 2, LEADER))], harm.UNSEEN_LEADER),
+        ([at(2, Restart()), at(1, UnknownMessage(3, "Other"))], lesser_consequences.UNSEEN_LEADER),
+        ([at(2, TICK, after=server(2, 2, LEADER))], lesser_consequences.UNSEEN_LEADER),
         ([at(1, TICK, after=server(1, 1, LEADER)), at(2, Restart())], None),
         ([at(2, TICK, ReadReady(1, 0), after=server(1, 2, LEADER)), at(2, Restart())], None),
         ([at(2, TICK, after=server(1, 2, LEADER, (A,), commit=1)), at(2, Restart())], None),
@@ -94,7 +96,7 @@ def test_a_first_leader_counts_if_it_still_leads_or_has_left_a_trace(between, ex
 @pytest.mark.parametrize(
     ("written_term", "later", "expected"),
     [
-        (1, [], harm.UNWRITTEN_LEADER),
+        (1, [], lesser_consequences.UNWRITTEN_LEADER),
         (3, [], None),
         (1, [at(2, TICK, after=server(3, 2, LEADER)), at(2, TICK, after=server(4))], None),
         (1, [at(1, Receive(replace(append(), term=3)))], None),
@@ -109,17 +111,23 @@ def test_no_entry_is_lost_by_a_leader_that_a_crash_has_undone(written_term, late
 
 
 def test_a_snapshot_counts_as_a_command_and_is_loaded_once_it_is_written():
-    def harm_at(reader):
+    def consequence_at(reader):
         answer = at(1, ReadRequest(1), ReadReady(1, 0), after=reader)
         return shown(READS, Step(2, old, TICK, old, ()), answer)
 
     old = compacted(server(log=(A,)), 1)
     readers = server(), unwritten(old, server()), with_disk(old, AsyncDisk(old.persistent)), old
-    assert [*map(harm_at, readers)] == [None, None, harm.LOW_READ_INDEX, harm.LOW_READ_INDEX]
+    assert [*map(consequence_at, readers)] == [
+        None,
+        None,
+        lesser_consequences.LOW_READ_INDEX,
+        lesser_consequences.LOW_READ_INDEX,
+    ]
 
 
 @pytest.mark.parametrize(
-    ("index", "expected"), [(1, harm.LOW_READ_INDEX), (2, harm.HIGH_READ_INDEX)]
+    ("index", "expected"),
+    [(1, lesser_consequences.LOW_READ_INDEX), (2, lesser_consequences.HIGH_READ_INDEX)],
 )
 def test_a_read_index_is_too_high_only_beyond_the_commit(index, expected):
     noop = Entry(1, None)
@@ -130,26 +138,28 @@ def test_a_read_index_is_too_high_only_beyond_the_commit(index, expected):
 
 
 def test_an_unseen_leader_is_harmless_only_if_nothing_else_is_wrong():
-    lesser = (("ElectionSafety", harm.UNSEEN_LEADER.words),)
-    cost = Cost(rules=(), violated=("ElectionSafety",), lesser=lesser, fail_on="safety")
-    assert (cost.kind, cost.fails) == ("none", False)
-    assert replace(cost, lesser=()).fails
-    assert replace(cost, rules=("VOTE-ONCE",)).fails
-    assert replace(cost, violated=("ElectionSafety", "LogMatching")).fails
+    lesser = (("ElectionSafety", lesser_consequences.UNSEEN_LEADER.words),)
+    consequence = Consequence(
+        rules=(), violated=("ElectionSafety",), lesser=lesser, fail_on="safety"
+    )
+    assert (consequence.kind, consequence.fails) == ("none", False)
+    assert replace(consequence, lesser=()).fails
+    assert replace(consequence, rules=("VOTE-ONCE",)).fails
+    assert replace(consequence, violated=("ElectionSafety", "LogMatching")).fails
 
 
 def test_entries_are_said_to_be_applied_only_if_both_are():
     first = at(1, TICK, Apply(1, A))
-    assert shown("StateMachineSafety", first, commits(B)) == harm.NOT_YET_APPLIED
+    assert shown("StateMachineSafety", first, commits(B)) == lesser_consequences.NOT_YET_APPLIED
     assert shown("StateMachineSafety", first, at(2, TICK, Apply(1, B))) is None
 
 
 def test_a_read_that_hangs_does_not_stop_the_cluster():
     stall = Stall("Progress", "", begins=0, timeouts=1, key="read-pending")
-    words = harm.lesser_harm(stall, ()).words
-    cost = Cost(rules=(), violated=("Progress",), lesser=(("Progress", words),))
-    assert (cost.consequence, cost.kind) == ("leaves a read unanswered", "progress")
-    assert harm.lesser_harm(replace(stall, key="no-leader"), ()) is None
+    words = lesser_consequences.lesser_consequence(stall, ()).words
+    consequence = Consequence(rules=(), violated=("Progress",), lesser=(("Progress", words),))
+    assert (consequence.worst_text, consequence.kind) == ("leaves a read unanswered", "progress")
+    assert lesser_consequences.lesser_consequence(replace(stall, key="no-leader"), ()) is None
 
 
 @pytest.mark.expensive
@@ -170,5 +180,7 @@ def test_the_search_for_consequences_goes_on_from_a_low_index_to_stale_data():
     weak = shortened(run)
     assert weak.is_unconvincing
     found = SearchResult(search=search, findings=(subject.confirmed(weak),))
-    result = with_costs(PlanResult(subject=subject, planned=[search], results=(found,)), Deadline())
-    assert [cost.consequence for cost in result.costs] == [DATA_DAMAGE[READS]]
+    result = with_consequences(
+        PlanResult(subject=subject, planned=[search], results=(found,)), Deadline()
+    )
+    assert [consequence.worst_text for consequence in result.consequences] == [DATA_DAMAGE[READS]]

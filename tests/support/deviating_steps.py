@@ -1,4 +1,4 @@
-"""By departure: a step that it tolerates, and its nearest neighbour that must stay a violation."""
+"""By deviation: a step that it tolerates, and its nearest neighbour that must stay a violation."""
 
 from __future__ import annotations
 
@@ -143,7 +143,7 @@ NEAR_MISSES = {
         server(1), hand_over(2, source=2), server(2), replace(pre_vote(3), source=1, destination=2)
     ),
 }
-"""Bugs that resemble a departure, and that all departures together must not allow."""
+"""Bugs that resemble a deviation, and that all deviations together must not allow."""
 
 STEPS = {
     "keeps-a-reported-commit": hears_late(*FOLLOWING, confirmed_index=1),

@@ -2,8 +2,8 @@
 
 A broken rule says little about how bad a bug is. So for each cause, the checker searches for a run
 in which that cause violates a property, crashes a server (`Totality`) or stops the cluster
-(`Progress`). The result of that search is the cause's `Cost`. It orders the causes in a report, and
-decides with ``--fail-on`` whether the command fails.
+(`Progress`). The result of that search is the cause's `Consequence`. It orders the causes in a
+report, and decides with ``--fail-on`` whether the command fails.
 
 A broken promise violates one of three properties, by its consequence: `SAFETY_PROMISE`,
 `PROGRESS_PROMISE` or `MINOR_PROMISE`.
@@ -21,11 +21,11 @@ from model_check.findings.visibility import UNSEEN_REASONS
 from model_check.kernel.monitor import TOTALITY
 from spec.rules import RULES_BY_ID
 
-CostKind: TypeAlias = Literal["safety", "failure", "progress", "unknown", "none"]
+ConsequenceKind: TypeAlias = Literal["safety", "failure", "progress", "unknown", "none"]
 """The kind of a cause's worst consequence. `safety`: a property is violated. `failure`: a server
 fails on a step. `progress`: the cluster does not recover. `unknown`: the search for a consequence
 was not completed. `none`: the search was completed, and found nothing."""
-COST_KINDS: tuple[CostKind, ...] = get_args(CostKind)
+CONSEQUENCE_KINDS: tuple[ConsequenceKind, ...] = get_args(ConsequenceKind)
 FailOn: TypeAlias = Literal["safety", "failure", "progress", "any"]
 """The mildest kind of consequence that makes a command fail."""
 
@@ -85,7 +85,7 @@ OF_LEADERS = "ElectionSafety", "LeaderCompleteness"
 that keeps all rules can be such a leader: it wins alone, and crashes before it writes its term."""
 
 MAY_GO_UNSEEN = frozenset({*OF_LEADERS, "LinearizableReads", *UNSEEN_REASONS})
-"""The properties whose lesser harm (`model_check.findings.harm`) no server or client can see."""
+"""The properties whose `lesser_consequences` no server or client can see."""
 
 SURVIVED = "survived"
 """The first word by which an adapter marks a failure that the implementation catches, after which
@@ -111,21 +111,21 @@ def rank(name: str) -> int:
     return _RANKS.get(name, len(_RANKS))
 
 
-def rank_of_harm(name: str, *, is_lesser: bool) -> int:
-    """Return a number that orders violations by the harm that their runs show. It is as `rank`, but
-    a violation that nobody can see follows all other consequences."""
+def rank_of_consequence(name: str, *, is_lesser: bool) -> int:
+    """Return a number that orders violations by the consequence that their runs show. It is as
+    `rank`, but a violation that nobody can see follows all other consequences."""
     is_last = name not in _RANKS or (is_lesser and name in MAY_GO_UNSEEN)
     return rank(name) + len(_RANKS) * is_last
 
 
 @dataclass(frozen=True, kw_only=True)
-class Cost:
+class Consequence:
     """The consequences that were found for one cause of findings."""
 
     rules: tuple[str, ...]
     """The rules that the cause breaks."""
     violated: tuple[str, ...]
-    """The `CONSEQUENCES` that runs have shown, the worst first, by `rank_of_harm`."""
+    """The `CONSEQUENCES` that runs have shown, the worst first, by `rank_of_consequence`."""
     steps: int = 0
     """The number of steps that the search for consequences has taken."""
     stopped_by: str | None = None
@@ -143,39 +143,41 @@ class Cost:
     """The names in `violated` whose best run shows less than the usual consequence, each with the
     words for what it does show."""
     recorded_harm: tuple[str, ...] = ()
-    """The harm that is on record for its known bugs, if it was not searched for again. No run of
-    this check need show it."""
+    """The consequence that is on record for its known bugs, if it was not searched for again. No
+    run of this check need show it."""
     promise: str = ""
     """The name of the library's promise, if the cause is that it is broken."""
     together_with: tuple[str, ...] = ()
-    """The rules of other causes that the worst run breaks, too. Its harm may need them."""
+    """The rules of other causes that the worst run breaks, too. Its consequence may need them."""
 
     @property
     def order(self) -> tuple[int, int]:
-        """A sort key that puts the cause with the worst harm first; see `rank_of_harm`."""
+        """A sort key that puts the worst consequence first; see `rank_of_consequence`."""
         if self.kind in ("unknown", "none"):
             is_safe = all(map(risks_no_data, self.rules)) and not self.promise
-            return COST_KINDS.index(self.kind), rank(self.violated[0]) if self.violated else is_safe
-        return 0, self._rank_of_harm(self.violated[0])
+            return CONSEQUENCE_KINDS.index(self.kind), rank(
+                self.violated[0]
+            ) if self.violated else is_safe
+        return 0, self._rank_of_consequence(self.violated[0])
 
-    def _rank_of_harm(self, name: str) -> int:
-        return rank_of_harm(name, is_lesser=name in dict(self.lesser))
+    def _rank_of_consequence(self, name: str) -> int:
+        return rank_of_consequence(name, is_lesser=name in dict(self.lesser))
 
     @property
     def fails(self) -> bool:
         """Whether the cause is at least as bad as `fail_on`."""
         if self.fail_on == "any":
             return True
-        return COST_KINDS.index(self.kind) <= COST_KINDS.index(self.fail_on)
+        return CONSEQUENCE_KINDS.index(self.kind) <= CONSEQUENCE_KINDS.index(self.fail_on)
 
     @property
-    def kind(self) -> CostKind:
+    def kind(self) -> ConsequenceKind:
         """The kind of the worst consequence."""
         # If no rule is broken, a leader that nobody saw is no consequence; see `OF_LEADERS`.
         unseen = dict(self.lesser).keys() & (() if self.rules else OF_LEADERS)
         if unseen.issuperset(self.violated):
             return "none" if self.stopped_by is None else "unknown"
-        kinds: dict[str, CostKind] = {
+        kinds: dict[str, ConsequenceKind] = {
             TOTALITY: "failure",
             PROGRESS: "progress",
             PROGRESS_PROMISE: "progress",
@@ -183,15 +185,15 @@ class Cost:
         return kinds.get(min(self.violated, key=rank), "safety")
 
     @property
-    def consequence(self) -> str:
+    def worst_text(self) -> str:
         """The worst consequence in words."""
         return self._words(self.violated[0]) if self.violated else self._search()
 
     @property
     def recorded_harm_text(self) -> str:
         """The `recorded_harm`, marked as such; empty without any."""
-        harm = "; ".join(self.recorded_harm)
-        return harm and f"on record, not searched again: {harm}"
+        each = "; ".join(self.recorded_harm)
+        return each and f"on record, not searched again: {each}"
 
     @property
     def together_text(self) -> str:
@@ -199,8 +201,8 @@ class Cost:
         rules = ", ".join(self.together_with)
         return rules and f"together with {rules} of another cause"
 
-    def including(self, milder: Cost) -> Cost:
-        """Return this cost together with that of a ``milder`` cause, which is the same bug."""
+    def including(self, milder: Consequence) -> Consequence:
+        """Return these consequences joined with those of a ``milder`` cause of the same bug."""
         failing = self if TOTALITY in self.violated else milder
         both = replace(
             self,
@@ -215,10 +217,10 @@ class Cost:
             survives=failing.survives,
             lesser=(
                 *self.lesser,
-                *(harm for harm in milder.lesser if harm[0] not in self.violated),
+                *(each for each in milder.lesser if each[0] not in self.violated),
             ),
         )
-        return replace(both, violated=tuple(sorted(both.violated, key=both._rank_of_harm)))
+        return replace(both, violated=tuple(sorted(both.violated, key=both._rank_of_consequence)))
 
     def __str__(self) -> str:
         """All consequences, and how far a worse one was looked for."""

@@ -1,4 +1,4 @@
-"""Departures in a file: read, locked, and judged by exploration."""
+"""Deviations in a file: read, locked, and judged by exploration."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from model_check.cli.main import run
-from model_check.rules.departures import scopes_for
+from model_check.rules.deviations import scopes_for
 from model_check.rules.necessity import SearchScope
 from raft_ref import Entry, Event, HeartbeatTimeout, Restart
 from spec import formats
@@ -90,7 +90,7 @@ def test_a_claim_cannot_be_tied_to_the_state_before() -> None:
 
 
 @pytest.mark.expensive
-@pytest.mark.parametrize("name", [name for name in PROFILES if PROFILES[name].safety_departures])
+@pytest.mark.parametrize("name", [name for name in PROFILES if PROFILES[name].safety_deviations])
 def test_every_built_in_profile_was_explored(name: str) -> None:
     assert profile_named(name) is PROFILES[name]
     lock = tomllib.loads(lock_of(BUILT_IN / f"{name}.toml").read_text())
@@ -120,7 +120,7 @@ def test_the_widest_profile_is_explored_in_place_of_those_it_implies(
         ("etcd", "common", SearchScope(), True),
         ("etcd", "common", SearchScope(snapshots=True), False),
         ("etcd", "common", SearchScope(configurations=((1, 2), (1,))), False),
-        ("etcd", "openraft", SearchScope(), False),  # its departures on votes apply everywhere
+        ("etcd", "openraft", SearchScope(), False),  # its deviations on votes apply everywhere
         ("etcd", "read-index-commits", SearchScope(rounds=1, requests=1), False),
         ("even-quorum", "microraft", SearchScope(rounds=1), False),
         ("openraft", "etcd", SearchScope(), False),  # it was explored with a promise
@@ -214,7 +214,7 @@ def test_a_file_counts_only_with_its_lock(
     lock_of(path).write_text(lock_of(BUILT_IN / "ra.toml").read_text())
     assert run(command) == 0
     out = capsys.readouterr().out
-    assert "with departures from COMMIT-QUORUM, VOTE-ONCE" in out.splitlines()[0]
+    assert "with deviations from COMMIT-QUORUM, VOTE-ONCE" in out.splitlines()[0]
     assert "note: tolerates loser-forgets-its-vote" in out
     path.write_text(RA.replace("promises", "# promises"))
     assert run(command) == 2
@@ -224,7 +224,7 @@ def test_a_file_counts_only_with_its_lock(
 @pytest.mark.parametrize(
     ("bug", "rule"), [("votes-twice", "VOTE-ONCE"), ("forgets-vote", "RESTART-VOTE")]
 )
-def test_a_departure_on_votes_hides_no_other_lost_vote(bug: str, rule: str) -> None:
+def test_a_deviation_on_votes_hides_no_other_lost_vote(bug: str, rule: str) -> None:
     text = f"option bug={bug}\ntimeout 1\ntimeout 2\nsettle 1 3\ncrash 3\nsettle 2 3"
     (finding,) = played(text, TOY, PROFILES["ra"]).replay.findings
     assert finding.breach is not None
