@@ -16,14 +16,14 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, kw_only=True)
 class Adjustments:
-    """By default, nothing is changed."""
+    """Changes that `model_check.compat` and other callers make to a command. By default none."""
 
     report: Callable[[dict[str, Any]], dict[str, Any]] = lambda data: data
     """Changes a report before it is written."""
     on_report: Callable[[Report], None] = lambda report: None
     """Gets the report, whether or not it is written."""
     deadline: Callable[[], Deadline] | None = None
-    """Makes the deadline of the command, in place of that of ``--budget``."""
+    """Makes the deadline of the command, in place of the deadline of ``--budget``."""
     seconds_per_search: float | None = None
     """The time for each search of a series."""
     has_exact_schedules: bool = False
@@ -36,7 +36,7 @@ def adjust(context: click.Context, chosen: Adjustments) -> None:
 
 
 def adjustments() -> Adjustments:
-    """Those of the command line that is running."""
+    """Return the adjustments of the running command line."""
     context = click.get_current_context(silent=True)
     found: Adjustments | None = None if context is None else context.meta.get(__name__)
     return found or Adjustments()

@@ -28,11 +28,12 @@ class AgainstOptions:
         """Yield the name of the base, if there is one. If the check then cannot find a base that
         the project file has named, the error names that file."""
         use = project_use()
-        is_none = self.against is None or (not self.against and use.has_base)
-        if not is_none:
+        # An empty --against turns off the base of the project file.
+        has_no_base = self.against is None or (not self.against and use.has_base)
+        if not has_no_base:
             refuse(given("update_baseline"), "would miss the old findings: leave out --against")
         try:
-            yield None if is_none else self.against
+            yield None if has_no_base else self.against
         except UnknownBase as error:
             place = f"{use.file}: " if "against" in use.defaults else ""
             raise UnknownBase(f"{place}{error}") from None

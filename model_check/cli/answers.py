@@ -71,7 +71,7 @@ def _coloured(line: str) -> str:
 
 
 def _with_files(answer: ShortAnswer, verbose: str) -> list[str]:
-    """Save the runs and the ``verbose`` text, and return the answer that names them."""
+    """Save the runs and the ``verbose`` text, and return the answer's lines with their paths."""
     try:
         directory = saved_in_cache({DETAILS: verbose, **answer.runs, **answer.limit_runs})
         replay, details = _replay_lines(answer, directory), [_shell_path(directory / DETAILS)]
@@ -109,7 +109,7 @@ def _shell_path(path: Path) -> str:
 
 
 def saved_in_cache(files: Mapping[str, str]) -> Path:
-    """A new directory with these files, which only the user can read."""
+    """Write ``files`` to a new private directory in the user's cache, and return it."""
     root = user_cache() / "runs"
     root.mkdir(parents=True, exist_ok=True)
     with suppress(OSError):  # another process is removing the same directories

@@ -99,8 +99,7 @@ class BaselineOptions:
         *outputs: Path | None,
         warn: Callable[[str], object] = _warn,
     ) -> Baseline:
-        """Return the entries of the file, for a check of ``target``. The file must not be among the
-        command's ``outputs``.
+        """Return the file's entries for a check of ``target``. It must not be one of ``outputs``.
 
         Raises:
             click.ClickException: if the file cannot be used.

@@ -144,7 +144,7 @@ def _compare_checks(
 
 
 def _subjects(texts: Sequence[str], count: int) -> list[list[str]]:
-    """The arguments for each of ``count`` installations."""
+    """Return the arguments of ``--subject`` for each of ``count`` installations."""
     try:
         subjects = [*map(shlex.split, texts)]
     except ValueError as error:

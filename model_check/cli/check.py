@@ -85,7 +85,7 @@ from spec.monitor.fallbacks import fallbacks_for
 from spec.monitor.profiles import PAPER, Profile
 from spec.rules import RULES_BY_ID
 
-_BY_HAND = (
+_EXPLORATION_PARAMETERS = (
     *options_of(Bounds),
     *options_of(Setup),
     *(name for name in options_of(Means) if name not in ("workers", "engine", "address")),
@@ -93,11 +93,11 @@ _BY_HAND = (
     *names_in(CheckpointOptions),
 )
 """The parameters that choose a single exploration."""
-_OF_PLAN = (*PLAN_OPTIONS, "features", "excluded")
+_PLAN_PARAMETERS = (*PLAN_OPTIONS, "features", "excluded")
 
 
-def _mutant(context: click.Context, _option: object, name: str | None) -> str | None:
-    """Let a mutant of the catalogue set the defaults of the options that say how to find it."""
+def _apply_mutant_defaults(context: click.Context, _option: object, name: str | None) -> str | None:
+    """Set the defaults of the bounds and the search to values that expose a catalogued mutant."""
     if name is not None and name in ALL_MUTANTS:
         mutant, means = ALL_MUTANTS[name], means_of(ALL_MUTANTS[name])
         bounds = {bound: getattr(mutant.bounds, bound) for bound in options_of(Bounds)}
@@ -110,13 +110,13 @@ def _mutant(context: click.Context, _option: object, name: str | None) -> str | 
             "workers": means.workers,
             "search": "bfs" if means.beam is None else "beam",
             **({} if means.beam is None else asdict(means.beam)),
-            **(context.default_map or {}),  # those of --resume
+            **(context.default_map or {}),  # the defaults of --resume win
         }
     return name
 
 
-def _without(context: click.Context, option: object, rule: str | None) -> str | None:
-    """The first mutant that breaks a rule of safety, as if ``--mutant`` had named it."""
+def _mutant_for_rule(context: click.Context, option: object, rule: str | None) -> str | None:
+    """Return the first harmful mutant that breaks ``rule``, and apply its defaults."""
     if rule is None:
         return None
     if rule not in RULES_BY_ID:
@@ -126,7 +126,7 @@ def _without(context: click.Context, option: object, rule: str | None) -> str | 
         raise click.BadParameter(
             f"no harmful mutant breaks {rule} first: try raft-ref rules necessary --id {rule}"
         )
-    return _mutant(context, option, bugs[0])
+    return _apply_mutant_defaults(context, option, bugs[0])
 
 
 def _graph_path(_context: object, _option: object, path: Path | None) -> Path | None:
@@ -147,7 +147,7 @@ class CheckOptions:
     )
     mutant: str | None = option_field(
         "--mutant",
-        callback=_mutant,
+        callback=_apply_mutant_defaults,
         is_eager=True,  # before the options whose defaults it changes
         metavar="ID|FILE.py:FUNCTION",
         help="Explore the core with a bug. An ID from raft-ref mutants list sets bounds that show "
@@ -156,7 +156,7 @@ class CheckOptions:
     )
     without: str | None = option_field(
         "--without",
-        callback=_without,
+        callback=_mutant_for_rule,
         is_eager=True,
         metavar="RULE",
         help="Explore the core without a rule: short for --mutant with the first mutant that "
@@ -233,11 +233,13 @@ def check_command(options: CheckOptions, /) -> int:
     setup, budget = options.setup(), options.budget.for_engine(options.means.engine)
     refuse_to_share_stdout(options.show, options.json_path)
     require_writable(options.json_path, options.graph_path, options.schedule_path)
-    of_guided = ["seed"] if options.beam.search == "bfs" else []
-    has_own_bounds = setup.mutant in ALL_MUTANTS and not given("max_seconds", *_OF_PLAN, *of_guided)
-    of_engine = [] if options.means.engine == "ray" else ["engine"]
+    plan_seed = ["seed"] if options.beam.search == "bfs" else []
+    wants_plan = given("max_seconds", *_PLAN_PARAMETERS, *plan_seed)
+    has_own_bounds = setup.mutant in ALL_MUTANTS and not wants_plan
+    local_engine = [] if options.means.engine == "ray" else ["engine"]
+    by_hand = (*_EXPLORATION_PARAMETERS, *local_engine)
     with watchdog():
-        if uses_plan((*_BY_HAND, *of_engine), _OF_PLAN) and not has_own_bounds:
+        if uses_plan(by_hand, _PLAN_PARAMETERS) and not has_own_bounds:
             return _check_by_plan(options, setup)
         return _check_once(options, setup, budget)
 
@@ -258,7 +260,7 @@ def _check_once(options: CheckOptions, setup: Setup, budget: Budget) -> int:
     if options.graph_path is not None:
         _write_graph(setup, options.graph_path, budget)
     CALLED.clear()
-    # Within its own bounds, such a mutant is there to show the rule that it breaks.
+    # A mutant that is meant to break a rule must not be exempted by an automatic deviation.
     shows_rule = any(each.breaks for each in ALL_MUTANTS.values() if each.id == setup.mutant)
     fallbacks = () if shows_rule else fallbacks_for(options.profile)
     with live_progress(STARTING) as on_progress, enforced(budget.deadline):
@@ -270,15 +272,15 @@ def _check_once(options: CheckOptions, setup: Setup, budget: Budget) -> int:
             raise click.UsageError(f"--symmetry is not possible: {error}") from None
         except UnsoundReductionError as error:
             raise click.UsageError(f"--forget is not possible: {error}") from None
-    _require_call(result)
+    _downgrade_if_never_called(result)
     if write_json(report(result), options.json_path):
         show_answer(partial(check_answer, result), partial(_show, result, options.show))
     _save(result, options.schedule_path)
     return EXIT_CODES[result.exploration.verdict]
 
 
-def _require_call(result: CheckResult) -> None:
-    """A search says nothing about a function of the user's that the core has never called."""
+def _downgrade_if_never_called(result: CheckResult) -> None:
+    """Turn "holds" into "inconclusive" if the core never called the function of ``--mutant``."""
     name, found = result.setup.mutant, result.exploration
     if found.verdict == "holds" and name not in (None, *ALL_MUTANTS, *CALLED):
         found.verdict = "inconclusive"

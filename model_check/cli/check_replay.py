@@ -64,7 +64,7 @@ def check_replay_command(*, path: Path, show: Rendering, json_path: Path | None)
 
 
 def read_report(path: Path) -> tuple[Setup, list[AnyDiskAction], StallPart | None]:
-    """The setup, the counterexample and its healing phase, of a report of ``raft-ref check``.
+    """Return the setup, the counterexample and the healing phase in a report of ``check``.
 
     Raises:
         click.ClickException: if ``path`` is no such report, or cannot be read.
@@ -74,7 +74,7 @@ def read_report(path: Path) -> tuple[Setup, list[AnyDiskAction], StallPart | Non
 
 
 def report_in(data: bytes, path: Path) -> tuple[Setup, list[AnyDiskAction], StallPart | None]:
-    """As `read_report`, for the JSON of the file."""
+    """Like `read_report`, for a file whose content ``data`` has been read already."""
     try:
         return parse_report(data.decode())
     except ReportError as error:

@@ -13,7 +13,7 @@ from model_check.cli.help import HelpContext
 
 
 def _sections() -> Mapping[str, Collection[str]]:
-    """By title: the parameters in each section of a help text."""
+    """Return the parameters in each section of a help text, by its title."""
     # Imported here, since only help texts need them, and every command imports this module.
     from model_check.kernel.means import Means
     from model_check.kernel.option import options_of
@@ -21,14 +21,8 @@ def _sections() -> Mapping[str, Collection[str]]:
 
     return {
         "What to check": (
-            "core",
-            "mutant",
-            "without",
-            "features",
-            "excluded",
-            "properties",
-            "rules",
-            "profile",
+            *("core", "mutant", "without", "features", "excluded"),
+            *("properties", "rules", "profile"),
         ),
         "Adapter": ("library_name", "source", "adapter_options", "step_timeout", "table_path"),
         "Bounds": options_of(Bounds),

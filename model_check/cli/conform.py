@@ -93,14 +93,15 @@ def conform_command(options: _ConformOptions, /) -> int:
 
 def _chooses_plan(options: _ConformOptions) -> bool:
     """Return whether the options choose the fixed plan, and not a single search."""
-    of_play = ["schedules", "walks", "voters", "properties", "rules"]
-    of_play += (
-        [] if project_use().starts_adapter or chosen("library_name", *PLAN_OPTIONS) else ["seed"]
-    )
-    wants_plan = project_use().starts_adapter or chosen(*PLAN_OPTIONS, "coverage_path", "against")
-    of_play += [] if wants_plan else ["servers"]
-    of_play += [] if options.play.engine == "ray" else ["engine"]
-    return uses_plan(of_play, [*PLAN_OPTIONS, "coverage_path", "against"])
+    plan_only = [*PLAN_OPTIONS, "coverage_path", "against"]
+    play_only = ["schedules", "walks", "voters", "properties", "rules"]
+    if not (project_use().starts_adapter or chosen("library_name", *PLAN_OPTIONS)):
+        play_only.append("seed")
+    if not (project_use().starts_adapter or chosen(*plan_only)):
+        play_only.append("servers")
+    if options.play.engine != "ray":
+        play_only.append("engine")
+    return uses_plan(play_only, plan_only)
 
 
 def _conform(target: Target, options: _ConformOptions) -> int:
@@ -116,7 +117,7 @@ def _conform(target: Target, options: _ConformOptions) -> int:
             stopped = "inconclusive: stopped before the first search"
             plan.write_junit(error_as_junit(stopped))
             raise
-    if plan.junit_path is not None:  # its detection power takes a second
+    if plan.junit_path is not None:  # the JUnit text takes a second to compute
         plan.write_junit(junit_of(outcome))
     return options.write(outcome)
 

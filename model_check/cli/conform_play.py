@@ -48,7 +48,7 @@ class PlayOptions(CounterexampleOptions):
     baseline: BaselineOptions = group_field(BaselineOptions)
 
     def given_baseline(self, *outputs: Path | None) -> GivenBaseline:
-        """The baseline, which neither the sinks nor further ``outputs`` may overwrite."""
+        """Return the baseline, whose file no report, saved run or other output may overwrite."""
         saved = None if self.schedule_path is None else Path(self.schedule_path)
         sinks = self.sinks.json_path, self.sinks.html_path, saved
         return self.baseline.given(self.adapter.target, *sinks, *outputs)

@@ -42,5 +42,7 @@ EXIT_INCONCLUSIVE = EXIT_CODES["inconclusive"]
 
 
 def exit_code(*, is_wrong: bool, is_unfinished: bool = False) -> int:
-    """The code of a command with many results. One that is wrong counts, even if others lack."""
-    return EXIT_CODES["violated" if is_wrong else "inconclusive" if is_unfinished else "holds"]
+    """Return the code of a command with many results. A wrong result outranks a missing one."""
+    if is_wrong:
+        return EXIT_CODES["violated"]
+    return EXIT_CODES["inconclusive" if is_unfinished else "holds"]

@@ -68,8 +68,8 @@ _MODES = {
     "open": set(),
     "at": set(),
 }
-"""The parameters that say what to explore, each with those that go with it."""
-_LINK = 99
+"""Each parameter that says what to explore, with the parameters that may accompany it."""
+_LINK_CAPACITY = 99
 """The number of messages that a link of the network ``fifo`` holds."""
 
 
@@ -192,7 +192,7 @@ def _refuse_mixtures(names: set[str]) -> None:
 
 
 def _arguments(subject: _Subject, chosen: set[str]) -> Iterator[str]:
-    """The words that name the same adapter, trace or wire again."""
+    """Yield the command-line arguments that open the same adapter, trace or wire again."""
     single = {
         "fields": subject.fields,
         "format": subject.format,
@@ -211,6 +211,7 @@ def _arguments(subject: _Subject, chosen: set[str]) -> Iterator[str]:
 
 
 def _beginning(subject: _Subject, arguments: list[str]) -> tuple[ExplorerPages, RunAddress]:
+    """Return the explorer's pages, and the address of the first page to show."""
     if subject.has_adapter:
         return _of_adapter(subject, arguments)
     if subject.trace:
@@ -242,7 +243,7 @@ def _of_file(pages: ExplorerPages, path: Path, mutant: str | None) -> RunAddress
 
 
 def _of_adapter(subject: _Subject, arguments: list[str]) -> tuple[ExplorerPages, RunAddress]:
-    network = NetworkPart(name=subject.network, max_in_flight=_LINK)
+    network = NetworkPart(name=subject.network, max_in_flight=_LINK_CAPACITY)
     schedule: Schedule | TextSchedule = Schedule(subject.servers, {}, network, "", ())
     if subject.replay is not None:
         schedule = read_schedule(subject.replay)

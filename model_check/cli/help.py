@@ -25,7 +25,7 @@ class CommandHelp(NamedTuple):
 
 @cache
 def command_helps() -> Mapping[str, CommandHelp]:
-    """By the words of the command. So the list of commands imports none of them."""
+    """Return the entries of ``help.toml`` by command, so that listing commands imports none."""
     entries = tomllib.loads(Path(__file__).with_suffix(".toml").read_text("utf-8"))
     return {words: CommandHelp(**each) for words, each in entries.items()}
 

@@ -98,11 +98,12 @@ def linearizable_command(
     deadline = deadline_of(max_seconds)
     readings = () if initial is None else initial_readings(initial)
 
-    def judged(files: Sequence[HistoryFile], sharing: int) -> HistoryOutcome:
+    def judged(files: Sequence[HistoryFile], runs_left: int) -> HistoryOutcome:
+        """Judge one run. It gets an equal share of the time left for ``runs_left`` runs."""
         try:
             with deadline.phase("reading the history"):
                 history = read_history(files, independent)
-            budget = SearchBudget(max_states, deadline.left and deadline.left / sharing)
+            budget = SearchBudget(max_states, deadline.left and deadline.left / runs_left)
             found = judge_history(history, budget, readings, update, is_start_known=bool(readings))
             if merge is None:
                 require_one_run(found, budget)

@@ -245,7 +245,7 @@ def _request_from(options: _TableOptions, members: str = FIXED) -> _TableRequest
     return _TableRequest(assumed, topologies, which, budget)
 
 
-# A worker on Ray makes its own columns, and keeps the steps that they know for its next topology.
+# A Ray worker makes its own columns, and caches them to reuse their learnt steps on each topology.
 @cache
 def _workers_cores(servers: int, sets: tuple[str, ...], mutant: str | None) -> list[LivenessColumn]:
     return [core_column(servers, each, mutant) for each in sets]
@@ -268,6 +268,11 @@ def _check(
     varied: Callable[[Budget, Callable[[str], None]], Iterable[LivenessCell]] = lambda *_: (),
     mutant: str | None = None,
 ) -> int:
+    """Check each column on each topology, write the table, and return the exit code.
+
+    ``on_worker`` makes the columns again on a Ray worker. ``varied`` gives the cells for variations
+    of the environment, such as losses and transfers.
+    """
     assumptions, topologies = request.assumptions, request.topologies
     (budget, deadline), limit = request.budget.begun(), replace(request.budget, deadline=None)
 
@@ -277,7 +282,7 @@ def _check(
     rows: list[list[LivenessCell]] = []
     if options.spreading.is_spread():
         rows += options.spreading.search_each(topologies, "dead links {}", row_of, deadline)
-    with live_status("exploring") as update:  # those that Ray has left are inconclusive at once
+    with live_status("exploring") as update:  # rows that Ray did not finish are inconclusive
         rows += table_rows(topologies[len(rows) :], columns, assumptions, budget, update)
         variations = [*varied(budget, update)]
         table = LivenessTable(subject, request.description, rows, variations, mutant=mutant)

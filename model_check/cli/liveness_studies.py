@@ -77,11 +77,11 @@ def known_command(
         spreading.search_each(chosen, "{.id}", lambda case, budget, _: case.check(budget), deadline)
     )
     found = list(zip(chosen, cells, strict=False))
-    others = {case.id: cell.result for case, cell in found if not case.is_reproduced_by(cell)}
+    unreproduced = {case.id: cell.result for case, cell in found if not case.is_reproduced_by(cell)}
     verdict = TableVerdict(
         claim="each case has its known result",
-        unexpected=[name for name, result in others.items() if result.stopped_by is None],
-        is_unfinished=bool(others or deadline.ended),
+        unexpected=[name for name, result in unreproduced.items() if result.stopped_by is None],
+        is_unfinished=bool(unreproduced or deadline.ended),
     )
     if write_json(known_report(found, deadline.ended), json_path):
         click.echo(verdict.headline)
@@ -116,10 +116,10 @@ def liveness_mutants_command(
     runs = run_liveness_bugs(
         [each for each in chosen if isinstance(each, LivenessBug)], spreading, deadline
     )
-    others = [each for each in chosen if isinstance(each, StepBug)]
+    step_bugs = [each for each in chosen if isinstance(each, StepBug)]
     by_step = [
         *spreading.search_each(
-            others, "{.id}", lambda bug, left, _: run_step_bug(bug, left), deadline
+            step_bugs, "{.id}", lambda bug, budget, _: run_step_bug(bug, budget), deadline
         )
     ]
     found = [(run.bug.id, run.verdict) for run in runs]

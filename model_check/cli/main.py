@@ -132,7 +132,7 @@ def run(arguments: Sequence[str] | None = None, started: float | None = None) ->
 
 
 def _missing_from_core(error: Exception) -> str | None:
-    """The message for a module that cannot be imported, since a name in the core was changed."""
+    """Return a message if an import failed because a name in the core was changed or removed."""
     frame = traceback.extract_tb(error.__traceback__)[-1]
     if isinstance(error, AttributeError):
         home = error.obj.__module__ if isclass(error.obj) else getattr(error.obj, "__name__", None)
@@ -147,7 +147,7 @@ def _missing_from_core(error: Exception) -> str | None:
 
 
 def _problem(error: Exception) -> str | None:
-    """The message for an error that users can mend; None for a defect of raft-ref."""
+    """Return the message for an error that the user can fix; None for a defect of raft-ref."""
     # Imported here, since that takes longer than some commands run.
     from model_check.kernel.checkpoints import CheckpointError
     from model_check.kernel.contracts import ContractError
@@ -186,7 +186,7 @@ def _complain(arguments: Sequence[str], problem: str, verdict: str = "error") ->
 
 def main(started: float | None = None) -> NoReturn:
     """Entry point of the console script; for ``started`` see `run`."""
-    # SIGTERM ends a command as Ctrl-C does: with the results until then.
+    # SIGTERM ends a command as Ctrl-C does: with the results found so far.
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     code = run(started=started)
     # At exit, the interpreter collects garbage several times. After a solver or compiler this takes

@@ -151,7 +151,7 @@ def live_status(starting: str) -> Iterator[Callable[[str], None]]:
 
 @contextmanager
 def live_bar(description: str) -> Iterator[Callable[[int, int | None], None]]:
-    """Show how much is done of how much. The total may be unknown."""
+    """Show a progress bar. Yields a function that takes the work done and the total, if known."""
     with described_bar(description) as show:
         yield lambda done, total: show(
             f"{description}: {done / total:.0%}" if total else description, done, total
@@ -160,8 +160,8 @@ def live_bar(description: str) -> Iterator[Callable[[int, int | None], None]]:
 
 @contextmanager
 def described_bar(starting: str) -> Iterator[Callable[[object, int | None, int | None], None]]:
-    """Show a status, on a terminal with a bar: so much is done of so much. None keeps a number.
-    The status is turned into text each time that it is displayed."""
+    """Show a status, with a bar on a terminal. Yields ``show(status, done, total)``, in which None
+    leaves a number as it was. The status is turned into text each time that it is displayed."""
     with _display(starting) as show:
         _displays.append(update := lambda status: show(status, None, None))
         try:
@@ -218,7 +218,10 @@ def in_turn(
     find: Callable[[Q, Budget, Callable[[Figures], None]], A],
     deadline: Deadline,
 ) -> Iterator[A]:
-    """The results of ``find`` for each in turn, until the deadline or an interrupt."""
+    """Yield the result of ``find`` for each question, until the deadline or an interrupt.
+
+    ``described`` is a format string that names a question in the status line, such as ``"{.id}"``.
+    """
     from model_check.kernel.explore import Budget
 
     seconds = adjustments().seconds_per_search
@@ -230,7 +233,7 @@ def in_turn(
             own = deadline if seconds is None else Deadline(seconds, on_phase=announce)
             with live_progress(starting) as on_progress, enforced(own):
                 found = find(each, Budget(deadline=own), on_progress)
-            if own.left:  # so only an interrupt can have ended it, which is meant for all
+            if own.left:  # time is left, so only Ctrl-C can have ended it: that ends the series
                 deadline.ended = own.ended
             yield found
     except KeyboardInterrupt as interrupt:

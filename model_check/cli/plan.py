@@ -90,10 +90,11 @@ PLAN_OPTIONS = names_in(PlanOptions)
 
 
 def uses_plan(by_hand: Iterable[str], of_plan: Iterable[str]) -> bool:
-    """Whether none of the parameters is given that choose a single search ``by_hand``.
+    """Return whether the plan runs: no parameter of ``by_hand``, each of which chooses a single
+    search, is given.
 
     Raises:
-        click.UsageError: if one is given together with one ``of_plan``.
+        click.UsageError: if parameters of both ``by_hand`` and ``of_plan`` are given.
     """
     flags = given(*by_hand)
     if flags:

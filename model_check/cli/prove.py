@@ -165,37 +165,35 @@ def prove_command(
         raise click.UsageError("--rules-only proves no code: leave it out, or --mutant and --core")
     subject = subject_of(mutant, core)
     chosen, theory = properties or usual_properties(rules), _theory(rules, invariants)
-    further = _extended_theory(rules, invariants, is_wanted=extended)
+    extended_theory = _extended_theory(rules, invariants, is_wanted=extended)
     deadline = deadline_of(max_seconds)
     of_core = None
     if mutant or core or not (rules_only or properties or rules or invariants):
-        features, is_whole = (
-            frozenset(PROVED_FEATURES if further else FIXED_FEATURES),
-            bool(further),
-        )
+        features = frozenset(PROVED_FEATURES if extended_theory else FIXED_FEATURES)
         of_core = core_proof(
-            subject, features, solvers, jobs, deadline, seed, is_asynchronous=is_whole
+            subject, features, solvers, jobs, deadline, seed, is_asynchronous=bool(extended_theory)
         )
     proof = ProofResult((), 0, 0)
     if of_core is None or (of_core.verdict != "violated" and deadline.ended is None):
         with live_status("generating the obligations") as update:
+            further = extended_theory.obligations(chosen) if extended_theory else ()
             proof = prove(
-                chain(theory.obligations(chosen), further.obligations(chosen) if further else ()),
+                chain(theory.obligations(chosen), further),
                 solvers,
                 jobs=jobs,
                 deadline=deadline,
                 seed=seed,
                 on_progress=lambda done, of: update(f"{done} of {of} obligations settled"),
             )
-    report = prove_report(proof, chosen, theory, solvers, seed, further, of_core)
+    report = prove_report(proof, chosen, theory, solvers, seed, extended_theory, of_core)
     if write_json(report, json_path):
-        lines = proof_lines(proof, chosen, solvers, theory, further)
+        lines = proof_lines(proof, chosen, solvers, theory, extended_theory)
         verbose = [*(lines if of_core is None else theorem_lines(of_core, proof, lines))]
         example = [*_counterexample_lines(proof, theory, deadline)] if rules or invariants else []
         notes = example[:2]
         if _EXAMPLE_FOLLOWS in example:
             notes = ["a counterexample to induction, in a small world, is in the details"]
-        answer = proof_answer(proof, chosen, theory, further, notes)
+        answer = proof_answer(proof, chosen, theory, extended_theory, notes)
         show_lines(
             lambda: answer if of_core is None else theorem_answer(verbose[0], of_core, answer),
             [*verbose, *example],
@@ -230,8 +228,8 @@ def _require_solvers(solvers: tuple[SolverName, ...]) -> None:
 
 
 def usual_properties(rules: tuple[str, ...]) -> tuple[str, ...]:
-    """The properties to prove if none is given: all of them. If some ``rules`` are left out, only
-    those of several servers, and `CommitStability` if its rule is among ``rules``."""
+    """Return the properties to prove without ``--property``: all, unless ``rules`` are left out.
+    Then only the properties of several servers, and `CommitStability` if its rule is left out."""
     if not rules:
         return tuple(PROPERTY_LAYERS)
     follows = ("CommitStability",) if DERIVED in rules else ()
@@ -249,13 +247,15 @@ def _extended_theory(
     """The proof with asynchronous disks and membership changes, if it is to be carried out.
 
     Raises:
-        click.UsageError: if it is turned off, and something that only it has is left out.
+        click.UsageError: if ``--no-extended`` is given with a rule or invariant of that proof.
     """
     basic = {*GUARDS, *(each.name for each in INVARIANTS)}
-    own = [name for name in (*rules, *invariants) if name not in basic]
-    if own and is_wanted is False:
-        raise click.UsageError(f"only the extended proof has {own[0]}: leave out --no-extended")
-    if not (own or is_wanted or (is_wanted is None and not rules and not invariants)):
+    extended_only = [name for name in (*rules, *invariants) if name not in basic]
+    if extended_only and is_wanted is False:
+        raise click.UsageError(
+            f"only the extended proof has {extended_only[0]}: leave out --no-extended"
+        )
+    if not (extended_only or is_wanted or (is_wanted is None and not rules and not invariants)):
         return None
     kept = tuple(each for each in EXTENDED_INVARIANTS if each.name not in invariants)
     return ExtendedTheory(kept, frozenset(rules))
@@ -266,13 +266,13 @@ _EXAMPLE_FOLLOWS = "a counterexample to induction, in a small world:"
 
 def _counterexample_lines(proof: ProofResult, theory: Theory, deadline: Deadline) -> Iterator[str]:
     """A counterexample to one of the obligations that solvers failed to prove."""
-    lost = {each.name for each in proof.unknown if each.attempts > 0}
-    if lost and all(name.startswith(PREFIX) for name in lost):
+    unproved = {each.name for each in proof.unknown if each.attempts > 0}
+    if unproved and all(name.startswith(PREFIX) for name in unproved):
         for rule in sorted(theory.without):
             yield f"\nfor a run that breaks a property: raft-ref rules necessary --id {rule}"
         return
     left = LONGEST_SEARCH if deadline.left is None else min(LONGEST_SEARCH, deadline.left)
-    if not lost or left == 0 or deadline.ended is not None:
+    if not unproved or left == 0 or deadline.ended is not None:
         return
     yield ""
     if missing(("z3",)):
@@ -280,7 +280,7 @@ def _counterexample_lines(proof: ProofResult, theory: Theory, deadline: Deadline
         return
     try:
         with enforced(deadline), deadline.phase("looking for a counterexample to induction"):
-            found = find_counterexample(theory, lost, left)
+            found = find_counterexample(theory, unproved, left)
     except KeyboardInterrupt as interrupt:
         yield f"no counterexample to induction: stopped by {deadline.interrupted(interrupt)}"
         return

@@ -72,8 +72,10 @@ fixed_members_option = click.option(
 )
 
 
-def _chosen(features: tuple[str, ...], every: tuple[str, ...], *, is_fixed: bool) -> frozenset[str]:
-    """The named ``features``, or else ``every`` one."""
+def _chosen_features(
+    features: tuple[str, ...], every: tuple[str, ...], *, is_fixed: bool
+) -> frozenset[str]:
+    """Return the ``features`` of ``--feature``, by default ``every``. Refuse contradictions."""
     if is_fixed and (named := [name for name in features if name in CHANGE_FEATURES]):
         raise click.UsageError(f"--fixed-members turns {named[0]} off: leave it out, or that")
     for name in (each for each in features if not FEATURES[each].is_supported_by(features)):
@@ -193,7 +195,7 @@ def core_command(
     """
     if is_plain and features:
         raise click.UsageError("--figure-2 turns all features off: leave it out, or --feature")
-    chosen = _chosen(features, () if is_plain else PROVED_FEATURES, is_fixed=is_fixed)
+    chosen = _chosen_features(features, () if is_plain else PROVED_FEATURES, is_fixed=is_fixed)
     solvers, subject = solvers_of(solver), subject_of(mutant, core)
     require_installed(missing(solvers))
     require_writable(json_path)
@@ -266,7 +268,7 @@ def paths_command(
     """
     if is_of_all and features:
         raise click.UsageError("--all-features includes each feature: leave it out, or --feature")
-    chosen = _chosen(features, PATH_FEATURES if is_of_all else (), is_fixed=is_fixed)
+    chosen = _chosen_features(features, PATH_FEATURES if is_of_all else (), is_fixed=is_fixed)
     require_installed(missing(("z3",)))
     require_writable(json_path, path)
     cases = [

@@ -68,10 +68,10 @@ class PluginOptions(PluginRequest, frozen=True, kw_only=True, tag="runs"):
     """The plugin's options of pytest."""
 
     adapter: str | None
-    """The command that starts the adapter; None if the others name a library."""
+    """The command that starts the adapter; None if `others` names a library."""
     vectors: str | None
     others: list[str]
-    """The others, as ``raft-ref conform play`` takes them."""
+    """The remaining options, as ``raft-ref conform play`` takes them."""
 
 
 class NamedRuns(Struct, frozen=True, kw_only=True):
@@ -144,7 +144,7 @@ class RunResult(Struct, frozen=True, kw_only=True):
 def serve(requests: Iterable[bytes], answers: BinaryIO) -> None:
     """Answer all requests."""
     lines = iter(requests)
-    judged: _PlayedRuns | None = None
+    played_runs: _PlayedRuns | None = None
     try:
         first = msgspec.json.decode(
             next(lines), type=PluginOptions | SummaryRequest, dec_hook=_counter
@@ -153,18 +153,19 @@ def serve(requests: Iterable[bytes], answers: BinaryIO) -> None:
             _write(answers, summary_of(first))
             return
         try:
-            judged = _PlayedRuns(first)
+            played_runs = _PlayedRuns(first)
         except (_NotUsable, ProfileError, TargetError, click.ClickException) as error:
             _write(answers, RefusedOption(complaint=str(error)))
             return
-        _write(answers, NamedRuns(names=[name for name, _ in judged.runs], notice=judged.notice))
+        names = [name for name, _ in played_runs.runs]
+        _write(answers, NamedRuns(names=names, notice=played_runs.notice))
         for line in lines:
-            _write(answers, judged.play(msgspec.json.decode(line, type=PlayRequest).number))
+            _write(answers, played_runs.play(msgspec.json.decode(line, type=PlayRequest).number))
     except KeyboardInterrupt:
         return  # the plugin receives the same interrupt
     finally:
-        if judged is not None:
-            judged.close()
+        if played_runs is not None:
+            played_runs.close()
 
 
 def _counter(kind: type, counted: dict[str, int]) -> Counter[str]:
@@ -268,7 +269,7 @@ def summary_of(asked: SummaryRequest) -> Summary:
     coverage, hidden = Coverage(), frozenset(asked.hidden)
     for each in asked.covered:
         coverage.add(each)
-    lacking, profiles = shortfalls(coverage, hidden), map(profile_named, asked.profiles)
+    coverage_gaps, profiles = shortfalls(coverage, hidden), map(profile_named, asked.profiles)
     space = Setup(bounds=with_features(Bounds(), asked.features), rules=True)
     vacuous = judged_vacuously(space, hidden, coverage.reached)
     reached = reached_rows(
@@ -282,19 +283,19 @@ def summary_of(asked: SummaryRequest) -> Summary:
             [
                 *as_rows(baseline_rows(known, coverage.accepted, is_complete=asked.is_complete)),
                 *as_rows((*coverage_rows(coverage), *reached)),
-                *(f"note: {each}" for each in lacking),
+                *(f"note: {each}" for each in coverage_gaps),
                 *dict.fromkeys(
                     str(note) for each in profiles for note in notes_on_deviations(each)
                 ),
                 *map(str, describe_vacuous(vacuous, "these runs")),
             ]
         ),
-        inconclusive=describe_shortfalls(lacking) if lacking else "",
+        inconclusive=describe_shortfalls(coverage_gaps) if coverage_gaps else "",
     )
 
 
 def _parsed(options: PluginOptions) -> tuple[PlayOptions, str | None]:
-    """The options, read as those of ``raft-ref conform play``; and a notice on them."""
+    """Parse the options as ``conform play`` does. Also return a notice for the user, if any."""
     try:
         command = shlex.split(options.adapter or "")
     except ValueError as error:

@@ -209,12 +209,14 @@ def necessary_command(
     runs = list(spreading.search_each(of_safety, "without {.id}", find_need, deadline))
     found = [] if deadline.ended else run_liveness_bugs([*bugs.values()], spreading, deadline)
     cycles = dict(zip(bugs, found, strict=False))
-    others: dict[str, str] = {run.rule.id: run.need for run in runs if not run.is_as_known}
-    others |= {name: each.verdict for name, each in cycles.items() if not each.shows_need_of(name)}
+    surprises: dict[str, str] = {run.rule.id: run.need for run in runs if not run.is_as_known}
+    surprises |= {
+        name: each.verdict for name, each in cycles.items() if not each.shows_need_of(name)
+    }
     verdict = TableVerdict(
         claim="leaving out each rule has its expected effect",
-        unexpected=[name for name, need in others.items() if need != "inconclusive"],
-        is_unfinished=bool(others or deadline.ended),
+        unexpected=[name for name, need in surprises.items() if need != "inconclusive"],
+        is_unfinished=bool(surprises or deadline.ended),
     )
     if write_json(necessity_report(runs, deadline.ended, cycles), json_path):
         click.echo(verdict.headline)

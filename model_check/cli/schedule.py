@@ -126,11 +126,12 @@ def _play(
     baseline: Baseline = (),
     bugs: Sequence[KnownBug] = (),
 ) -> int:
-    """Play ``schedule`` on the adapter that is ``named``, write the outcome, and return the exit
+    """Play ``schedule`` on the adapter of ``named``, write the outcome, and return the exit
     code. ``bugs`` are the known bugs for which the schedule is stored."""
     judged.sinks.require_usable()
-    outdated = project_use().options.keys() & schedule.options.keys()  # only flags overrule a run
-    options = tuple(option for option in named.adapter.options if option[0] not in outdated)
+    # The schedule's options override the project file's, but not the command line's.
+    overridden = project_use().options.keys() & schedule.options.keys()
+    options = tuple(option for option in named.adapter.options if option[0] not in overridden)
     setup = scheduled_setup(
         schedule, replace(named, adapter=replace(named.adapter, options=options))
     )

@@ -129,7 +129,7 @@ class Sinks:
 
 
 def _show_late_failure(outcome: SteppedOutcome) -> None:
-    """Print the fault of an adapter in a check whose confirmed findings keep the verdict."""
+    """Print a failure of the adapter that came after confirmed findings, which keep the verdict."""
     failed = outcome.failure
     if isinstance(failed, NotDeterministic) and failed.inputs:
         show_nondeterminism(failed)

@@ -64,16 +64,15 @@ class Spreading:
         find: Callable[[Q, Budget, Callable[[Figures], None]], A],
         deadline: Deadline,
     ) -> Iterator[A]:
-        """As `in_turn`, on the engine that the options choose."""
+        """Yield the result of ``find`` for each question, locally or on Ray; see `in_turn`."""
         if not self.is_spread() or not questions:
             yield from in_turn(questions, described, find, deadline)
             return
         try:
             with enforced(deadline), self.pool(deadline) as pool:
                 futures = [pool.submit(find, each, Budget(), ignore) for each in questions]
-                for number, (each, future) in enumerate(
-                    zip(questions, futures, strict=True), start=1
-                ):
+                pending = zip(questions, futures, strict=True)
+                for number, (each, future) in enumerate(pending, start=1):
                     with live_status(f"{number} of {len(questions)}: {described.format(each)}"):
                         found = future.result()
                     yield found

@@ -78,7 +78,7 @@ def trace_command(
     deadline = deadline_of(max_seconds)
     try:
         with (
-            _temporary_files(),
+            _reporting_full_disk(),
             live_bar("reading") as update,
             enforced(deadline),
             deadline.phase("reading the trace"),
@@ -94,7 +94,11 @@ def trace_command(
         trace = trace.without_claims()
     chosen = profile or PROFILES[PROFILE_OF[trace_format]]
     steps = len(trace.steps)
-    with _temporary_files(), live_bar(f"checking {steps:,} steps") as update, enforced(deadline):
+    with (
+        _reporting_full_disk(),
+        live_bar(f"checking {steps:,} steps") as update,
+        enforced(deadline),
+    ):
         verdict = judge_with_fallbacks(
             trace, chosen, fallbacks_for(profile), deadline, lambda done: update(done, steps)
         )
@@ -111,7 +115,7 @@ def trace_command(
 
 @contextmanager
 def _rare_collection() -> Iterator[None]:
-    """Steps are made a page at a time. Collecting garbage within each takes a tenth of the time."""
+    """Collect garbage less often: at the usual rate, that takes a tenth of the check's time."""
     thresholds = gc.get_threshold()
     gc.set_threshold(50_000)
     try:
@@ -121,7 +125,7 @@ def _rare_collection() -> Iterator[None]:
 
 
 @contextmanager
-def _temporary_files() -> Iterator[None]:
+def _reporting_full_disk() -> Iterator[None]:
     try:
         yield
     except sqlite3.OperationalError as error:

@@ -30,7 +30,7 @@ fields_option = click.option(
 
 
 def corrections_in(path: Path | None) -> FieldCorrections:
-    """Those of ``--fields``."""
+    """Return the corrections in the file of ``--fields``; none without a file."""
     if path is None:
         return FieldCorrections()
     with readable(path):

@@ -58,7 +58,7 @@ class _Cluster:
         )
 
     def admin(self) -> Admin:
-        """A client for it."""
+        """Return a client that sends admin requests to the cluster."""
         from raft_ref.cluster.io.admin import Admin
         from raft_ref.cluster.io.settings import read_settings
 
@@ -69,6 +69,7 @@ class _Cluster:
 
 
 def _carry_out(order: Callable[[], str]) -> int:
+    """Send an admin request by calling ``order``, print its answer, and return the exit code."""
     with complaining():
         from raft_ref.cluster.io.admin import AdminError
 

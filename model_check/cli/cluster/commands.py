@@ -60,14 +60,11 @@ def _given(**options: str | None) -> dict[str, str]:
 
 def _clients_option(default: int) -> Callable[[Callable[..., int]], Callable[..., int]]:
     return click.option(
-        "--clients",
-        type=CountOption(1, 100),
-        default=default,
-        help="Number of clients.",
+        "--clients", type=CountOption(1, 100), default=default, help="Number of clients."
     )
 
 
-def _empty(_context: object, _option: object, directory: Path | None) -> Path | None:
+def _require_empty(_context: object, _option: object, directory: Path | None) -> Path | None:
     if directory is not None and directory.exists() and any(directory.iterdir()):
         raise click.ClickException(f"{directory} is not empty; choose another directory")
     return directory
@@ -75,7 +72,7 @@ def _empty(_context: object, _option: object, directory: Path | None) -> Path | 
 
 def _empty_dir_option(help_text: str) -> Callable[[Callable[..., int]], Callable[..., int]]:
     kind = click.Path(file_okay=False, path_type=Path)
-    return click.option("--dir", "directory", type=kind, callback=_empty, help=help_text)
+    return click.option("--dir", "directory", type=kind, callback=_require_empty, help=help_text)
 
 
 def _given_limits(context: click.Context) -> Mapping[str, str]:
@@ -88,7 +85,7 @@ class _Limits:
     given: Mapping[str, str] = composite_field(
         [click.option(f"--{name}", help=text) for name, text in LIMIT_HELP.items()], _given_limits
     )
-    """By their names in the settings, which check the values."""
+    """The limits for clients that the command line sets, by their names in a server's settings."""
 
 
 @click.group("cluster", invoke_without_command=True)

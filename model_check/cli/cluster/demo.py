@@ -75,7 +75,7 @@ class Demo:
         leader = self.cluster.wait_for_leader()
         self._say(
             f"The election timer of {leader} was the first to fire. It became a candidate "
-            f"in term {_about(leader, 'term')}, a majority voted for it, and it is leader now "
+            f"in term {_info(leader, 'term')}, a majority voted for it, and it is leader now "
             "(§5.2)."
         )
         return leader
@@ -106,7 +106,7 @@ class Demo:
         second = self.cluster.wait_for_leader()
         self._say(
             f"{time.monotonic() - start:.1f} s later, {second} is leader in term "
-            f"{_about(second, 'term')}. Only a server with all committed entries can be elected "
+            f"{_info(second, 'term')}. Only a server with all committed entries can be elected "
             "(§5.4.1), so no acknowledged write is lost:"
         )
         self._say(f"GET color: {_shown(self._call(second, 'GET', 'color'))}.")
@@ -169,10 +169,10 @@ class Demo:
     def _add(self) -> Member:
         leader = self.cluster.wait_for_leader()
         self._say("A client now increments a counter all the time, in a session (§8).")
-        wait_for(lambda: _about(leader, "snapshot_index") not in "0?", "a snapshot")
+        wait_for(lambda: _info(leader, "snapshot_index") not in "0?", "a snapshot")
         self._say(
             f"{leader} has written a snapshot of its store, and discarded its log up to entry "
-            f"{_about(leader, 'snapshot_index')} (§7)."
+            f"{_info(leader, 'snapshot_index')} (§7)."
         )
         new = self.cluster.new_member()
         new.start()
@@ -180,9 +180,7 @@ class Demo:
         self._say(
             f"raft-ref cluster add: {new} is a learner. It gets the log, but has no vote yet."
         )
-        wait_for(
-            lambda: str(new.number) in _about(new, "voters").split(), f"the promotion of {new}"
-        )
+        wait_for(lambda: str(new.number) in _info(new, "voters").split(), f"the promotion of {new}")
         self._say(f"{new} has received a snapshot and the entries after it, and was promoted (§6).")
         return new
 
@@ -212,14 +210,14 @@ class Demo:
         click.echo(textwrap.fill(text, 100, initial_indent=seconds, subsequent_indent=indent))
 
 
-def _about(member: Member, fact: str) -> str:
+def _info(member: Member, fact: str) -> str:
     return (member.info() or {}).get(fact, "?")
 
 
 def _common_commit_index(one: Member, other: Member) -> str | None:
-    index = _about(one, "commit_index")
-    return index if index != "?" and index == _about(other, "commit_index") else None
+    index = _info(one, "commit_index")
+    return index if index != "?" and index == _info(other, "commit_index") else None
 
 
-def _shown(heard: ReplyValue) -> str:
-    return heard.decode() if isinstance(heard, bytes) else str(heard)
+def _shown(reply: ReplyValue) -> str:
+    return reply.decode() if isinstance(reply, bytes) else str(reply)

@@ -20,19 +20,20 @@ def add_locally(
     *,
     promote: bool,
 ) -> tuple[NodeId, str]:
-    """Add a server, and write its settings unless it has some; returns it, and the answer."""
+    """Add a server, and write its settings if it has none. Return its number and a message."""
     number = max(cluster.members) + 1 if number is None else number
     present = cluster.members.get(number)
     try:
-        listens = (
-            parse_address(address) if address else present.address if present else free_address()
-        )
+        if address:
+            listens = parse_address(address)
+        else:
+            listens = present.address if present else free_address()
     except ValueError as error:
         raise SettingsError(str(error)) from None
     try:
         text = admin.add(number, listens, promote=promote)
     except AdminError as error:
-        if error.outcome == "unknown" and present is None:  # so that the order can be repeated
+        if error.outcome == "unknown" and present is None:  # so that the user can retry
             cluster.new_member(number, listens)
         raise
     path = (present or cluster.new_member(number, listens)).path
@@ -44,7 +45,7 @@ def await_vote(admin: Admin, server: NodeId, seconds: Seconds) -> str:
     end = time.monotonic() + seconds
     while True:
         found = admin.status()
-        own = found.get(server, "it is no member")
+        own = found.get(server, "it is no member")  # its status, or why there is none
         views = [] if isinstance(own, str) else [own, leader_status(found)]
         if views and all(any(m.server == server and m.is_voter for m in v.members) for v in views):
             return f"S{server} has caught up, and is a voter"

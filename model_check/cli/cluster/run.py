@@ -32,9 +32,8 @@ def watch(cluster: LocalCluster, max_seconds: float | None) -> None:
     with cluster:
         for member in cluster.members.values():
             click.echo(f"{member} serves clients at {member.settings.client}")
-        port = cluster.members[
-            max(cluster.members)
-        ].settings.client.port  # the first may be removed
+        newest = cluster.members[max(cluster.members)]  # the first may have been removed
+        port = newest.settings.client.port
         click.echo(f"try: redis-cli -p {port} set color blue; Ctrl-C stops the cluster")
         try:
             _show(cluster, end)
@@ -57,7 +56,7 @@ def _show(cluster: LocalCluster, end: float | None) -> None:
 
 
 def _infos(cluster: LocalCluster, end: float | None) -> Iterator[Infos]:
-    """The state of the servers, every `EVERY` seconds."""
+    """Yield the state of the servers every `EVERY` seconds, and start newly added servers."""
     while end is None or time.monotonic() < end:
         for member in cluster.discover():  # raft-ref cluster add has written its settings
             member.start()

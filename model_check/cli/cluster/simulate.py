@@ -24,7 +24,7 @@ def run_simulations(
     start = monotonic()
     total = _simulated(series, jobs)
     seconds = monotonic() - start
-    kept = _kept(series, total, chosen)
+    kept = _keep_last_run(series, total, chosen)
     if write_json(simulation_report(series, total, seconds, kept), json_path):
         click.echo("\n".join(simulation_lines(series, total, seconds)))
     return total.answer
@@ -43,9 +43,9 @@ def _simulated(series: Series, jobs: int) -> Total:
     return total
 
 
-def _kept(series: Series, total: Total, chosen: Path | None) -> str | None:
-    """The directory with the files of the last run, if they are kept. Only the last run can violate
-    something."""
+def _keep_last_run(series: Series, total: Total, chosen: Path | None) -> str | None:
+    """Write the files of the last run if ``--dir`` was given or the run violates something, and
+    return their directory. A violation ends the series, so no earlier run has one."""
     if total.runs == 0 or (chosen is None and total.answer != "violated"):
         return None
     seed = series.seed + total.runs - 1

@@ -23,7 +23,7 @@ from raft_ref.entry.systems import require
 def option_pairs(
     _context: object, _option: object, texts: tuple[str, ...]
 ) -> tuple[tuple[str, str], ...]:
-    """The names and values that ``--option`` was given, and the project file's others."""
+    """Parse ``--option NAME=VALUE``, and add the project file's options that it does not set."""
     pairs = [text.partition("=") for text in texts]
     for name, equals, _ in pairs:
         if not name or not equals:
@@ -36,8 +36,8 @@ def option_pairs(
 def refuse_bad_options(adapter: Adapter, failed: AdapterFailed | None) -> None:
     """Raise a usage error if the adapter has ``failed`` only because of the user's options.
 
-    Error 10 may also refuse a protocol version or a number of servers. So options are blamed only
-    if the adapter starts without them.
+    The protocol's error 10 may also refuse a protocol version or a number of servers. So options
+    are blamed only if the adapter starts without them.
     """
 
     def starts_with(*options: tuple[str, str]) -> bool:

@@ -63,7 +63,7 @@ class BudgetOptions:
     )
 
     def for_engine(self, engine: EngineName) -> Budget:
-        """The budget, whose time is running.
+        """Return the budget, and start its clock.
 
         Raises:
             click.UsageError: if a limit was given that ``engine`` does not know.

@@ -35,4 +35,4 @@ def _building(what: str) -> Iterator[None]:
         yield
     context = click.get_current_context(silent=True)
     if context is not None and context.obj is not None:  # a cold cache must not change the verdict
-        context.obj += time.monotonic() - start
+        context.obj += time.monotonic() - start  # the command's start time; see `main.run`

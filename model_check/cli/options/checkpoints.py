@@ -89,7 +89,8 @@ class CheckpointOptions:
 
 
 def _require_bounds(directory: Path) -> None:
-    """A search whose settings are lost must not start again with the defaults, and then hold."""
+    """Refuse to resume from a damaged checkpoint unless the bounds are given again. The search
+    would otherwise restart with the default bounds, and could wrongly say "holds"."""
     try:
         read_manifest(directory)
     except UntrustedCheckpoint as error:

@@ -43,10 +43,12 @@ id_option = click.option(
 
 
 def with_ids(ids: tuple[str, ...], known: Mapping[str, _T], kind: str, listed_by: str) -> list[_T]:
-    """The things with these ids; without any, all that are ``known``, which a command lists.
+    """Return the items of ``known`` with these ``ids``, or all of them if ``ids`` is empty.
+
+    An error calls an item a ``kind``, and refers to the command ``listed_by``.
 
     Raises:
-        click.BadParameter: if there is none with one of the ids.
+        click.BadParameter: if an id is unknown.
     """
     for each in ids:
         if each not in known:
@@ -105,8 +107,7 @@ json_option = click.option(
 
 
 def html_option(contents: str) -> Callable[[_F], _F]:
-    """Give a command the option ``--html``, as the parameter ``html_path``, for one page with these
-    ``contents``."""
+    """Return ``--html``, as the parameter ``html_path``, for a page with these ``contents``."""
     return click.option(
         "--html",
         "html_path",

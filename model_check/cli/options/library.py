@@ -27,8 +27,8 @@ from model_check.targets.target import Target
 
 
 class _LibraryOption(click.Option):
-    """``--library``, which is read before all other options but ``--verbose``. So it also reads
-    the project file, for the commands that cannot do without an adapter."""
+    """The option ``--library``. It is parsed before all other options but ``--verbose``, so it also
+    loads the project file, which sets their defaults in commands that need an adapter."""
 
     def handle_parse_result(
         self, ctx: click.Context, opts: Mapping[str, Any], args: list[str]

@@ -28,14 +28,14 @@ PAPER_OR_HARMLESS = "the built-in deviations that a run needs, each with a note;
 
 
 class ProfileOption(click.ParamType):  # type: ignore[type-arg] # generic only in later versions
-    """A file is accepted only if its deviations were explored as they now are."""
+    """A profile's name or file. A file needs a current lock from ``rules sufficient``."""
 
     name = "name|file"
 
     def convert(
         self, value: str, param: click.Parameter | None, ctx: click.Context | None
     ) -> Profile:
-        """The profile.
+        """Return the profile that ``value`` names.
 
         Raises:
             click.BadParameter: if there is none, or it was not explored.
@@ -47,7 +47,7 @@ class ProfileOption(click.ParamType):  # type: ignore[type-arg] # generic only i
 
 
 def _from_standard_input(ctx: click.Context | None) -> Profile:
-    """Workers open a profile by its name, so it is kept in a file while the command runs."""
+    """Read a profile from standard input. It is kept in a file, since workers open it by name."""
     directory = TemporaryDirectory()
     (ctx or click.get_current_context()).find_root().call_on_close(directory.cleanup)
     path, lock = Path(directory.name, "standard-input"), lock_of(Path(OWN_FILE))
@@ -74,8 +74,8 @@ def has_profile(path: Path) -> bool:
 
 
 def profile_option(otherwise: str) -> Callable[[_F], _F]:
-    """``--profile``, whose value is None without it and without `OWN_FILE`; ``otherwise`` says
-    what applies then."""
+    """Return the option ``--profile``. Its value is None if it is not given and `OWN_FILE` has no
+    profile; ``otherwise`` is the help text for that case."""
     return click.option(
         "--profile",
         type=ProfileOption(),

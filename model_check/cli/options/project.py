@@ -26,9 +26,9 @@ _PARAMETERS = {
     "budget": "max_seconds",
     "options": "adapter_options",
 }
-"""The parameters whose names differ from their keys."""
+"""For each key of the project file that is named differently: the command's parameter."""
 _GENERAL = "depth", "fail_on", "seed", "workers", "budget", "step_timeout"
-"""The keys that also apply to another implementation than the file's."""
+"""The keys that still apply if the command line names another implementation than the file."""
 
 
 @dataclass
@@ -38,7 +38,7 @@ class ProjectUse:
     file: str = ""
     """The path of the file; empty if nothing is used."""
     project: Project | None = None
-    """The project, if its commands run."""
+    """The project, if its file builds and starts the adapter."""
     defaults: dict[str, Any] = field(default_factory=dict)
     """The values of parameters that the command line does not set."""
     options: dict[str, str] = field(default_factory=dict)
@@ -59,15 +59,14 @@ def project_use() -> ProjectUse:
 
 
 def chosen(*names: str) -> list[str]:
-    """Return those of these parameters that the command line or the project file sets, each as it
-    is written there."""
+    """Like `given`, but also names the parameters that the project file sets."""
     use, keys = project_use(), {name: key for key, name in _PARAMETERS.items()}
     in_file = (f"{keys.get(name, name)} in {use.file}" for name in names if name in use.defaults)
     return [*given(*names), *in_file]
 
 
 def use_project_file(context: click.Context, parsed: Mapping[str, Any]) -> None:
-    """Set the defaults of the command, whose line has the ``parsed`` values.
+    """Set the command's defaults from the project file. ``parsed`` has the command line's values.
 
     Raises:
         click.ClickException: if the file is not valid.
@@ -110,7 +109,7 @@ def _values(project: Project) -> dict[str, Any]:
     values |= {key: project.located(values[key]) for key in ("source", "baseline") if key in values}
     if table.library and "/" in table.library:
         values["library"] = as_folder(project.located(table.library))
-    if table.against and table.against.startswith((".", "~")):  # as no revision does
+    if table.against and table.against.startswith((".", "~")):  # a path, not a revision
         values["against"] = as_folder(project.located(table.against))
     file = (table.profile or "").partition("+")[0]
     if has_profile(project.path):

@@ -19,7 +19,7 @@ from model_check.kernel.symbolic.control import MOST_SYMBOLIC_NODES
 
 @dataclass(frozen=True, kw_only=True)
 class BeamOptions:
-    """Whether to search by a beam, and which."""
+    """The options that choose between breadth-first search and a beam search."""
 
     search: Literal["bfs", "beam"] = option_field(
         "--search",
@@ -45,7 +45,7 @@ class BeamOptions:
 
 
 def completed_means(chosen: Means, beam: BeamOptions, servers: int) -> Means:
-    """How to explore this many servers: the means from `settings_field`, with the beam.
+    """Return the engine options ``chosen`` with the beam filled in, if ``--search`` asks for one.
 
     Raises:
         click.UsageError: if an option was given that needs another one.

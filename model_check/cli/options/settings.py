@@ -1,6 +1,6 @@
-"""The options that set a field of `Bounds`, `Setup` or other settings.
+"""Makes command-line options from the fields of `Bounds`, `Setup` and other settings.
 
-Each is made from the declaration of its field; see `model_check.kernel.option`.
+Each field declares its help text and its choices; see `model_check.kernel.option`.
 """
 
 from __future__ import annotations
@@ -32,10 +32,11 @@ NETWORK = ("network", "max_in_flight", "loss")
 
 
 def settings_field(defaults: _S, *names: str) -> _S:
-    """A field of a group: ``defaults``, changed by the options that its class declares.
+    """Return a field for an options dataclass (see `groups`). Its value is ``defaults``, with the
+    values from the command line filled in.
 
-    The command gets all of these options, or those of the ``names``. One that has no effect beside
-    the others is refused if it is given, and otherwise keeps its default.
+    The command gets an option for each field in ``names``, or without ``names`` for every field
+    that declares an option. If an option needs another that is not set, giving it is a usage error.
     """
     types = get_type_hints(type(defaults))
     declared = {
@@ -45,7 +46,7 @@ def settings_field(defaults: _S, *names: str) -> _S:
     }
 
     def read(context: click.Context) -> _S:
-        effective = (name for name in declared if _has_effect(context, name, declared[name].needs))
+        effective = (name for name in declared if _check_needs(context, name, declared[name].needs))
         with as_usage_error():
             return replace(defaults, **{name: context.params[name] for name in effective})
 
@@ -57,6 +58,7 @@ def settings_field(defaults: _S, *names: str) -> _S:
 
 
 def _option_from(name: str, declared: Option, kind: object, default: object) -> Parameter:
+    """Return the click option for the field ``name``, whose type is ``kind``."""
     flag = name.replace("_", "-")
     if name in _LISTS:
         read, metavar = _LISTS[name]
@@ -68,21 +70,17 @@ def _option_from(name: str, declared: Option, kind: object, default: object) -> 
         )
     if kind == str | None:
         return click.option(f"--{flag}", default=default, help=declared.help)
+    of_type: click.Choice[str] | CountOption | None
     if kind in (bool, bool | None):
         flag, of_type = f"{flag}/--no-{flag}", None
+    elif declared.choices:
+        of_type = click.Choice(declared.choices)
     else:
-        of_type = (
-            click.Choice(declared.choices) if declared.choices else CountOption(declared.least)
-        )
-    return click.option(
-        f"--{flag}",
-        type=of_type,
-        default=default,
-        help=declared.help,
-    )
+        of_type = CountOption(declared.least)
+    return click.option(f"--{flag}", type=of_type, default=default, help=declared.help)
 
 
-def _servers(_context: object, _option: object, text: str | None) -> tuple[int, ...]:
+def _parse_servers(_context: object, _option: object, text: str | None) -> tuple[int, ...]:
     if text is None:
         return ()
     try:
@@ -91,25 +89,31 @@ def _servers(_context: object, _option: object, text: str | None) -> tuple[int, 
         raise click.BadParameter(f"{text!r} is not a list of servers such as 1,3") from None
 
 
-def _items(_context: object, _option: object, text: str | None) -> tuple[str, ...]:
+def _parse_items(_context: object, _option: object, text: str | None) -> tuple[str, ...]:
     return () if text is None else tuple(" ".join(line.split()) for line in text.split(","))
 
 
 _LISTS: Mapping[str, tuple[Callable[..., tuple[object, ...]], str]] = {
-    "only_timeout": (_servers, "SERVERS"),
-    "script": (_items, "EVENTS"),
-    "configurations": (_items, "SETS"),
+    "only_timeout": (_parse_servers, "SERVERS"),
+    "script": (_parse_items, "EVENTS"),
+    "configurations": (_parse_items, "SETS"),
 }
 """The bounds that are lists: the function that reads each, and its placeholder in help texts."""
 
 
-def _has_effect(context: click.Context, name: str, needs: Iterable[str]) -> bool:
+def _check_needs(context: click.Context, name: str, needs: Iterable[str]) -> bool:
+    """Return whether all ``needs`` of the option ``name`` are met. If not, and the user has given
+    the option, raise a usage error.
+
+    The need ``"rules"`` asks that ``--rules`` is on, and ``"engine compiled or ray"`` that
+    ``--engine`` has one of those values.
+    """
     for need in needs:
-        other, _, value = need.partition(" ")
-        if other not in context.params:  # the adapter decides that
+        other, _, allowed = need.partition(" ")
+        if other not in context.params:  # this command leaves that setting to the adapter
             continue
-        chosen = context.params[other]
-        is_met = chosen in value.split(" or ") if value else chosen and chosen != "none"
+        actual = context.params[other]
+        is_met = actual in allowed.split(" or ") if allowed else actual and actual != "none"
         if not is_met:
             refuse(given(name), f"needs --{need}")
             return False
@@ -119,8 +123,8 @@ def _has_effect(context: click.Context, name: str, needs: Iterable[str]) -> bool
 def completed_setup(
     chosen: Setup, bounds: Bounds, *, core: str | None = None, mutant: str | None = None
 ) -> Setup:
-    """A setup from `settings_field`, with the rest of what it checks. Without ``--property``, all
-    properties are checked that the bounds give a meaning.
+    """Return ``chosen`` with the bounds, core and mutant filled in. If ``--property`` was not
+    given, it checks every property that applies within ``bounds``.
 
     Raises:
         click.UsageError: if there is no such core or mutant, or both are given.
@@ -134,7 +138,7 @@ def require_explorable(properties: tuple[str, ...]) -> None:
     """Check the values of ``--property`` for an exploration.
 
     Raises:
-        click.UsageError: if only runs check one of them.
+        click.UsageError: if a property can be checked on single runs only.
     """
     for name in (each.name for each in RUN_PROPERTIES if each.name in properties):
         raise click.UsageError(

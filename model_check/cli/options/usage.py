@@ -10,7 +10,7 @@ from click.core import ParameterSource
 
 
 def given(*names: str) -> list[str]:
-    """Those of these parameters that the running command line sets, each as it is written there.
+    """Return the flags, such as ``--seed``, of those parameters that the command line sets.
 
     Raises:
         KeyError: if the command has no parameter of one of the names.
