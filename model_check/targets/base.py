@@ -44,25 +44,24 @@ class BuiltBase:
         Raises:
             TargetError: if the base's adapter does not start with its options.
         """
-        today = _handshake(setup.adapter)  # first, since the options may be wrong for both
+        current = _handshake(setup.adapter)  # first, since the options may be wrong for both
         options = self.options
-        plainest = BaseDifferences(options, has_fixed_members=True).applied_to(setup.adapter)
+        base_adapter = BaseDifferences(options, has_fixed_members=True).applied_to(setup.adapter)
         try:
-            init = _handshake(replace(plainest, command=self.command))
+            init = _handshake(replace(base_adapter, command=self.command))
         except AdapterFailed as failed:
-            said = "".join(f" ({line})" for line in failed.stderr[-1:])
-            problem = f"the base, {self.name}, does not start: {failed.reason}{said}"
+            last_line = "".join(f" ({line})" for line in failed.stderr[-1:])
+            problem = f"the base, {self.name}, does not start: {failed.reason}{last_line}"
             raise TargetError(f"{problem}. {_REMEDY}") from None
-        if lacking := sorted(_declared(today) - _declared(init)):
+        if lacking := sorted(_declared(current) - _declared(init)):
             session.say(
                 f"warning: the base's adapter lacks {listed(lacking, 6)}: an old bug that only "
                 "shows with that counts as new"
             )
         if WIDE_LIMITS in lacking:
             options += ((WIDE_LIMITS, None),)
-        is_fixed = MEMBERSHIP.isdisjoint(init.features) and not MEMBERSHIP.isdisjoint(
-            today.features
-        )
+        base_lacks_membership = MEMBERSHIP.isdisjoint(init.features)
+        is_fixed = base_lacks_membership and not MEMBERSHIP.isdisjoint(current.features)
         comparison = comparison_with(self.command, self.known, BaseDifferences(options, is_fixed))
         session.callback(comparison.close)
         return replace(setup, base=comparison)
@@ -104,7 +103,8 @@ def _handshake(adapter: Adapter) -> InitOk:
 
 
 def _declared(init: InitOk) -> set[str]:
-    """Return the names of all that lets a check reach or see more."""
+    """Return the names of the fields, features, events, promises and settings that an adapter
+    declares. Each lets a check reach or observe more."""
     own = (*(event.name for event in init.events), *(promise.name for promise in init.promises))
     settings = (setting.option for setting in init.settings)
     return {*init.provided, *init.features, *own, *settings} - {REPEAT, HAS_EQUAL_TIMEOUTS}

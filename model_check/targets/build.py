@@ -115,7 +115,7 @@ def adapter_variants(library: Library, version: str | None = None) -> list[Files
     )
 
     def layers(name: str) -> list[Path]:
-        # These are the folders whose names begin the version `name`, the most general first.
+        # The folders whose names are a prefix of the version `name`, the most general first.
         return [api for api in reversed(apis) if f"{name}.".startswith(f"{api.name}.")]
 
     own = layers(version or library.versions[0])[-1:]
@@ -151,12 +151,12 @@ def _read_checkout(choice: LibraryChoice, tools: type[Toolchain]) -> Checkout | 
         return None
     with reading_files():
         checkout = tools.read_checkout(choice.library, Path(choice.source).resolve())
-    copies = tuple(  # of the adapter, which is no part of the library
+    adapter_copies = tuple(  # folders that are no part of the library
         name.removesuffix(MANIFEST)
         for name, content in checkout.files.items()
         if name.endswith(f"/{MANIFEST}") and b"[protocol_code]" in content
     )
-    files = {name: text for name, text in checkout.files.items() if not name.startswith(copies)}
+    files = {name: it for name, it in checkout.files.items() if not name.startswith(adapter_copies)}
     return replace(checkout, files=files)
 
 
@@ -210,8 +210,8 @@ def _compile_first_variant(toolchain: Toolchain, variants: Sequence[Files]) -> P
         if not (output / toolchain.program).exists():
             raise TargetError(f"the build left no adapter: reinstall {toolchain.tools[0]}")
         return output
-    has_compiled = any(is_in_adapter(failure, toolchain) for failure in failures)
-    if toolchain.instrumentation == "probes" and not has_compiled:
+    library_compiles = any(is_in_adapter(failure, toolchain) for failure in failures)
+    if toolchain.instrumentation == "probes" and not library_compiles:
         # Probes must neither prevent a check, nor appear in the compiler's messages.
         return _compile_first_variant(replace(toolchain, instrumentation="none"), variants)
     raise build_error(failures, toolchain)

@@ -57,21 +57,23 @@ def is_overgrown(work: Path) -> bool:
 
 
 def reserved_directory(name: str) -> Path:
-    """Return a directory for a copy of a project, which is this process's own until it ends. It has
-    what an earlier process left under this ``name``. Old directories are removed."""
+    """Lock a directory for a copy of a project until this process ends, and return it.
+
+    It still has the files that an earlier process left under ``name``. Old directories are removed.
+    """
     copies, number = cache_directory() / "projects", 0
     copies.mkdir(parents=True, exist_ok=True)
     with (copies.parent / "projects.lock").open("w") as lock:
         flock(lock.fileno(), "LOCK_EX")
-        while _reserved(path := copies / f"{name}-{number}") is None:
+        while _try_lock(path := copies / f"{name}-{number}") is None:
             number += 1
         os.utime(path)
         _remove_unused(copies, KEPT_COPIES)
     return path
 
 
-def _reserved(path: Path) -> int | None:
-    """Return the descriptor of a new lock on a directory; None if it is in use."""
+def _try_lock(path: Path) -> int | None:
+    """Create a directory if necessary, and lock it. Return the descriptor; None if it is in use."""
     path.mkdir(exist_ok=True)
     descriptor = os.open(path, os.O_RDONLY)
     if flock(descriptor, "LOCK_EX", waits=False):
@@ -84,7 +86,7 @@ def _remove_unused(folder: Path, kept: int) -> None:
     """Remove the directories in ``folder``, except the ``kept`` newest and those in use."""
     by_use = sorted(filter(Path.is_dir, folder.iterdir()), key=lambda it: -it.stat().st_mtime_ns)
     for path in by_use[kept:]:
-        if (descriptor := _reserved(path)) is not None:
+        if (descriptor := _try_lock(path)) is not None:
             with suppress(OSError):  # a container may have left files of another user
                 _remove(path, folder.parent)
             os.close(descriptor)

@@ -71,7 +71,7 @@ def reading_files() -> Iterator[None]:
 
 
 def within_limit(sizes: Mapping[str, int], place: object, choose: FileChoice) -> Collection[str]:
-    """Return the chosen files of ``place``, given the size of each.
+    """Return the files that ``choose`` picks, given each file's size. Errors name ``place``.
 
     Raises:
         TargetError: if they are too large to copy.
@@ -129,8 +129,9 @@ def without_saved_runs(files: Files) -> Files:
 
 
 def work_tree(root: Path, choose: FileChoice = list) -> Tree:
-    """Return the files below ``root`` as they are now, with submodules and untracked files. Those
-    that Git ignores are left out, unless it ignores all. So are the folders of tools.
+    """Return the files below ``root`` as they are now, with submodules and untracked files.
+
+    Tools' output folders are left out. So are files that Git ignores, unless it ignores every file.
 
     Raises:
         TargetError: if the chosen files are too large, or cannot be read.
@@ -195,7 +196,7 @@ def digest_of(recipe: object, *folders: Files) -> str:
 
 
 def mirror(files: Files, target: Path) -> None:
-    """Apply `write_tree` to ``files``. Scripts become executable."""
+    """Make ``files`` the only contents of the directory ``target``. Scripts become executable."""
     tree = {
         name: TreeFile(content, "program" if content.startswith(b"#!/") else "file")
         for name, content in files.items()

@@ -1,7 +1,7 @@
 """Lets the build of a copy change only that copy, and the caches of toolchains.
 
-Landlock enforces that where the kernel has it. Everywhere, variables send into the copy what the
-usual tools would install, so that such a build still works.
+Linux's Landlock enforces that where the kernel has it. On every system, environment variables make
+the usual tools install into the copy, so that a build with an install step still works.
 
 A build may also write to its own ``$TMPDIR``. If it fails because another write was denied, the
 exit code is 3. The network stays open, so a daemon such as Docker is not confined.
@@ -42,12 +42,13 @@ _CACHES: dict[tuple[str, str], tuple[str, ...]] = {
     **{(name, ""): ("",) for name in ("GOCACHE", "GOMODCACHE", "GOTMPDIR", "SCCACHE_DIR")},
     **{(name, ""): ("",) for name in ("PIP_CACHE_DIR", "UV_CACHE_DIR", "NPM_CONFIG_CACHE")},
 }
-"""For the variable that names a tool's folder, and its default: the caches in that folder."""
+"""The writable caches. A key is the variable that names a tool's folder, and its default. A value
+lists the caches in that folder, where ``""`` is the whole folder."""
 _MADE_FOR = {
     "go.mod": ("XDG_CACHE_HOME", "GOPATH", "GOCACHE", "GOMODCACHE"),
     "Cargo.toml": ("CARGO_HOME",),
 }
-"""By manifest: the caches to make beforehand, since a confined tool cannot."""
+"""By manifest: the variables whose caches are created beforehand, since a confined tool cannot."""
 _DENIED = re.compile(r"(?im)^.*(?:permission denied|AccessDenied|EACCES|no new privileges).*")
 
 
@@ -57,7 +58,7 @@ class Confinement:
 
     place: Path
     manifests: Collection[str]
-    """The names of the copy's files, as far as they tell which tools it needs."""
+    """The names of the copy's files. Manifests such as ``go.mod`` tell which tools it needs."""
     original: Path | None = None
     """The user's checkout."""
 
@@ -69,7 +70,7 @@ class Confinement:
             caches.append(repository := maven_repository())
             with suppress(OSError):
                 repository.mkdir(parents=True, exist_ok=True)
-        # A variable may name a folder that is more than a cache.
+        # A "cache" that contains the user's checkout or home directory must stay read-only.
         own = [it.resolve() for it in (self.original, Path(os.path.expanduser("~"))) if it]
         caches = [it for it in caches if not any(each.is_relative_to(it.resolve()) for each in own)]
         return [self.place, *caches]
@@ -101,8 +102,8 @@ class Confinement:
         return run_tool(command, directory, environment, pass_fds, self.writable)
 
     def launcher(self) -> tuple[str, ...]:
-        """Return the words that confine the command after them. It is an adapter, which may keep
-        its data in the shared temporary directories."""
+        """Return the prefix that confines an adapter's command. Unlike a build, an adapter may
+        write to the shared temporary directories."""
         if not landlock.version():
             return ()
         paths = map(str, (*filter(os.path.exists, self.writable), *_shared_temporary()))

@@ -136,10 +136,12 @@ def matching_bugs(
     findings: Iterable[tuple[Signature, Sequence[SettingValue]]],
     unusual: frozenset[str] = frozenset(),
 ) -> list[KnownBug]:
-    """Return the ``bugs`` that explain the signatures of some ``findings``, each with the settings
-    of its run; none if any signature is left over. Of several entries that fit, the narrowest
-    counts. An entry with an ``unusual`` condition, the rare event behind a race, also fits other
-    violations after that event, unless they are more severe, or follow another race, too."""
+    """Return the ``bugs`` that explain all ``findings``; nothing if a finding stays unexplained.
+
+    A finding is a signature with the settings of its run. Of several entries that fit, the
+    narrowest counts. An entry with an ``unusual`` condition, the rare event behind a race, also
+    fits other violations after that event, unless they are more severe or follow a second race.
+    """
     matches = {}
     for found, settings in findings:
         fitting = [
@@ -179,12 +181,12 @@ def without_chance_races(
     seen: Collection[Signature],
     unusual: frozenset[str],
 ) -> Signature:
-    """Return ``found``, which follows several ``races``, with the ``unusual`` conditions of only
-    one, if the findings ``seen`` in all runs of the build single it out; otherwise unchanged.
+    """Return ``found`` without the conditions of the ``races`` that preceded it only by chance.
 
-    That race must precede the violation wherever any of them does, and some finding must fit one of
-    its entries exactly. Such a finding alone is not enough, even in the same run: a torn vote is
-    frequent, and seldom has a consequence.
+    One race is taken for the cause if, among the findings ``seen`` in all runs of the build, it
+    precedes this violation wherever any of these races does, and some finding fits one of its
+    entries exactly. The exact fit alone is not enough: a torn vote is frequent, and seldom has a
+    consequence. If no race is singled out, ``found`` is returned unchanged.
     """
     met = found.needs & unusual
     alike = (other.needs for other in seen if kind_of(other) == kind_of(found))

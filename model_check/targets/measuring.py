@@ -35,8 +35,7 @@ class CoverageRecorder:
         """The command of the adapter or harness whose processes count."""
 
     def write(self) -> CodeCoverage | None:
-        """Write the file, and return its totals. If a tool fails, warn: the verdict still
-        stands."""
+        """Write the file, and return its totals. If a tool fails, only warn: the verdict stands."""
         try:
             text, covered, total = self.meter.read()
             self._path.write_text(text, "utf-8")
@@ -77,18 +76,16 @@ class ChangeRecorder:
             if is_remote:
                 raise TargetError("Ray's workers do not report them")
             may_build = self._has_coverage or not stops_at_first
-            if not (
-                build := target.probed_if_changed(base, settings, session, may_build=may_build)
-            ):
+            build = target.probed_if_changed(base, settings, session, may_build=may_build)
+            if not build:
                 return
             if (old := build.sources_of(base)) is None or not build.table.sources:
                 raise TargetError("a build has no sources, or compiles only without probes")
             if coverage is None:
                 hits = session.scratch() / "hits"
                 command = build.watching_changes(old, session.scratch())
-                self.command = _startable(
-                    recording_hits(command, build.table, hits), target, session
-                )
+                recording = recording_hits(command, build.table, hits)
+                self.command = _startable(recording, target, session)
             elif coverage.meter.hits is None:
                 raise TargetError("see the file of --coverage, whose build has no probes")
             else:
@@ -96,8 +93,11 @@ class ChangeRecorder:
             self._read = lambda: unreached_lines(build, old, hits.read_bytes())
 
     def unreached(self, *, fails: bool) -> tuple[SourceLines, str]:
-        """Return the changed lines that no run has reached, and the reason if they are unknown. A
-        check that ``fails`` may have ended early, so it gets neither without ``--coverage``."""
+        """Return the changed lines that no run has reached, and why they are unknown, if they are.
+
+        A check that ``fails`` may have ended early, so both are empty for it without
+        ``--coverage``.
+        """
         if fails and not self._has_coverage:
             return [], ""
         lines: SourceLines = []

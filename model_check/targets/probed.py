@@ -13,8 +13,8 @@ from model_check.targets.base import BuiltBase
 from model_check.targets.probes.table import ProbeTable, SourceProbe
 
 CodeFilter: TypeAlias = Callable[[str, str], bool]
-"""Tells whether the function of some name, in some file, is protocol code: a part of the Raft, and
-no generated code, test helper or transport. Its arguments are the file and the name."""
+"""Given a file and a function's name: whether that function is protocol code. Protocol code is the
+Raft itself, without generated code, test helpers and transports."""
 Blocks: TypeAlias = Iterable[tuple[SourceProbe, int]]
 """Blocks of code, each with 1 if it has run, and otherwise 0."""
 
@@ -42,8 +42,7 @@ class ProbedBuild(ABC):
 
     @abstractmethod
     def stack(self, printed: str, code: CodeFilter) -> list[CodePlace]:
-        """Return the frames in ``code``, innermost first, of the first ``printed`` stack that has
-        such frames."""
+        """Return the frames in ``code`` of the first ``printed`` stack with any, inner first."""
 
     @abstractmethod
     def import_path(self, file: str) -> str:

@@ -48,7 +48,8 @@ def find_base(text: str, source: Path | None) -> FoundBase | None:
 
 
 def unknown_base(text: str, source: Path | None, others: str) -> TargetError:
-    """Return the error for a ``text`` that is no revision of ``source``, and none of ``others``."""
+    """Return the error for an ``--against text`` that is no revision of ``source``. ``others``
+    names the other kinds of base, such as "directory or release"."""
     if source and commit_of(f"refs/remotes/origin/{text}", source):
         return TargetError(
             f"--against {text}: only the remote has that branch; write origin/{text}"
@@ -88,10 +89,10 @@ def revision_tree(
     is_wanted: Callable[[str, int], bool] = lambda _path, _size: True,
     choose: FileChoice = list,
 ) -> Tree:
-    """Return the files that the directory ``root`` had at ``commit``, as far as their paths and
-    sizes are wanted and chosen. Each submodule that is checked out has its own commit of that time.
+    """Return the files that the directory ``root`` had at ``commit``, with its submodules.
 
-    ``git archive`` would run filters, and leave out the files that are marked ``export-ignore``.
+    ``is_wanted`` filters single files by path and size, and ``choose`` picks among the rest. ``git
+    archive`` is not used: it would run filters, and leave out files marked ``export-ignore``.
 
     Raises:
         TargetError: if the repository lacks some of them, or they are too large.

@@ -28,8 +28,7 @@ class BuildSession(ExitStack):
         self._built: dict[Hashable, Any] = {}
 
     def once(self, key: Hashable, name: str, build: Callable[[], _T]) -> _T:
-        """Return the result of the ``build`` of this ``name``, which runs only if the session has
-        no result for ``key``."""
+        """Run ``build`` once per ``key``, showing it as ``name``, and return its result."""
         if key not in self._built:
             with self.building(name):
                 self._built[key] = build()

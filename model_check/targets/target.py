@@ -32,8 +32,7 @@ class Target(ABC):
     name: str = ""
     """Its name in an error message, such as ``etcd-raft``."""
     title: str = ""
-    """Its name in an answer, such as ``etcd-raft 3.6.0``. If this is empty, the adapter's own name
-    is used."""
+    """Its name in an answer, such as ``etcd-raft 3.6.0``; if empty, the adapter's own name."""
     arguments: tuple[str, ...]
     """The last words of a raft-ref command line that names it."""
     description: str
@@ -106,14 +105,12 @@ class Target(ABC):
         return version, [bug for bug in self.known_bugs if version in bug.versions]
 
     def first_profile(self, options: Iterable[tuple[str, str]] = ()) -> Profile:
-        """Return the profile with which a check with the adapter's ``options`` begins, unless the
-        user gives one."""
+        """Return the default profile to begin with, for an adapter with these ``options``."""
         return PAPER
 
     @property
     def limiting_profile(self) -> Profile | None:
-        """The profile that decides which deviations a check may enable by itself, unless the user
-        gives one."""
+        """The default profile that decides which deviations a check may enable by itself."""
         return profile_named("strict") if self.profile_is_complete else None
 
     # --- its builds ---
@@ -168,8 +165,8 @@ class Target(ABC):
     def probed_if_changed(
         self, base: BuiltBase, settings: Adapter, session: BuildSession, *, may_build: bool
     ) -> ProbedBuild | None:
-        """Return `probed`, or None if it is clear that no function differs from ``base``. Unless it
-        ``may_build``, a target that needs another build for its probes refuses."""
+        """Return `probed`, or None if no function differs from ``base``. If the probes need another
+        build and ``may_build`` is false, raise `TargetError`."""
         return self.probed(settings, session)
 
     def require_meter(self) -> None:
@@ -216,8 +213,8 @@ class CommandTarget(Target):
 
 @dataclass(frozen=True, kw_only=True)
 class TargetAdapter(Adapter):
-    """The adapter of a target. Its command may be measured, or in a cache that is later cleared, so
-    the target names it."""
+    """The adapter of a target. Printed commands name the target, and not the adapter's own command,
+    which may have a coverage wrapper or lie in a cache that is later cleared."""
 
     target: Target
 

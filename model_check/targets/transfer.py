@@ -1,7 +1,8 @@
 """Copies a built adapter to the other machines of a Ray cluster.
 
-A machine gets the compiled files, so it needs no compiler, registry or checkout, and all workers
-check the same program. It keeps them in its own cache of builds.
+`installer_of` packs the compiled files on the machine that built them. A worker unpacks them into
+its own build cache when it first starts the adapter. So workers need no compiler, registry or
+checkout, and all of them check the same program.
 """
 
 from __future__ import annotations
@@ -23,8 +24,10 @@ from model_check.targets.maven import CLASS_ARCHIVE
 
 
 def installer_of(choice: LibraryChoice, command: tuple[str, ...]) -> Callable[[], None]:
-    """Return a picklable function after which a process on any machine can start the adapter that
-    has this ``command`` here."""
+    """Pack the build that ``command`` starts, and return a picklable function for Ray's workers.
+
+    Once a worker has called that function, it starts its own copy of the build for ``command``.
+    """
     build = TOOLCHAINS[choice.library.language].build_of(command)
     files = {
         path.relative_to(build).as_posix(): path.read_bytes()
@@ -41,8 +44,7 @@ def _platform() -> str:
 
 @dataclass(frozen=True)
 class _PackedBuild:
-    """The files of a build, with its command, cache key and platform on the machine that built
-    it."""
+    """A build's files, with its command, cache key and platform on the original machine."""
 
     choice: LibraryChoice
     command: tuple[str, ...]
@@ -51,10 +53,12 @@ class _PackedBuild:
     files: Files
 
     def register(self) -> None:
-        """Have the build installed at its first start, where an error reaches the user."""
+        """Redirect `command` to a local copy in this process. The copy is installed only when the
+        adapter first starts, since an error at that point reaches the user."""
         LOCAL_COMMANDS[self.command] = cache(self._local_command)
 
     def _local_command(self) -> tuple[str, ...]:
+        """Install the build on this machine if necessary, and return the command that starts it."""
         language = self.choice.library.language
         problem = f"cannot install the adapter for {self.choice} on the node {platform.node()}"
         if language != "java" and self.built_for != _platform():
@@ -63,22 +67,22 @@ class _PackedBuild:
                 "one kind"
             )
         try:
-            return TOOLCHAINS[language].command(self._installed(TOOLCHAINS[language].program))
+            return TOOLCHAINS[language].command(self._install(TOOLCHAINS[language].program))
         except TargetError as error:
             raise AdapterFailed(f"{problem}: {error}") from None
         except OSError as error:
             remedy = "set XDG_CACHE_HOME there to a writable directory with free space"
             raise AdapterFailed(f"{problem}: {error}; {remedy}") from None
 
-    def _installed(self, program: str) -> Path:
-        """Return the build's directory in this machine's cache, where it is first written if need
-        be."""
-        # A copy may need a newer C library, so it must not pass for this machine's own build.
+    def _install(self, program: str) -> Path:
+        """Write the build to this machine's cache if it is missing, and return its directory."""
+        # A copy gets its own key: it may need a newer C library than a build made here would.
         builds, key = BuildCache(self.choice.name), f"{self.key}-copy"
         while (build := builds.use(self.key, program) or builds.use(key, program)) is None:
             with builds.locked(lambda: None):
                 if builds.use(key, program) is None:
-                    mirror(self.files, output := builds.work / "copy")
+                    output = builds.work / "copy"
+                    mirror(self.files, output)
                     (output / program).chmod(0o755)
                     builds.add(key, output)
         return build

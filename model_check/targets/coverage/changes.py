@@ -17,8 +17,7 @@ SourceLines = list[tuple[str, int]]
 
 
 def unreached_lines(build: ProbedBuild, old: Mapping[str, str], hits: bytes) -> SourceLines:
-    """Return the lines that differ from the sources ``old``, and have not run according to
-    ``hits``.
+    """Return the lines that differ from the sources ``old``, and that ``hits`` shows as not run.
 
     Raises:
         TargetError: if a changed file has run without its probes.

@@ -2,7 +2,7 @@
 
 A trace function would slow down every call. Python imports a copy of this module as
 ``sitecustomize``, so it runs in the user's Python, which may be old and lack raft-ref.
-``lines.json`` beside it has the probes of each file by line. That of line 0 marks a loaded file.
+``lines.json`` beside it has the probes of each file by line. The probe of line 0 marks a load.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ class _ProbeInserter(ast.NodeTransformer):
         self._left = dict(probes)
 
     def visit(self, node: ast.AST) -> ast.AST | list[ast.AST]:
-        """Return ``node``, after a probe if it is the first statement in the line of one."""
+        """Return ``node``, preceded by a probe if it is the first statement of a line with one."""
         is_one_line = isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef)) and (
             node.body[0].lineno == node.lineno
         )

@@ -108,8 +108,7 @@ class ProbeMeter(CoverageMeter):
 
 @dataclass(frozen=True)
 class ToolMeter(CoverageMeter):
-    """A meter that runs the language's own tool. Its build has that tool's counters, and no
-    probes."""
+    """A meter that runs the language's own tool. Its build has that tool's counters, not probes."""
 
     title: str = ""
     """The name of the target, for the formats that have one."""

@@ -75,8 +75,9 @@ def _copy_revision(commit: str, root: Path, target: Path) -> None:
 def with_adapters(base: LibraryBase, checked: LibraryChoice, scratch: Path) -> list[LibraryChoice]:
     """Return ``base`` with each adapter that may fit it, the best first.
 
-    If the ``checked`` library has a copy of the shipped adapter, that is the base's own copy, which
-    is written into ``scratch``. A base without one gets today's, or else the shipped adapter.
+    If ``checked`` uses a copy of the shipped adapter, the base uses its own version of that copy,
+    written into ``scratch``. A base without such a copy tries the current one, then the shipped
+    one.
     """
     choice = base.choice
     if not checked.folder:

@@ -49,7 +49,7 @@ def _span(code: list[str], start: int, end: int) -> slice:
         return slice(start, end)
     before, after = ["", *code, ""][start : start + 2]
     ends_block = after.startswith("}") and not before.endswith(("{", "}"))
-    return slice(start - ends_block, start - ends_block + 1)
+    return slice(start - 1, start) if ends_block else slice(start, start + 1)
 
 
 def unreached_changes(

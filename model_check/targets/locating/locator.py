@@ -46,12 +46,13 @@ MOST_PROCESSES = 2
 
 
 def with_crash_first(places: list[CodePlace], stack: Sequence[CodePlace]) -> list[CodePlace]:
-    """Return ``places`` led by the line of the innermost frame, in place of its function's line."""
+    """Return ``places`` with the crash site, the innermost frame of ``stack``, first. The site
+    replaces the entry of its function, unless that entry is a changed line."""
     if not stack:
         return places
     site = stack[0]
     same = [place for place in places if (place.name, place.file) == (site.name, site.file)]
-    # Several functions may have one name. The line of a change stays, since it is a second hint.
+    # Several functions may have the same name.
     nearest = min(same, key=lambda place: abs(place.line - site.line), default=None)
     if nearest and nearest.line == site.line:
         site = nearest
@@ -117,9 +118,8 @@ class SourceLocator:
         if breach is not None:
             explanation = f"{breach.rule.id} {breach.rule.statement} {breach.mismatch}"
         is_unsafe = breach is not None and not breach.rule.serves_liveness
-        suspects = (self._ranking_beside_harmless if is_unsafe else self._ranking).suspects(
-            steps, weights, explanation, [frame.name for frame in stack]
-        )
+        ranking = self._safety_ranking if is_unsafe else self._ranking
+        suspects = ranking.suspects(steps, weights, explanation, [frame.name for frame in stack])
         diverges_at = self._divergence(setup, run)
         probes = (table.probes[block] for block in steps[diverges_at]) if diverges_at else ()
         diverging = {table.function_at(probe.file, probe.line) for probe in probes}
@@ -154,8 +154,8 @@ class SourceLocator:
         return FunctionRanking(self._table, self._passing.steps)
 
     @cached_property
-    def _ranking_beside_harmless(self) -> FunctionRanking:
-        """The ranking for a bug of safety, for which steps with a harmless bug pass, too."""
+    def _safety_ranking(self) -> FunctionRanking:
+        """The ranking for a safety bug. Steps that break only a harmless rule count as passing."""
         steps, harmless = self._passing
         return FunctionRanking(self._table, [*steps, *harmless]) if harmless else self._ranking
 
@@ -182,7 +182,8 @@ class SourceLocator:
             servers = LiveServers(cluster, StepReader.of(adapter, cluster))
             for number, moment in enumerate(run.moments, start=1):
                 if (happened := local_event(moment.action)) and moment.before and moment.outcome:
-                    outcome = servers.step(happened[0], moment.before, happened[1])
+                    node, event = happened
+                    outcome = servers.step(node, moment.before, event)
                     if outcome_change(moment.outcome, outcome, is_exact=False):
                         return number
         return None

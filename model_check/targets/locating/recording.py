@@ -33,8 +33,8 @@ from spec.rules import RULES_BY_ID
 PASSING_STEPS = 800
 """The number of random steps with which findings are compared."""
 FEW_PASSING_STEPS = 250
-"""The same in a unit test, where tracing more would take longer than finding the bug; and where
-the few changed functions rank first in any case."""
+"""The number used instead in a unit test, where tracing more would take longer than finding the
+bug, and when so few functions have changed that they rank first in any case."""
 _WITH_STACKS = 'export RAFT_REF_STACKS=1 RUST_BACKTRACE=1; exec "$@" 2>>"$0"'
 """A shell script that asks the adapter for stacks, and appends its standard error to ``$0``."""
 
@@ -78,7 +78,8 @@ class _ProbedServers(AdapterServers):
             if number == len(run.moments):
                 errors.write_bytes(b"")
             if (happened := local_event(moment.action)) and moment.before is not None:
-                failure = self._step(happened[0], moment.before, happened[1]).failure
+                node, event = happened
+                failure = self._step(node, moment.before, event).failure
                 if failure is not None and number < len(run.moments):
                     raise AdapterFailed(f"a server now fails at action {number} ({failure})")
             else:

@@ -42,20 +42,21 @@ def adapter_files(project: Project, tree: Tree) -> set[str]:
         return {name for name in texts if any(matches(name, pattern) for pattern in patterns)}
     named = from_root(project, *re.findall(r"[\w./-]+", project.table.adapter or ""))
     speaking = {name for name, text in texts.items() if _SPEAKS_PROTOCOL.search(text)}
-    homes = {PurePosixPath(name).parent for name in speaking}
+    adapter_folders = {PurePosixPath(name).parent for name in speaking}
     return speaking | {
         str(path)
         for path in map(PurePosixPath, texts)
         if str(path) in named
         or _ADAPTER_NAME.match(path.name)
-        or (path.parent in homes and _PROTOCOL_FILE.fullmatch(path.name))
+        or (path.parent in adapter_folders and _PROTOCOL_FILE.fullmatch(path.name))
     }
 
 
 def lent_files(project: Project, today: Tree, base: Tree) -> set[str]:
-    """Return the paths of today's files that a ``base`` without a project file needs.
+    """Return the paths of the current files that a ``base`` without a project file must borrow.
 
-    Unless the project declares them, no source file of the base is replaced: it may hold the Raft.
+    ``today`` is the user's work tree. Unless the project declares its ``adapter_files``, no source
+    file of the base is replaced, since it may hold the Raft.
 
     Raises:
         TargetError: if the declaration names no file, or the Raft may be among the files.
@@ -68,14 +69,16 @@ def lent_files(project: Project, today: Tree, base: Tree) -> set[str]:
         return own
     new = {name for name, file in today.items() if name not in base and not file.is_binary}
     old_folders = {folder for name in base for folder in PurePosixPath(name).parents}
-    homes = {PurePosixPath(name).parent for name in own & new} - old_folders
+    adapter_folders = {PurePosixPath(name).parent for name in own & new} - old_folders
     lent = {
         name
         for name in new
-        if name in own or is_build_file(name) or not homes.isdisjoint(PurePosixPath(name).parents)
+        if name in own
+        or is_build_file(name)
+        or not adapter_folders.isdisjoint(PurePosixPath(name).parents)
     }
     _refuse_moved(lent, today, base)
-    words = {b"adapter", *(os.fsencode(home.parts[0]) for home in homes)}
+    words = {b"adapter", *(os.fsencode(home.parts[0]) for home in adapter_folders)}
     return lent | {
         name
         for name in filter(is_build_file, today.keys() & base.keys())
@@ -84,7 +87,7 @@ def lent_files(project: Project, today: Tree, base: Tree) -> set[str]:
 
 
 def _refuse_moved(lent: set[str], today: Tree, base: Tree) -> None:
-    """Refuse a new file that has most lines of a deleted one."""
+    """Refuse to lend a file that has most lines of a deleted file: it may be the Raft, renamed."""
     for deleted in sorted(name for name in base.keys() - today.keys() if not is_build_file(name)):
         lines = {*filter(None, base[deleted].content.splitlines())}
         for name in sorted(lent):

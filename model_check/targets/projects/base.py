@@ -1,7 +1,7 @@
-"""Builds a project as it was before a change: with the adapter of that time, or else with today's.
+"""Builds a project as it was before a change, with its own adapter or else with the work tree's.
 
-A base that runs today's Raft would hide every new bug. So its adapter is also tried without the
-base's sources, and the base is refused if the adapter starts all the same.
+A base that runs the current Raft would hide every new bug. So its adapter is also tried without the
+base's sources, and refused if it starts all the same. *Today* means the user's work tree.
 """
 
 from __future__ import annotations
@@ -45,7 +45,7 @@ class ProjectBase(NamedTuple):
     """The base's commands, as if its project file were in today's work tree."""
     tree: Tree
     lent: frozenset[str]
-    """The paths in `tree` of today's files."""
+    """The paths in `tree` that come from the work tree, if the base has no adapter."""
     is_unchanged: bool
     """Whether it has the same sources as the work tree."""
     omitted: str = ""
@@ -61,7 +61,8 @@ def choose_project_base(text: str, project: Project) -> ProjectBase:
     root = project.root
     if (found := find_base(text, root)) is None:
         raise unknown_base(text, root, "directory")
-    today = project_tree(project, omissions := Omissions(project))
+    omissions = Omissions(project)
+    today = project_tree(project, omissions)
     if found.commit:
         tree = revision_tree(found.commit, root, omissions.is_wanted, omissions.kept)
     else:
@@ -131,6 +132,7 @@ def built_base(
     """
 
     def starts_with(project: Project, names: set[str], added: Tree) -> bool:
+        """Return whether the adapter starts with only the base's files ``names``, and ``added``."""
         tree = added | {name: base.tree[name] for name in names}
         try:
             return starts(built_copy(project, tree, "no-sources", lambda _: None).command)
@@ -181,7 +183,7 @@ def built_base(
 
 
 class _DoesNotStart(TargetError):
-    """A copy builds, but its adapter does not start. The arguments are the attempt's result."""
+    """A copy builds, but its adapter does not start. ``args`` are the copy and its dependencies."""
 
 
 def _is_script(name: str, file: TreeFile) -> bool:

@@ -44,9 +44,8 @@ def build_project(
         return
     if not (project.directory / program).is_file():
         remedy = "make the build write it" if build else 'add build = "COMMAND" to build it'
-        cause = f"there is no program {program}" + (
-            " after the build" if build else ", and no build"
-        )
+        when = " after the build" if build else ", and no build"
+        cause = f"there is no program {program}{when}"
         raise project.error("adapter", cause, f"correct the name, or {remedy}")
     if "/" not in program:
         raise project.error("adapter", f"{program} is not on the PATH", f"write ./{program}")

@@ -30,7 +30,7 @@ _FOLDER_VARIABLES = {
     "target-dir": ("CARGO_TARGET_DIR", "CARGO_BUILD_TARGET_DIR"),
     "build-dir": ("CARGO_BUILD_BUILD_DIR",),
 }
-"""Each key of Cargo's configuration that names an output folder, and the variables that beat it."""
+"""Each key of Cargo's configuration for an output folder, and the variables that override it."""
 
 
 def vendored_crates(tree: Tree) -> tuple[str, ...]:
@@ -98,7 +98,8 @@ class CargoCopy:
         }
 
     def files(self) -> Tree:
-        """Return the files of the copy. Its manifests name the user's kit, which is compiled."""
+        """Return the files of the copy. Its manifests point to the kit in the user's project, so
+        that Cargo can reuse that kit's compiled output."""
         files = self.move.tree(self.tree)
         for name in (str(folder / "Cargo.toml") for folder in self._packages):
             text = os.fsdecode(files[name].content)
@@ -110,8 +111,8 @@ class CargoCopy:
         return files
 
     def configure(self, settings: Sequence[str]) -> None:
-        """Write a configuration into the folder above the copy. It names the project's own
-        packages, since a setting for the whole profile would compile all dependencies again."""
+        """Write Cargo's ``settings`` into the folder above the copy. They apply only to the
+        project's own packages: for the whole profile, they would rebuild every dependency."""
         table = ", ".join(["incremental = true", *settings])
         names = sorted({*self._packages.values()})
         text = "[profile.release.package]\n" + "".join(f"{it} = {{{table}}}\n" for it in names)

@@ -121,6 +121,7 @@ def _is_movable(unit: Path, outputs: list[Path], project: Path, *, has_inputs: b
     target, printed = str(unit.parents[2]), unit.parents[1] / "build" / unit.name / "output"
 
     def is_neutral(text: str) -> bool:
+        """Return whether ``text`` has no path that would differ in a copy of the project."""
         return f"{project}/" not in f"{text}/".replace(target, "") or bool(_UNMOVED.search(text))
 
     if any(map(Path.is_symlink, outputs)):

@@ -44,8 +44,9 @@ class _Stamp(NamedTuple):
     contents: str = ""
 
     @classmethod
-    def taken(cls, file: Path) -> _Stamp:
-        """Read and delete a stamp. If the clock has gone back since, an edit would seem old."""
+    def pop(cls, file: Path) -> _Stamp:
+        """Read a stamp, and delete its file. A stamp with a time in the future is ignored: the
+        clock has gone back, so an edited file could look older than its output."""
         is_valid = file.exists() and file.stat().st_mtime < time.time()
         digests = file.read_text("latin-1").split(" ")[:3] if is_valid else ()
         file.unlink(missing_ok=True)
@@ -87,20 +88,21 @@ def built_copy(
             line = copy.line_of("build") or project.line_of("build")
             raise WriteDenied(f"{project}, line {line}: {denied}") from None
         stamp.write_text(" ".join(new), "utf-8")
-        # Any other adapter does only what the user's does, and a denial would look like a crash.
+        # Confine only an adapter that may build: in any other, a denied write looks like a crash.
         may_build = _MAY_BUILD.search(project.table.adapter or "")
         return replace(copy, launcher=confinement.launcher()) if may_build else copy
 
     with writing_to_cache():
         place = reserved_directory(f"{digest_of(str(project.path))}-{purpose}")
         move, stamp = Relocation(project.root, place / "tree"), place / "stamp"
-        files = (cargo := CargoCopy(tree, move)).files()
-        old, new = _Stamp.taken(stamp), _Stamp.of(files, project.table.build)
+        cargo = CargoCopy(tree, move)
+        files = cargo.files()
+        old, new = _Stamp.pop(stamp), _Stamp.of(files, project.table.build)
         if old.contents != new.contents:
             for folder in (move.python_folder, move.install_folder):
                 write_tree({}, folder)
             kept = cargo.intermediates() if old.vendored == new.vendored else set()
-            # A source that the build has overwritten would, once restored, pass for its output.
+            # If the last build changed a source, the restored file could pass for a fresh output.
             is_intact = old.layout == new.layout and old == _Stamp.of(
                 _read_back(files, move.copy), project.table.build
             )

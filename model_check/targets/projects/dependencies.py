@@ -101,8 +101,8 @@ def _forwarder(program: Path) -> TreeFile:
 
 
 def _vendored(folder: Path, name: str, today: Tree, tree: Tree) -> Tree:
-    """Return the files of ``folder``. A copy of one of ``today``'s files, such as ``go mod vendor``
-    makes of the Raft, is as in ``tree``."""
+    """Return the files of ``folder`` under the path ``name``. A copy of a file of ``today``, as
+    ``go mod vendor`` makes of the Raft, is replaced by that file's version in ``tree``."""
     changed = {
         (PurePosixPath(path).name, file.content): tree.get(path)
         for path, file in today.items()

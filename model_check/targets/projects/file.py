@@ -134,7 +134,7 @@ class Project:
         }
 
     def located(self, path: str) -> str:
-        """Return a ``path`` of the file as a path from the current directory."""
+        """Convert a ``path`` that the project file names to a path from the current directory."""
         return os.path.relpath(self.directory / os.path.expanduser(path))
 
     def line_of(self, key: str) -> int:
@@ -157,7 +157,7 @@ def as_argument(text: str) -> str:
 def find_project(directory: Path, *, is_needed: bool = True) -> Project | None:
     """Return the nearest project in or above ``directory``, within its repository.
 
-    Unless it ``is_needed``, a file that never mentions the table is passed over unparsed.
+    Unless ``is_needed`` is set, a file that never mentions ``[conform]`` is skipped unparsed.
 
     Raises:
         TargetError: if its file is not valid.

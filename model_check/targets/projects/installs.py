@@ -1,4 +1,4 @@
-"""Keeps what the build of a copy installs from replacing what the user has installed."""
+"""Keeps the install steps of a copy's build from overwriting programs that the user installed."""
 
 from __future__ import annotations
 

@@ -1,5 +1,8 @@
-"""Chooses what the copies of a project leave out: the project's ``exclude``, and in a repository
-that is too large to copy, the bulk that the build is least likely to need."""
+"""Chooses the files that copies of a project leave out.
+
+These are the files that the project lists under ``exclude``. If the repository is too large to
+copy, they are also the files that the build is least likely to need.
+"""
 
 from __future__ import annotations
 
@@ -45,7 +48,7 @@ def matches(name: str, pattern: str) -> bool:
 
 
 class Omissions:
-    """The files that the copies of a project lack. Trees that share an instance lack the same."""
+    """The files that copies of a project leave out. Trees that share an instance omit the same."""
 
     def __init__(self, project: Project) -> None:
         self._project = project
@@ -64,7 +67,7 @@ class Omissions:
         )
 
     def kept(self, sizes: Mapping[str, int]) -> Collection[str]:
-        """Return the files to copy, given the size of each file by its path from the root.
+        """Return the files to copy, given each file's size by its path. Remember what is left out.
 
         Raises:
             TargetError: if even those that may be needed are too large.
@@ -85,7 +88,7 @@ class Omissions:
         )
 
     def is_wanted(self, name: str, _size: int) -> bool:
-        """Return whether a file or a submodule is not left out so far."""
+        """Return whether a file or a submodule is still to be copied."""
         return not self._is_omitted(name)
 
     def _is_omitted(self, name: str) -> bool:

@@ -45,8 +45,7 @@ from raft_ref.entry import CLASS_ADAPTER
 from raft_ref.files.packages import is_installed
 
 FIRST_START = 900.0
-"""Seconds within which an adapter with probes must start. A command such as ``cargo run`` compiles
-it then."""
+"""Seconds in which an adapter with probes must start, which may include ``cargo run``'s build."""
 _TOOLS = {
     "python": r"\bpython|\.py\b",
     "go": r"\bgo\b",
@@ -91,7 +90,8 @@ def probed_project(
     Raises:
         TargetError: if its language has no probes, or it does not build or start with them.
     """
-    tree = project_tree(project, omissions := Omissions(project))
+    omissions = Omissions(project)
+    tree = project_tree(project, omissions)
     language = language_of(project, tree)
     sources = sources_in(tree, language)
     if language == "python":
@@ -139,8 +139,8 @@ def sources_in(tree: Tree, language: str) -> dict[str, str]:
 
 
 def language_of(project: Project, tree: Tree) -> str:
-    """Return the language of the adapter. Among several adapters, the commands decide, and then
-    the place of the project file."""
+    """Return the language of the adapter. Among several adapters, prefer one whose tools the
+    project's commands name, and then one below the project file."""
     commands = f"{project.table.build} {project.table.adapter}"
     found = [
         (
@@ -171,9 +171,8 @@ def _with_probes(
         edited[name] = TreeFile(code.encode(errors="surrogateescape"))
         probes += found + [SourceProbe(name, 0, 0)] * (-len(found) % _ALIGNMENT)
     for name in _crate_roots(tree, sources) if language == "rust" else ():
-        edited[name] = TreeFile(
-            edited[name].content + b"\n" + (RUNTIMES / "probes.rs").read_bytes()
-        )
+        runtime = (RUNTIMES / "probes.rs").read_bytes()
+        edited[name] = TreeFile(edited[name].content + b"\n" + runtime)
     return edited, ProbeTable(sources, probes)
 
 

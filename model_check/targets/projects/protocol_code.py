@@ -56,10 +56,12 @@ def project_code(
     adapter = {file for file in used if is_adapter(table.sources[file])}
     outside = {file for file in used - adapter if not _HOOKS.search(file)}
     folders = {PurePosixPath(file).parent for file in adapter}
-    apart = {file for file in outside if folders.isdisjoint(PurePosixPath(file).parents)}
+    in_other_folders = {file for file in outside if folders.isdisjoint(PurePosixPath(file).parents)}
     choices = [used - {*adapter_files}] if adapter_files else []
-    # The first choice is the narrowest. A store or a codec alone is no Raft.
-    files = next((each for each in (*choices, apart, outside) if _has_raft(table, each)), used)
+    # Take the first set of files that has a Raft, and not just a store or a codec.
+    files = next(
+        (each for each in (*choices, in_other_folders, outside) if _has_raft(table, each)), used
+    )
     return ProjectCode(files, adapter_files or adapter, declared)
 
 

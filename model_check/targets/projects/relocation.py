@@ -1,6 +1,6 @@
-"""Redirects to a copy of a project whatever leads to the original.
+"""Rewrites the references to a project so that they lead to its copy.
 
-A base that used today's Raft would show every new bug too, and the check would pass. The ways there
+A base that used the current Raft would show every new bug too, and the check would pass. References
 are absolute paths in files, commands and variables, symbolic links, and installed Python packages.
 Relative paths to other checkouts become absolute, since the copy is not beside them.
 """
@@ -102,7 +102,7 @@ class Relocation:
         """Return the variables that the commands of the written copy need."""
         changed = {}
         for name, value in os.environ.items():
-            # A path that the copy lacks is that of a tool's cache, unless code is searched there.
+            # A path that the copy lacks is a tool's cache, and stays. Search paths always move.
             moved, is_searched = self.text(value), name.endswith(("PATH", "FLAGS", "LIBS", "WORK"))
             if moved != value and name not in _UNMOVED and (is_searched or os.path.exists(moved)):
                 changed[name] = f"{moved}:{value}" if name == "PATH" else moved

@@ -28,6 +28,7 @@ _COMMENT = re.compile(r"(?s)/\*.*?\*/|//[^\n]*")
 
 def on_kit(layout: Layout) -> Scaffold:
     """Return the adapter's module, and a test in the user's module."""
+    # `own` and `work` have the nearest go.mod and go.work, or are empty.
     folder, own, work = layout.folder, layout.above("go.mod")[:1], layout.above("go.work")[:1]
     used = [
         file.parent / words[0] / "go.mod"

@@ -15,7 +15,7 @@ _MANIFESTS = "go.mod", "go.work", "Cargo.toml", "pyproject.toml", "pom.xml", "pa
 
 @dataclass(frozen=True)
 class Layout:
-    """The absolute directories of a project. Each is the next one, or lies below it."""
+    """The absolute directories of a project: `folder` is in `project`, which is in `checkout`."""
 
     folder: Path
     """The adapter's directory."""
