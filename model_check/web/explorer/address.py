@@ -53,7 +53,7 @@ VIEWS = {
     "detail": "In detail",
     "copy": "Copy",
 }
-"""The titles of the parts of which a page shows one below the picture."""
+"""The title of each view. A page shows one view below the picture."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -68,9 +68,9 @@ class ClusterAddress:
     without: str = ""
     """A rule: the servers do anything that the other rules allow."""
     of: str = ""
-    """A finding, or ``adapter`` or ``trace`` for the one that the command line has named."""
+    """The name of a finding; or ``adapter``, ``trace`` or ``wire`` for the command line's."""
     options: tuple[tuple[str, str], ...] = ()
-    """Those of `OPTIONS` that are given. The others are as the mutant needs them, or unbounded."""
+    """The given `OPTIONS`, as names and values. Others are as the mutant needs, or unbounded."""
 
     def __post_init__(self) -> None:
         if self.mutant and self.mutant not in ALL_MUTANTS:
@@ -170,7 +170,7 @@ class RunAddress:
         return self.run[: self.at]
 
     def then(self, *moves: Move) -> RunAddress:
-        """The address with ``moves`` made at this position. A run that is left stays a branch."""
+        """Return the address after ``moves`` from this position. The old run becomes a branch."""
         made = (*self.made, *moves)
         runs = dict.fromkeys((self.run, *self.branches))
         run = next((each for each in runs if each[: len(made)] == made), made)
@@ -185,7 +185,7 @@ class RunAddress:
         )
 
     def pairs(self) -> list[tuple[str, str]]:
-        """The names and values of the query string, without what is as by default."""
+        """Return the names and values of the query string, without defaults."""
         given = (
             *((name, getattr(self.cluster, name)) for name in _SUBJECTS),
             *self.cluster.options,
@@ -209,18 +209,11 @@ def parse_address(query: str) -> RunAddress:
     """The address that a query string gives. Of two values for a name, the later one counts.
 
     Raises:
-        AddressError: if it gives none.
+        AddressError: if it is malformed.
     """
     pairs = parse_qsl(query, keep_blank_values=True)
-    if unknown := dict(pairs).keys() - {
-        *_SUBJECTS,
-        *_NUMBERS,
-        *OPTIONS,
-        "scenario",
-        "run",
-        "branch",
-        "view",
-    }:
+    known = {*_SUBJECTS, *_NUMBERS, *OPTIONS, "scenario", "run", "branch", "view"}
+    if unknown := dict(pairs).keys() - known:
         raise AddressError(f"an address has no part {min(unknown)!r}")
     given = {name: value for name, value in dict(pairs).items() if value}
     return RunAddress(
@@ -240,7 +233,7 @@ def parse_number(name: str, text: str) -> int:
     """The number that is given for ``name``.
 
     Raises:
-        AddressError: if ``text`` is none.
+        AddressError: if ``text`` is not a number.
     """
     if not text.isdecimal() or len(text) > (20 if name in _OF_AGE else 9):
         raise AddressError(f"{name} must be a number, not {text!r}")
@@ -248,7 +241,7 @@ def parse_number(name: str, text: str) -> int:
 
 
 class BranchNode(NamedTuple):
-    """Moves that some runs have in common, and the ways in which these go on."""
+    """A series of moves that some runs share, with a child for each continuation."""
 
     start: int
     moves: Moves

@@ -85,7 +85,7 @@ class Choice:
     steps: tuple[tuple[Move, str], ...] = ()
     """Each step that the server may take, with its effects; none if this cannot happen."""
     reason: RefusalReason | None = None
-    """Why it would do no more than that, or why this cannot happen."""
+    """Why the server refuses the event or does less than expected, or why it cannot happen."""
     fates: tuple[Move, ...] = ()
     """The other things that the network may do with the message."""
 
@@ -118,21 +118,21 @@ def events_at(position: LivePosition, server: NodeId) -> Iterator[Choice]:
 def _changes_of_members(
     position: LivePosition, server: NodeId, possible: list[Any]
 ) -> Iterator[Choice]:
-    """One choice with the changes that a leader accepts, and one for each reason to refuse some."""
+    """Yield a choice with the changes that a leader accepts, and one per reason for a refusal."""
     log = position.servers[server - 1].log
     old = log.members_at(log.last_index) or _everyone(position)
     steps: dict[RefusalReason | None, list[tuple[Move, str, str]]] = {None: []}
     for request in offered_changes(old, possible):
         label = describe_members(request.members)
-        one = _choice(position, server, request, label, move_of(server, request))
-        for move, effects in one.steps:
-            steps.setdefault(one.reason, []).append((move, label, effects))
-    for reason, some in steps.items():
-        if len(some) == 1:
-            move, label, effects = some[0]
+        choice = _choice(position, server, request, label, move_of(server, request))
+        for move, effects in choice.steps:
+            steps.setdefault(choice.reason, []).append((move, label, effects))
+    for reason, offers in steps.items():
+        if len(offers) == 1:
+            move, label, effects = offers[0]
             yield Choice(f"Change the members to {label}", ((move, effects),), reason)
-        elif some:
-            labelled = tuple((move, f"to {label}: {effects}") for move, label, effects in some)
+        elif offers:
+            labelled = tuple((move, f"to {label}: {effects}") for move, label, effects in offers)
             yield Choice("Refused changes" if reason else "Change the members", labelled, reason)
 
 
@@ -141,7 +141,7 @@ def _everyone(position: LivePosition) -> Members:
 
 
 def _commands(position: LivePosition, possible: list[Any]) -> list[Command]:
-    """A command that no client has sent yet; or all, where there are only a few."""
+    """Return the commands to offer: a new one, or all that a recording or a scope allows."""
     commands = [each.command for each in possible if isinstance(each, ClientRequest)]
     if position.subject.kind in _NO_STEP:
         return commands
@@ -208,7 +208,7 @@ def _choice(position: LivePosition, server: NodeId, event: Any, label: str, move
 def _reason(
     position: LivePosition, server: NodeId, event: Any, outcome: SubjectOutcome
 ) -> RefusalReason | None:
-    """Another implementation does not show what it has counted: only its refusals have reasons."""
+    """Return why a step does no more. For another implementation, only refusals are explained."""
     subject, state = position.subject, position.servers[server - 1]
     if subject.is_ours and outcome.failure is None:
         config = subject.setup.bounds.config(server)

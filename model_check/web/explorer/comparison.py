@@ -19,7 +19,7 @@ from model_check.web.explorer.subjects import core_subject
 
 
 class CoreBeside(NamedTuple):
-    """The core after the same actions."""
+    """The reference core after the same actions as the explored servers."""
 
     position: LivePosition
     left_out: tuple[int, ...]
@@ -32,20 +32,20 @@ def core_beside(positions: Sequence[LivePosition]) -> CoreBeside:
     if positions[0].subject.kind == "rules":  # such a run has no action for a write that is in time
         setup = replace(setup, bounds=replace(setup.bounds, disk="sync"))
     core = beginning(core_subject(setup))
-    instead: dict[AnyMessage, AnyMessage] = {}
+    core_message_for: dict[AnyMessage, AnyMessage] = {}
     left_out = []
     for position in positions[1:]:
-        following = after(core, _counterpart(core, position.actions[-1], instead))
+        following = after(core, _counterpart(core, position.actions[-1], core_message_for))
         if following is None:
             left_out.append(position.number)
             continue
         core = following
-        own = {(type(each), each.destination): each for each in _just_sent(core)}
+        sent_by_core = {(type(each), each.destination): each for each in _just_sent(core)}
         for each in _just_sent(position):
             if each in _just_sent(core):
-                instead[each] = each
-            elif (type(each), each.destination) in own:
-                instead[each] = own[type(each), each.destination]
+                core_message_for[each] = each
+            elif (type(each), each.destination) in sent_by_core:
+                core_message_for[each] = sent_by_core[type(each), each.destination]
     return CoreBeside(core, tuple(left_out))
 
 
@@ -55,8 +55,8 @@ def _just_sent(position: LivePosition) -> tuple[AnyMessage, ...]:
 
 
 def _counterpart(
-    core: LivePosition, action: SubjectAction, instead: dict[AnyMessage, AnyMessage]
+    core: LivePosition, action: SubjectAction, core_message_for: dict[AnyMessage, AnyMessage]
 ) -> Move:
     if not isinstance(action, Occur) and not move_for(core, action).number:
-        action = replace(action, message=instead.get(action.message, action.message))
+        action = replace(action, message=core_message_for.get(action.message, action.message))
     return move_for(core, action if isinstance(action, Lose) else replace(action, choice=0))

@@ -35,7 +35,7 @@ def replay_of(positions: Sequence[RunPosition]) -> Replay[Any, Any, Any, Any]:
 def exports(
     address: RunAddress, positions: Sequence[RunPosition], arguments: Sequence[str]
 ) -> dict[str, Callable[[], str]]:
-    """The forms that the run to the last of ``positions`` has, by name.
+    """Return, by name, a function for each form in which the run can be copied.
 
     ``arguments`` are the words of the command line that name an adapter or a trace.
     """
@@ -75,13 +75,12 @@ def _expectations(position: LivePosition) -> Iterator[str]:
     """The lines of a schedule that expect the servers to be as they are."""
     for server, state in enumerate(position.servers, start=1):
         terms = " ".join(str(entry.term) for entry in state.log.entries)
+        log = f"log {server} = {terms}" if terms else f"last {server} = {state.log.last_index}"
         lines = {
             "role": f"{role_name(state.role)} {server}",
             "current_term": f"term {server} = {state.current_term}",
             "voted_for": f"vote {server} = {state.voted_for or 'none'}",
-            "log": f"log {server} = {terms}"
-            if terms
-            else f"last {server} = {state.log.last_index}",
+            "log": log,
             "commit_index": f"commit {server} = {state.commit_index}",
         }
         hidden = position.subject.checker.unobserved

@@ -1,4 +1,4 @@
-"""Showing a run with the fallbacks that it needs (`spec.monitor.fallbacks`)."""
+"""Enables the allowed deviations (*fallbacks*, `spec.monitor.fallbacks`) that a run needs."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from spec.monitor.profiles import Profile
 
 
 def as_needed_for(subject: ExploredSubject, moves: Moves) -> ExploredSubject:
-    """``subject`` with those of its fallbacks that clear an alarm of the run.
+    """Return ``subject`` with each fallback enabled that removes a violation from the run.
 
     Raises:
         AddressError: if one of the moves is not possible.
@@ -40,7 +40,7 @@ def as_needed_for(subject: ExploredSubject, moves: Moves) -> ExploredSubject:
 
 @lru_cache(maxsize=64)
 def _judged_by(subject: ExploredSubject, profile: Profile) -> ExploredSubject:
-    """It is cached, since positions are cached by the identity of their subject."""
+    """Return ``subject`` under ``profile``. Cached, since positions are keyed by its identity."""
     if profile == subject.checker.profile:
         return subject
     adapter_setup = subject.adapter_setup and replace(subject.adapter_setup, profile=profile)

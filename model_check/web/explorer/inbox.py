@@ -16,7 +16,7 @@ from model_check.web.pages.captions import has_local_effect
 from raft_ref import Follower, NodeId
 
 SHOWN, EXAMINED = 3, 12
-"""Unless the reader asks for all: the messages that are not folded, and those that are tried."""
+"""By default: the most messages to show unfolded, and the most whose effect is computed."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,7 +34,7 @@ class Arrivals:
 
 
 def inbox_of(position: LivePosition, server: NodeId, *, whole: bool, folds: bool) -> Arrivals:
-    """The messages to ``server``: all if ``whole``, and else those that are next."""
+    """Return the next messages to ``server``, or all if ``whole``. ``folds`` hides no-ops."""
     flying, delivered = messages_for(position, server)
     count, on_link = len(flying) + len(delivered), Counter(each.message.source for each in flying)
     shown, without_effect, blocked = list[Choice](), list[Choice](), list[Choice]()
@@ -57,7 +57,7 @@ def inbox_of(position: LivePosition, server: NodeId, *, whole: bool, folds: bool
 
 
 def has_effect(position: LivePosition, message: AnyMessage, *, is_reply: bool = False) -> bool:
-    """Whether the arrival of ``message`` may change a server now. If that is not known, it may."""
+    """Return whether the arrival of ``message`` may change a server now; True if unknown."""
     node = position.system.node
     server, event = node.arrival(message)
     state = position.servers[server - 1]

@@ -21,7 +21,7 @@ from raft_ref.extensions.membership import may_lead
 from spec.rules import RULES_BY_ID
 
 MOST_VOTERS_CHANGED = 2
-"""There are too many configurations to offer all. An address may name any."""
+"""The most voters that an offered change adds or removes. An address may name any change."""
 
 _REFUSALS = {
     "change_pending": ("The previous change is not committed yet.", "MEMBERS-ONE"),
@@ -51,7 +51,7 @@ def reason_of_members(
     after: NodeState,
     outputs: Sequence[Output],
 ) -> RefusalReason | None:
-    """As `model_check.web.explorer.reasons.reason_for`, where the reason lies in the members."""
+    """Return why a step does no more, if the reason is the configuration; see `reasons`."""
     for each in outputs:
         if isinstance(each, ChangeRefused) and each.reason in _REFUSALS:
             text, rule = _REFUSALS[each.reason]

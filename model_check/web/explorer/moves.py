@@ -58,7 +58,7 @@ class Move(NamedTuple):
     number: int
     """The server, or for a fate the message."""
     command: str = ""
-    """For one of `NUMBERED`, its number; for a change, the members."""
+    """The argument: a client's command, a number, the members, or an adapter's own event."""
     choice: int = 0
 
     @property
@@ -129,7 +129,7 @@ def parse_moves(text: str) -> Moves:
     return tuple(map(_move, text.split("."))) if text else ()
 
 
-def _words_before(argument: str) -> tuple[str, ...]:
+def _words_taking(argument: str) -> tuple[str, ...]:
     if not argument:
         return (*EVENTS, *FATES)
     words = ("request", "change") if _MEMBERS.fullmatch(argument) else ("request",)
@@ -141,6 +141,6 @@ def _move(text: str) -> Move:
         _custom_event(custom[2])
         return Move("custom", int(custom[1]), custom[2])
     match = _MOVE.fullmatch(text)
-    if match is None or match[1] not in _words_before(match[3] or ""):
+    if match is None or match[1] not in _words_taking(match[3] or ""):
         raise AddressError(f"{text!r} is no move, such as timeout-1, request-1-v1 or deliver-3")
     return Move(match[1], int(match[2]), match[3] or "", int(match[4] or 0))

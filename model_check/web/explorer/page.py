@@ -32,8 +32,8 @@ from spec.properties import properties_of
 _Drawing = TypeVar("_Drawing")
 
 LISTED, DRAWN, IN_TIMELINE = 10, 24, 48
-"""So that a page stays quick and readable, however long its run: the actions listed on either side
-of the position; those drawn in detail; those in the picture."""
+"""The most actions to list on either side of the position, to draw in detail, and to draw in the
+timeline. These limits keep the page of a long run fast and readable."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -101,13 +101,13 @@ class RunPage:
         live = take(self.subject, address.run) if self.subject else []
         self.positions: Sequence[RunPosition] = self.trace.positions if self.trace else live
         self.length = len(self.positions) - 1
-        self.at = _within("at", self.length if address.at is None else address.at, self.length)
-        pin = max(self.at - 1, 0) if address.pin is None else address.pin
-        self.here, self.compared = (
-            self.positions[self.at],
-            self.positions[_within("pin", pin, self.length)],
+        self.at = _require_at_most(
+            "at", self.length if address.at is None else address.at, self.length
         )
-        _within("only", address.only or 0, len(self.here.servers))
+        pin = max(self.at - 1, 0) if address.pin is None else address.pin
+        self.here = self.positions[self.at]
+        self.compared = self.positions[_require_at_most("pin", pin, self.length)]
+        _require_at_most("only", address.only or 0, len(self.here.servers))
         self._live = live[: self.at + 1]
         kind = self.subject.kind if self.subject else None
         self.core = core_beside(self._live) if kind in ("mutant", "rules") else None
@@ -119,14 +119,14 @@ class RunPage:
         self.view = address.view if address.view in self.views else next(iter(self.views))
 
     def captions(self) -> Mapping[Moves, Caption]:
-        """The captions of the scenario, if the cluster is that of one."""
+        """Return the scenario's captions, if the address still has the scenario's cluster."""
         scenario = SCENARIOS.get(self.address.scenario)
         if scenario is None or scenario.address().cluster != self.address.cluster:
             return {}
         return scenario.captions
 
     def action_text(self, moves: Moves) -> str:
-        """The last of ``moves``, which may be of another branch."""
+        """Describe the last of ``moves``, which may belong to another branch."""
         assert self.subject is not None
         return take(self.subject, moves)[-1].text
 
@@ -142,7 +142,7 @@ class RunPage:
         return self._live[-1].monitor.evidence(server).last_applied if self._live else None
 
     def columns(self) -> Iterator[ServerColumn]:
-        """All servers of a run that is no trace."""
+        """Yield a column for each server. A trace has no columns."""
         here, caption = self._live[-1], self.captions().get(self.address.made)
         # To fold a message would give away the answer to an exercise.
         is_exercise = caption is not None and bool(caption.answer)
@@ -180,14 +180,14 @@ class RunPage:
         return layout(replay_of(drawn), alarms, self.hidden, drawn[0].number + 1, headings)
 
 
-def _within(name: str, value: int, most: int) -> int:
+def _require_at_most(name: str, value: int, most: int) -> int:
     if value > most:
         raise AddressError(f"{name} must be at most {most}, not {value}")
     return value
 
 
 def _evidence(position: LivePosition, server: NodeId) -> Iterator[str]:
-    """The variables of the monitor that are no longer as at first."""
+    """Describe the monitor's variables for ``server`` that differ from their initial values."""
     for name in VARIABLES:
         value = getattr(position.monitor.evidence(server), name)
         if value is False or value in (getattr(NO_EVIDENCE, name), frozenset()):

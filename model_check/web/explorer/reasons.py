@@ -62,13 +62,13 @@ class RefusalReason:
 
 @dataclass(frozen=True, slots=True)
 class Tally:
-    """A server, and the members in force there."""
+    """Counts votes or acknowledgements against the configuration in force at a server."""
 
     server: NodeId
     members: Members
 
     def of(self, others: Collection[NodeId]) -> str:
-        """How many voters the server and ``others`` are, and how many a quorum needs."""
+        """Count the server and ``others`` against a quorum, as in "1 of the 2"."""
         new, old = (
             f"{len(half & {self.server, *others})} of the {len(half) // 2 + 1}"
             for half in self.members.halves
@@ -93,7 +93,7 @@ def reason_for(
     """
     match event:
         case Receive(RequestVote()) if not sent and has_leader(before):
-            return _reason(f"{_led(before)}, so it ignores candidates.", "CONTACT-VOTE")
+            return _reason(f"{_leader_contact(before)}, so it ignores candidates.", "CONTACT-VOTE")
         case Receive(RequestVote() as request):
             is_refused = any(isinstance(m, RequestVoteReply) and not m.vote_granted for m in sent)
             return _why_no_vote(before, request) if is_refused else None
@@ -185,7 +185,7 @@ def _why_read_waits(config: Config, state: NodeState, reads: Reads) -> RefusalRe
     return _reason(waits, "READ-CONFIRMED")
 
 
-def _led(state: NodeState) -> str:
+def _leader_contact(state: NodeState) -> str:
     return "It leads" if isinstance(state.role, Leader) else "It is in contact with its leader"
 
 
@@ -193,7 +193,7 @@ def _why_no_pre_vote(state: NodeState, request: PreVote) -> RefusalReason | None
     if request.term <= state.current_term:
         return _reason(f"The server is already in term {state.current_term}.", "REJOIN")
     if has_leader(state):
-        return _reason(f"{_led(state)}.", "PREVOTE-CONTACT")
+        return _reason(f"{_leader_contact(state)}.", "PREVOTE-CONTACT")
     return _why_behind(state, request, "PREVOTE-UP-TO-DATE")
 
 

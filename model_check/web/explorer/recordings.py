@@ -69,7 +69,7 @@ class FindingDisk(Struct):
     durable: PersistentState
     waiting: tuple[AdapterMessage, ...]
     writes: list[tuple[PersistentState, list[int]]]
-    """Each with the places in `waiting` of the messages that the rules can read."""
+    """Each pending write, with the indexes in `waiting` of its messages that the rules can read."""
 
     @staticmethod
     def of(state: ObservedState) -> FindingDisk | None:
@@ -194,21 +194,20 @@ def read_recording(path: Path) -> tuple[ExploredSubject, Schedule]:
         recording.features
     )
     node, hidden = _RecordedNode(recording, schedule), frozenset(recording.hidden)
-    return implementation_subject(
-        "recording", recording.name, setup, hidden, lambda _: node
-    ), schedule
+    subject = implementation_subject("recording", recording.name, setup, hidden, lambda _: node)
+    return subject, schedule
 
 
 class _RecordedNode(Node[ObservedState, AdapterEvent, AdapterOutput, AdapterMessage]):
     """Servers that can take the recorded steps, and no others."""
 
     def __init__(self, recording: FindingRecord, schedule: Schedule) -> None:
-        self._initial = [_learnt(each, 0).state for each in recording.initial]
+        self._initial = [_adapter_step(each, 0).state for each in recording.initial]
         self._outcomes: dict[LocalEvent, tuple[AdapterOutcome, ...]] = {}
         states, losses = dict(enumerate(self._initial, start=1)), RunLosses(self.count)
         steps = zip(filter(None, map(local_event, schedule.actions)), recording.steps, strict=True)
         for number, ((node, event), step) in enumerate(steps, start=1):
-            outcome = outcome_of(states[node], event, _learnt(step, number), self.count)
+            outcome = outcome_of(states[node], event, _adapter_step(step, number), self.count)
             if step.failure is not None:
                 outcome = Outcome(states[node], failure=step.failure)
             outcome = losses.follow(node, states[node], event, outcome)
@@ -241,8 +240,8 @@ class _RecordedNode(Node[ObservedState, AdapterEvent, AdapterOutput, AdapterMess
         return isinstance(event, Restart)
 
 
-def _learnt(step: FindingStep, number: int) -> AdapterStep:
-    """States may differ where nobody can see it, so each has the number of its step."""
+def _adapter_step(step: FindingStep, number: int) -> AdapterStep:
+    """Convert a recorded step. Its number is the fingerprint, since hidden state may differ."""
     role = BARE_ROLES[step.role]
     state = ObservedState(
         step.persistent,
@@ -251,7 +250,7 @@ def _learnt(step: FindingStep, number: int) -> AdapterStep:
         fingerprint=str(number),
         reads=step.reads,
         members=step.members,
-        members_on_arrival=True,  # as the adapters declare whose members are recorded
+        members_on_arrival=True,  # as declared by every adapter whose members are recorded
     )
     if step.disk is not None:
         state = step.disk.added_to(state)

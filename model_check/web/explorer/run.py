@@ -79,7 +79,7 @@ class RunPosition:
     """The last action."""
     text: str = "Nothing has happened yet."
     alarms: tuple[RunAlarm, ...] = ()
-    """Those of the last action."""
+    """The rules and properties that the last action violates."""
 
 
 @dataclass(frozen=True, eq=False, kw_only=True)
@@ -217,8 +217,8 @@ def _action(position: LivePosition, move: Move) -> SubjectAction | None:
 def _target(
     system: AnySystem, state: SubjectState, action: SubjectAction
 ) -> StepTarget[Any, Any, Memory] | None:
-    """As `System.take`. A network without order has no losses of its own, since it need not deliver
-    a message; here, the reader may take one out of it."""
+    """Take ``action`` as `System.take` does, but also allow losses on an unordered network. The
+    model omits those, since it need not deliver a message; a reader may still drop one."""
     network = system.network
     if not isinstance(action, Lose) or network.keeps_order:
         return system.take(state, action)
@@ -276,7 +276,7 @@ def _with_violations(position: LivePosition, violation: Violation | None) -> Liv
 
 
 def retaken(position: LivePosition, system: AnySystem) -> tuple[SubjectState, Violation | None]:
-    """The end of the run to ``position`` on a system that checks other properties."""
+    """Replay the run to ``position`` on ``system``; return the last state and violation."""
     state, violation = system.initial(), None
     for action in position.actions:
         taken = _target(system, state, action)

@@ -32,7 +32,7 @@ class SearchAnswer(NamedTuple):
 
 
 class _NotReached(StepProperty[NodeState, Event, Output]):
-    """A milestone is not reached."""
+    """A property that reaching a milestone violates, so that a search stops there."""
 
     def __init__(self, milestone: RaftMilestone) -> None:
         self._milestone = milestone
@@ -80,7 +80,7 @@ def nearest(position: LivePosition, goal: str, engine: EngineName) -> SearchAnsw
 
 
 def _bounds(position: LivePosition, goal: str) -> Bounds:
-    """One more term, entry and round than there are; two terms if there has been none."""
+    """Return bounds of one more term, entry and round than the position has; at least two terms."""
     given = position.subject.setup.bounds
     if position.subject.kind == "rules":
         return given

@@ -43,7 +43,7 @@ class Story:
         self.captions[self.moves] = Caption(label, text, answer)
 
     def do(self, word: str, server: NodeId, number: int | None = None) -> None:
-        """An event at a server, with its number if it has one."""
+        """Add the event ``word`` at a server, with its ``number`` if it takes one; see `moves`."""
         self.moves += (Move(word, server, str(number or "")),)
 
     def request(self, server: NodeId, times: int = 1) -> None:
@@ -53,11 +53,11 @@ class Story:
             self.moves += (Move("request", server, f"v{number}"),)
 
     def change(self, server: NodeId, members: str) -> None:
-        """A server is asked for other members, written as in a move."""
+        """Ask a server to change the members, which are written as in `moves`."""
         self.moves += (Move("change", server, members),)
 
     def send(self, source: NodeId, to: str, fate: str = "deliver") -> None:
-        """The latest message of ``source`` to each server meets its fate."""
+        """Deliver the latest message of ``source`` to each server, or apply another ``fate``."""
         for receiver in map(int, to):
             sent = sorted(
                 (each.last_sent, each.number)
@@ -73,13 +73,13 @@ class Story:
             self.send(int(peer), str(source))
 
     def elect(self, server: NodeId, term: int, voters: str) -> None:
-        """A server times out until it stands in ``term``, and asks these voters."""
+        """Time a server out until it is in ``term``, then exchange messages with ``voters``."""
         while self.position.servers[server - 1].current_term < term:
             self.do("timeout", server)
         self.exchange(server, voters)
 
     def repair(self, leader: NodeId, followers: str) -> None:
-        """A leader exchanges messages with each follower until that has its log."""
+        """Exchange messages with each follower until it has the leader's log."""
         for follower in followers:
             while len({self.position.servers[at - 1].log for at in (leader, int(follower))}) > 1:
                 self.exchange(leader, follower)

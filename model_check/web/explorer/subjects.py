@@ -116,7 +116,7 @@ def implementation_subject(
     hidden: frozenset[str],
     node: Callable[[Bounds], Node[Any, Any, Any, Any]],
 ) -> ExploredSubject:
-    """Another implementation, of which the fields ``hidden`` cannot be observed."""
+    """Return the subject for another implementation, whose ``hidden`` fields are not observable."""
     properties = properties_of(setup.features)
     judged, _ = judgeable((each for each in properties if each.name not in JUDGED_AS_RULES), hidden)
     return ExploredSubject(

@@ -71,12 +71,12 @@ class TracedRun:
     hidden: frozenset[str]
     """The fields that no line shows."""
     headings: dict[int, str]
-    """By action: the causes that are no events of the core."""
+    """Captions by action, for causes that are no events of the core. Their actions are dummies."""
     verdict: str
     first_shown: int
     """The position of the violation; 0 if there is none."""
     source: str = "trace has"
-    """The source of the fields, with its verb."""
+    """Words for the page that say where the fields come from: "trace has" or "messages have"."""
     proofs: Sequence[ShownProof] = ()
 
 
@@ -122,10 +122,8 @@ def _state_after(before: NodeState, step: TraceStep) -> NodeState:
     seen = step.observed
     if isinstance(step.cause, Start | Restart):
         before = replace(before, last_applied=0)
-    term, vote = (
-        _shown(seen.current_term, before.current_term),
-        _shown(seen.voted_for, before.voted_for),
-    )
+    term = _shown(seen.current_term, before.current_term)
+    vote = _shown(seen.voted_for, before.voted_for)
     return NodeState(
         PersistentState(term, vote, _log_after(before.log, seen)),
         BARE_ROLES[_shown(seen.role, role_name(before.role))],
@@ -135,7 +133,7 @@ def _state_after(before: NodeState, step: TraceStep) -> NodeState:
 
 
 def _log_after(log: Log, seen: ObservedFields) -> Log:
-    """The end of the log. Whole logs of all positions would take quadratic memory."""
+    """Return the log's last entries after a step. Whole logs would take quadratic memory."""
     if isinstance(seen.base, LogBase) and seen.base.index > log.snapshot_index:
         index, term = seen.base.index, seen.base.term
         log = log.compacted(index) if log.term_at(index) == term else Log((), index, term)

@@ -125,7 +125,7 @@ class _WireActions:
             return None
         server = self._numbers[self._wire.owners[record["life"]]]
         action: SubjectAction = Occur(server, Restart() if event == "up" else HeartbeatTimeout())
-        state = self._shown(server, role="follower") if event == "up" else self._states[server]
+        state = self._update(server, role="follower") if event == "up" else self._states[server]
         heading = f"S{server} {'starts' if event == 'up' else 'applies'}"
         return _WireAction(server, action, heading, state, [quoted(self._wire, (line, ""))])
 
@@ -153,20 +153,20 @@ class _WireActions:
         server, state = message.source, self._states[message.source]
         if reply is None and is_binding and (is_vote or request.kind in LEADER_REQUESTS):
             role: RoleName = "candidate" if is_vote else "leader"
-            state = self._shown(server, request.term, role, server)
+            state = self._update(server, request.term, role, server)
         elif reply is None and is_binding and request.kind in RESPONSES - {"pre-vote grant"}:
             if request.term > state.current_term or request.kind in ("grant", "ack"):
                 vote = receiver if request.kind == "grant" else None
-                state = self._shown(server, request.term, "follower", vote)
+                state = self._update(server, request.term, "follower", vote)
         elif reply is not None and reply.is_binding and reply.success:
-            state = self._shown(server, request.term, "follower", sender if is_vote else None)
+            state = self._update(server, request.term, "follower", sender if is_vote else None)
         elif reply is not None and reply.is_binding and reply.term > state.current_term:
-            state = self._shown(server, reply.term, "follower")
+            state = self._update(server, reply.term, "follower")
         heading = f"S{server} {'sends ' * (reply is None)}{message.kind}"
         action: SubjectAction = Occur(server, HeartbeatTimeout())  # see `TracedRun.headings`
         return _WireAction(server, action, heading, state, [shown], [message])
 
-    def _shown(
+    def _update(
         self,
         server: int,
         term: int | None = None,
@@ -203,7 +203,7 @@ def _kind_of(reply: TappedReply) -> str:
 
 
 def _text(records: list[QuotedRecord]) -> str:
-    """Only the first message of a broadcast has its fields."""
+    """Describe the lines of one action. Only a broadcast's first message shows its fields."""
     shown = records[:2] if records[0].event == "deliver" else records[:1]
     parts = [
         ": ".join(filter(None, [f"line {each.line}, {quoted_what(each)}", quoted_fields(each)]))

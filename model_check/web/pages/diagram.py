@@ -1,5 +1,4 @@
-"""Layout of a run as a space-time diagram: a line for each server, time downwards, arrows for
-messages.
+"""Lays out a run as a space-time diagram: a line per server, time downwards, messages as arrows.
 
 An arrow leads from the step that sent a message to the step in which it arrived, so a message that
 was long in flight is a long arrow. A message that is still in flight is a dotted line that ends
@@ -64,7 +63,7 @@ class Box:
     role: str
     """The role of the server after the step; ``lost`` for a message that is lost."""
     alarms: tuple[str, ...]
-    """The problem with it."""
+    """The rules and properties that the step violates, in words."""
     server: NodeId
     term: int | None
     """The term of the server after the step, if that is known."""
@@ -152,7 +151,9 @@ def diagram(
     replace those of the actions with these numbers.
     """
     moments: tuple[AnyMoment, ...] = run.moments
-    return _around(run, tuple(_boxes(enumerate(moments, start=first), alarms, hidden, headings)))
+    return _diagram_with(
+        run, tuple(_boxes(enumerate(moments, start=first), alarms, hidden, headings))
+    )
 
 
 def folded_diagram(run: AnyReplay, alarms: Alarms, hidden: Collection[str]) -> Diagram:
@@ -160,10 +161,12 @@ def folded_diagram(run: AnyReplay, alarms: Alarms, hidden: Collection[str]) -> D
     moves = [*shown_moves(run, alarms)]
     headings = {each.numbers[0]: each.summary for each in moves}
     boxes = _boxes(((it.numbers[0], it.moment) for it in moves), alarms, hidden, headings)
-    return _around(replace(cast(Any, run), moments=tuple(it.moment for it in moves)), tuple(boxes))
+    return _diagram_with(
+        replace(cast(Any, run), moments=tuple(it.moment for it in moves)), tuple(boxes)
+    )
 
 
-def _around(run: AnyReplay, boxes: tuple[Box, ...]) -> Diagram:
+def _diagram_with(run: AnyReplay, boxes: tuple[Box, ...]) -> Diagram:
     moments: tuple[AnyMoment, ...] = run.moments
     bottom = (boxes[-1].top + boxes[-1].height if boxes else TOP) + GAP
     servers = range(1, len(run.initial) + 1)

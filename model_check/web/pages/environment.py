@@ -44,7 +44,7 @@ class _CompiledTemplates(BytecodeCache):
 
 
 _COMPILED = defaultdict[object, _CompiledTemplates](_CompiledTemplates)
-"""By the arguments of `environment`, since the compiler applies its filters to constants."""
+"""A cache for each set of arguments of `environment`: compiled code depends on the filters."""
 
 
 def environment(*packages: str, site: str | None = None) -> Environment:

@@ -21,9 +21,9 @@ def server_of(moment: AnyMoment) -> NodeId:
 
 
 def arrivals(moments: Sequence[AnyMoment]) -> Iterator[tuple[int | None, int, AnyMessage]]:
-    """Each message that arrives or is lost, after the actions in which it begins and ends.
+    """Yield each delivered or lost message as (sending action, receiving action, message).
 
-    A part of a run, or a trace, may lack the action that sent a message. That is then None.
+    The sending action is None if a trace, or a part of a run, lacks it.
     """
     sent: dict[AnyMessage, list[int]] = {}
     gone: Counter[AnyMessage] = Counter()

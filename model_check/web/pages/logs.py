@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from model_check.web.pages.states import LogCell, StateView
 
 COLUMNS, CHARACTERS = 13, 5
-"""The room in the table, in plain cells, and the characters of a configuration that fit in one."""
+"""The width of the table in cells, and the characters of a configuration that fit in a cell."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,7 +52,7 @@ def log_table(views: Sequence[StateView]) -> LogTable:
 
 
 def _by_importance(views: Sequence[StateView]) -> Iterator[int]:
-    """The ends of snapshots and of the committed entries; then each log from its end."""
+    """Yield indices by priority: snapshot ends, commit indexes, then each log from its end."""
     yield from (view.state.log.snapshot_index for view in views)
     yield from (min(view.state.commit_index, view.state.log.last_index) for view in views)
     for back in range(1, COLUMNS):

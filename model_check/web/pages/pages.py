@@ -46,7 +46,7 @@ class MutantPage:
 
 
 def found_page(run: MutantRun) -> MutantPage:
-    """The result of a search."""
+    """Return the page's data for a search that has just run."""
     found, counterexample = run.result.exploration, run.result.counterexample
     is_shortest = counterexample is not None and found.is_shortest
     return MutantPage(
@@ -55,7 +55,7 @@ def found_page(run: MutantRun) -> MutantPage:
 
 
 def kept_page(mutant: Mutant) -> MutantPage:
-    """The result that is kept. The tests of the catalogue compare it with `found_page`."""
+    """Return the page's data for the stored run. Tests compare it with `found_page`."""
     run = run_of_mutant(mutant)
     return MutantPage(
         mutant,

@@ -1,8 +1,7 @@
-"""The structure of the proof as a drawing: a matrix with a dot wherever one formula is needed for
-another.
+"""Draws the structure of the proof as a matrix, with a dot wherever one formula needs another.
 
-"Needed" means that solvers used it: it is in an unsat core (`UNSAT_CORES`). Another proof may need
-others.
+"Needed" means that the formula is in an unsat core (`UNSAT_CORES`); another proof may need others.
+The cores are keyed by obligation: ``kind/[action/]formula/part``.
 """
 
 from __future__ import annotations
@@ -33,8 +32,7 @@ class ProofRow:
 
 @dataclass(frozen=True, slots=True)
 class ProofColumn:
-    """Something that is proved: an invariant, a property, or that an action preserves all
-    invariants."""
+    """A goal of the proof: an invariant, a property, or that an action preserves all invariants."""
 
     block: Layer | Literal["property", "action"]
     """The part of the matrix that is drawn as one table."""
@@ -116,8 +114,7 @@ def _rows() -> Iterator[ProofRow]:
 
 
 def _needed_for_row(row: ProofRow) -> frozenset[str]:
-    """The hypotheses needed for a consequence; or for actions to preserve an invariant, except the
-    invariant itself."""
+    """Return the other hypotheses that are needed to derive or to preserve a row's formula."""
     name = row.invariant.name
     return _needed_for("lemma" if row.is_consequence else "consecution", name) - {name}
 

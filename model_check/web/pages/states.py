@@ -115,7 +115,7 @@ def _of_members(state: NodeState, hidden: Collection[str]) -> Iterator[str]:
 
 
 def _of_role(role: Role) -> Iterator[str]:
-    """Nothing for an empty role: that of another implementation is empty whatever it knows."""
+    """Describe a role's fields. Another implementation shows none, so empty ones are skipped."""
     match role:
         case Follower(leader, in_contact):
             if leader is not None:

@@ -29,9 +29,9 @@ from model_check.web.pages.routes import Point
 from raft_ref import NodeId, NodeState, role_name
 
 LEFT, TOP = 22, 20
-"""In pixels: the room before the first action, and that for the numbers of the actions."""
+"""In pixels: the margin before the first action, and the margin for the actions' numbers."""
 STEP, FOLDED_STEP = 36, 12
-"""The least distance from an action to the next, and that between two folded ones."""
+"""The least distance between two actions, and between two folded actions."""
 RADIUS, FOLDED_RADIUS, CLEARANCE = 9, 3, 6
 """The sizes of dots, and the distance that an arrow tries to keep from them."""
 CHARACTER, CHARACTERS = 6.4, 22
@@ -221,7 +221,7 @@ def _arrived(moments: Sequence[AnyMoment], dots: Sequence[Dot]) -> Iterator[Mess
 
 
 def _bend(start: Dot, end: Dot, between: Sequence[Dot]) -> float:
-    """The least bend with which an arrow passes the dots of other servers; or else the best."""
+    """Return the least bend that keeps an arrow clear of the dots ``between``, or else the best."""
     width, height = end.x - start.x, end.y - start.y
     crossed = [(t, dot) for dot in between if 0 < (t := (dot.y - start.y) / height) < 1]
 

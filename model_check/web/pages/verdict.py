@@ -73,8 +73,7 @@ def write_verdict(outcome: SteppedOutcome, text: VerdictText, path: Path) -> Non
 def _actions(
     finding: ExplainedRun, hidden: frozenset[str]
 ) -> Iterator[tuple[RunRow, str, tuple[str, ...]]]:
-    """For each move: what happened, the fields that the server showed after it, and what is wrong
-    with it."""
+    """Yield for each move its row, the server's visible state after it, and its violations."""
     run, alarms = cast(AdapterReplay, finding.run), alarms_of(finding.run, finding.breach)
     for row in rows_of(run, alarms):
         moment, number = row.move.moment, row.move.numbers[0]

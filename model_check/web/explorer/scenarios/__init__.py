@@ -1,6 +1,7 @@
 """The explorer's prepared runs. Each starts with empty servers, and the core takes all its steps.
 
-To add one, write a function with the decorator `scenario`: the explorer and the site then list it.
+To add one, decorate a function with `scenario`. It takes its steps on a `Story`, whose arguments
+name servers by digits: ``"23"`` is S2 and S3, and ``"22"`` is S2 twice.
 """
 
 from model_check.web.explorer.scenarios import basic, extensions, membership

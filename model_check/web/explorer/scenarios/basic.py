@@ -1,4 +1,4 @@
-"""Scenarios of the Raft of Figure 2."""
+"""Scenarios of the Raft of Figure 2. Servers are digits: ``"23"`` is S2 and S3; see `Story`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Scenarios of extensions with fixed members."""
+"""Scenarios of extensions with fixed members. ``"23"`` means S2 and S3; see `Story`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Scenarios in which the members change."""
+"""Scenarios in which the members change. For strings such as ``"12plus3"``, see `moves`."""
 
 from __future__ import annotations
 

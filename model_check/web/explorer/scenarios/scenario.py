@@ -13,17 +13,17 @@ from model_check.web.explorer.stories import Caption, Story
 
 @dataclass(frozen=True)
 class Scenario:
-    """A run with captions, which is taken when it is first asked for."""
+    """A run with captions. Its steps are taken when the captions are first needed."""
 
     id: str
     title: str
     cluster: str
-    """As in an address."""
+    """The cluster as a query string, such as ``servers=5&pre_vote=on``."""
     write: Callable[[Story], None]
 
     @cached_property
     def captions(self) -> dict[Moves, Caption]:
-        """By the moves that lead to them."""
+        """The captions, by the moves that lead to them."""
         story = Story(parse_address(self.cluster).cluster)
         self.write(story)
         return story.captions
