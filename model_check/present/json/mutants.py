@@ -88,8 +88,7 @@ class MutantListReport(Report, frozen=True, kw_only=True):
 def mutants_report(
     runs: Iterable[MutantRun], without: str | None, stopped_by: str | None
 ) -> MutantsReport:
-    """Return the report of mutants that were explored, ``without`` a property if one was left
-    out."""
+    """Return the report of explored mutants. ``without`` names a property that was left out."""
     return MutantsReport(
         without=without, stopped_by=stopped_by, mutants=[_run_part(run) for run in runs]
     )

@@ -30,15 +30,12 @@ def against_rows(against: AgainstPart | None) -> Iterator[AnswerRow]:
         yield "against", against.base
         for old in against.old:
             evidence = ", ".join(f"{name} {number:,}" for name, number in old.evidence.items())
-            yield (
-                "old",
-                f"{plain_name(old.violates)}{old.detail and f' ({old.detail})'}: {evidence}",
-            )
+            detail = f" ({old.detail})" if old.detail else ""
+            yield "old", f"{plain_name(old.violates)}{detail}: {evidence}"
 
 
 def against_caveats(against: AgainstPart | None) -> Iterator[Caveat]:
-    """Yield the rows of the default output on the old violations. Each row is a label, a text, and
-    briefer wordings of that text."""
+    """Yield the rows of the default output on the old violations."""
     if against is None:
         return
     counts = Counter(plain_name(old.violates) for old in against.old)
@@ -55,6 +52,7 @@ def against_caveats(against: AgainstPart | None) -> Iterator[Caveat]:
 def unreached_note(lines: Sequence[tuple[str, int]]) -> Note:
     """Return the warning on these sorted changed lines, each a file and a number."""
     places = []
+    # Group by file and by line number minus position, which is constant in a run of lines.
     for _, group in groupby(enumerate(lines), lambda it: (it[1][0], it[1][1] - it[0])):
         (file, first), *rest = (line for _, line in group)
         places.append(f"{file}:{first}-{first + len(rest)}" if rest else f"{file}:{first}")

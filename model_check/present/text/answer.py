@@ -57,7 +57,7 @@ class AnswerCause:
     briefer: Sequence[str] = ()
     """Wordings for a summary that is too long."""
     mark: str = ""
-    """The words in each wording that name a known bug."""
+    """The words that name a known bug. They begin each wording, and are not cut when it shrinks."""
     rows: Sequence[AnswerRow] = ()
     steps: Sequence[KeyStep] = ()
     settings: Sequence[SettingValue] = ()

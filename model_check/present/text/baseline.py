@@ -21,10 +21,8 @@ def baseline_rows(
     unseen = [entry for index, entry in enumerate(baseline) if index not in seen]
     if baseline:
         early = " before the search stopped" if unseen and is_complete is False else ""
-        yield (
-            "baseline",
-            f"{len(seen)} of {count(len(baseline), 'accepted finding')} seen again{early}",
-        )
+        total = count(len(baseline), "accepted finding")
+        yield "baseline", f"{len(seen)} of {total} seen again{early}"
     yield from (("not seen", str(entry)) for entry in unseen if is_complete)
 
 

@@ -1,4 +1,4 @@
-"""The result of ``raft-ref conform play`` as text.
+"""The result of ``raft-ref conform play`` (a `Campaign`, or batch of runs) as text.
 
 An action is skipped if the implementation has sent no matching message or lacks the event. So the
 text also says how much of the runs was really played.
@@ -35,6 +35,7 @@ from model_check.stepped.protocol.observed import describe_undelivered
 def text_of_campaign(campaign: Campaign) -> VerdictText:
     """Return the words on what was played, checked and reached."""
     setup, progress = campaign.setup, campaign.progress
+    rules = describe_rules(setup, campaign.unjudged, sent=campaign.sent, provided=campaign.provided)
     rows = (
         *describe_adapter(campaign.name, setup),
         ("servers", describe_servers(setup.space)),
@@ -42,12 +43,7 @@ def text_of_campaign(campaign: Campaign) -> VerdictText:
         *coverage_rows(progress),
         ("steps", f"{progress.steps:,}, in {progress.seconds:.1f} s"),
         ("properties", ", ".join(campaign.judged)),
-        (
-            "rules",
-            describe_rules(
-                setup, campaign.unjudged, sent=campaign.sent, provided=campaign.provided
-            ),
-        ),
+        ("rules", rules),
         *reached_rows(progress.reached, campaign.milestones),
     )
     counts, space = dict(coverage_rows(progress)), setup.space
@@ -98,8 +94,7 @@ def _describe_runs(campaign: Campaign) -> str:
 
 
 def coverage_rows(coverage: Coverage) -> Iterator[tuple[str, str]]:
-    """Yield rows that count skipped deliveries, unsupported events, and messages of unknown
-    kinds."""
+    """Yield rows that count skipped deliveries, unsupported events, and unknown messages."""
     unmatched = coverage.deliveries_left_out - coverage.deliveries_gone
     skipped = f"{unmatched:,} skipped: no matching message"
     gone = f"; {coverage.deliveries_gone:,} skipped: the message is not in flight any more"

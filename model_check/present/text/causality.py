@@ -154,7 +154,6 @@ def _is_event(moment: AnyMoment, kind: type) -> bool:
 
 
 def _has_last_entry(durable: Log, log: Log) -> bool:
-    """Return whether the log on disk has the last entry of ``log``, or a snapshot that covers
-    it."""
+    """Return whether the log on disk has the last entry of ``log``, or a snapshot over it."""
     position = log.last_index - durable.snapshot_index
     return position <= 0 or durable.entries[position - 1 : position] == log.entries[-1:]

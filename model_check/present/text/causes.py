@@ -140,11 +140,8 @@ class ExplainedRun:
         is_minor, search = severity == "minor", self._describe_search()
         conditions = "" if is_minor else self._describe_conditions()
         if self.consequence_text:
-            title, lead, details = (
-                self._explanation(),
-                self.consequence_text,
-                self._consequence_details(),
-            )
+            title, lead = self._explanation(), self.consequence_text
+            details = self._consequence_details()
             briefer = [details if self._violation.property == TOTALITY else f"{lead}: {details}"]
         else:
             title = risk_of(names, self.harmful)
@@ -266,7 +263,7 @@ class ExplainedRun:
         return joined([f"a {words.get(condition, condition)}" for condition in (*cluster, *needs)])
 
     def _describe_search(self) -> str:
-        """Return how long a worse consequence was searched for; empty if there is no worse."""
+        """Return the result of the search for a worse consequence; empty if none can be worse."""
         consequence = self.consequence
         if consequence is None or self._violation.property in DATA_DAMAGE:
             return ""
@@ -282,8 +279,7 @@ class ExplainedRun:
         return f"{found} found in {consequence.steps:,} steps" if consequence.steps else ""
 
     def _last_mark_of_stall(self, stall: Stall) -> str:
-        """Return the remark on the last step of a stalled run, which notes an ignored message if a
-        read is stuck."""
+        """Return the remark on the last step of a stalled run."""
         if stall.key == "leader-ignored":
             return "this election was needless"
         last = self.run.moments[-1] if self.run.moments else None

@@ -119,9 +119,8 @@ def step_clauses(moment: AnyMoment, lateness: StepClause, is_decisive: bool) -> 
         if isinstance(moment.action.event, HeartbeatTimeout) and _sends_entries(moment):
             trigger = trigger._replace(text="is due to send AppendEntries")
         requests = ElectionTimeout | ClientRequest | ChangeRequest | Compact | WriteCompleted
-        is_implied = isinstance(moment.action.event, requests) and not as_custom(
-            moment.action.event
-        )
+        event = moment.action.event
+        is_implied = isinstance(event, requests) and not as_custom(event)
     return effects if effects and is_implied and not is_decisive else [trigger, *effects]
 
 
@@ -181,7 +180,8 @@ def _pulling_noun(message: PullMessage) -> StepClause:
 
 def _pushing_noun(message: AnyMessage) -> StepClause:
     """Return the noun for any other message. `understood` translates an implementation's own."""
-    match known := understood(message) if isinstance(message, AdapterMessage) else message:
+    known = understood(message) if isinstance(message, AdapterMessage) else message
+    match known:
         case RequestVote() | PreVote() | InstallSnapshot() | TimeoutNow():
             noun = _NOUNS[type(known)]
         case RequestVoteReply(vote_granted=granted):
@@ -267,8 +267,7 @@ def effect_clauses(moment: AnyMoment) -> Iterator[StepClause]:
 def _election_clauses(
     before: NodeState, after: NodeState, node: int | None
 ) -> Iterator[StepClause]:
-    """Yield the changes of role, term and vote: stepping down, and the most telling other
-    change."""
+    """Yield the changes of role, term and vote: stepping down, and the main other change."""
     term, vote = after.current_term, after.voted_for
     is_new_term = term != before.current_term
     is_new_role = is_new_term or type(before.role) is not type(after.role)

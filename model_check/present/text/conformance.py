@@ -39,22 +39,16 @@ def text_of_conformance(result: Conformance) -> VerdictText:
     """Return the words on the bounds and the size of the exploration."""
     found, setup = result.exploration, result.setup
     has_disk = "disk" not in result.hidden
+    rules = describe_rules(
+        setup, result.unjudged, result.steps_judged, sent=result.sent, provided=result.provided
+    )
     rows = (
         *describe_adapter(result.name, setup),
         ("bounds", describe_bounds(setup.space, of_our_core=False, has_disk=has_disk)),
         ("explored", describe_figures(found)),
         ("by", _describe_engine(result)),
         ("properties", ", ".join(result.judged)),
-        (
-            "rules",
-            describe_rules(
-                setup,
-                result.unjudged,
-                result.steps_judged,
-                sent=result.sent,
-                provided=result.provided,
-            ),
-        ),
+        ("rules", rules),
         *reached_rows(found.reached, result.milestones),
     )
     return VerdictText(

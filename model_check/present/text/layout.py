@@ -56,8 +56,7 @@ def fitted_answer(
 
 
 def key_steps(steps: Sequence[KeyStep], most: int) -> list[KeyStep]:
-    """Return the ``most`` important steps in their order: marked, else heavier, else later
-    steps."""
+    """Return the ``most`` important steps, in order: marked, else heavier, else later ones."""
     ranked = sorted(
         range(len(steps)), key=lambda index: (bool(steps[index].mark), steps[index].weight, index)
     )
@@ -200,8 +199,7 @@ def _verbatim(label: str, lines: Sequence[str]) -> list[Paragraph]:
 
 
 def _row_paragraphs(rows: Iterable[Caveat]) -> list[Paragraph]:
-    """Return a paragraph for each label, which lists the distinct non-empty rows with that
-    label."""
+    """Return a paragraph for each label, which lists its distinct non-empty rows."""
     by_label: dict[str, list[list[str]]] = {}
     for label, *wordings in dict.fromkeys(rows):
         if wordings[0]:
@@ -225,8 +223,7 @@ def _cause_title(number: int, cause: AnswerCause, wordings: Sequence[str]) -> Pa
 
 
 def _paragraphs_of_step(step: KeyStep) -> Iterator[Paragraph]:
-    """Yield the sentence of a step, and below it the remark that says why it is decisive, if
-    any."""
+    """Yield the sentence of a step, and below it any remark on why it is decisive."""
     place = f"{'>' if step.mark else ''} {step.place}  ".rjust(INDENT) if step.place else "  "
     yield Paragraph(place, [[step.text]]).cut(3)
     if step.mark:

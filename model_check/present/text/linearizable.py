@@ -97,19 +97,16 @@ def history_rows(judged: JudgedHistory) -> Iterator[tuple[str, str]]:
     """Yield labelled rows on the input, how it was interpreted, and the size of the search."""
     history, work, initial = judged.history, judged.found.work, judged.model.initial
     yield from _read_rows(history)
-    yield (
-        "history",
-        f"{judged.operations:,} operations, {judged.pending:,} of them of unknown outcome",
-    )
+    unknown = f"{judged.pending:,} of them of unknown outcome"
+    yield "history", f"{judged.operations:,} operations, {unknown}"
     # Remarks belong to no operation: events of Jepsen's fault injector, and unpaired `:info`.
     failed, remarks = history.failed, history.remarks
-    left_out = [
-        f"{failed:,} operation{'s' if failed > 1 else ''} that failed" if failed else "",
-        f"{remarks:,} event{'s' if remarks > 1 else ''} of the nemesis, or remarks"
-        if remarks
-        else "",
-    ]
-    yield "left out", "; ".join(filter(None, left_out))
+    left_out = []
+    if failed:
+        left_out.append(f"{failed:,} operation{'s' if failed > 1 else ''} that failed")
+    if remarks:
+        left_out.append(f"{remarks:,} event{'s' if remarks > 1 else ''} of the nemesis, or remarks")
+    yield "left out", "; ".join(left_out)
     keys = ", one for each independent key" if history.is_independent else ""
     start = "no value" if initial is None else shortened(repr(initial))
     at_first = "" if judged.model.name == "mutex" and initial is None else f"; at first {start}"

@@ -204,14 +204,10 @@ def _failed_write_hint(judged: JudgedHistory, refuted: RefutedLines) -> str:
 def _order_as_steps(refuted: RefutedLines, lines: Mapping[float, int]) -> Iterator[KeyStep]:
     """Yield the last operations of the explained order, and then the wrong answer, marked."""
     order, refusal = refuted.found.impasse.order, refuted.found.impasse.refusals[0]
-    for index, operation in enumerate(
-        [*order[-SHOWN:], refusal.operation], max(len(order) - SHOWN, 0)
-    ):
-        start = (
-            f"line {lines[operation.invoked]}"
-            if operation.invoked in lines
-            else f"time {operation.invoked}"
-        )
+    first = max(len(order) - SHOWN, 0)
+    for index, operation in enumerate([*order[first:], refusal.operation], first):
+        invoked = operation.invoked
+        start = f"line {lines[invoked]}" if invoked in lines else f"time {invoked}"
         end = "on"
         if isinstance(operation, Completed):
             end = f"to {lines.get(operation.responded, operation.responded)}"

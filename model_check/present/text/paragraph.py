@@ -56,7 +56,7 @@ class Paragraph:
         return (now - then) / (len(self.lines) - len(self.briefer))
 
     def reworded(self, most: int) -> Paragraph:
-        """Take briefer wordings until there are at most ``most`` lines or no more; return self."""
+        """Switch to briefer wordings until ``most`` lines suffice or none is left; return self."""
         while len(self.lines) > most and self.briefer:
             self.lines = self.briefer
         return self
@@ -95,7 +95,7 @@ class Paragraph:
                 self.lines = lines
 
     def _text(self, level: int) -> str:
-        """Return the items in their wording number ``level``, with equal texts merged and
+        """Return the items in their wording number ``level``. Equal texts are merged and
         counted."""
         counts = Counter(item[min(level, len(item) - 1)] for item in self.items)
         separator = "; " if any(" " in text for text in counts) else ", "

@@ -101,8 +101,7 @@ def _describe_failure(failure: str | None) -> list[str]:
 
 
 def as_mermaid(run: AnyReplay) -> str:
-    """Return a Mermaid sequence diagram: arrows for messages, notes for events and state
-    changes."""
+    """Return a Mermaid sequence diagram: arrows for messages, notes for events and changes."""
     lines = ["sequenceDiagram"]
     lines += [f"    participant S{node}" for node in range(1, len(run.initial) + 1)]
     for move in shown_moves(run):

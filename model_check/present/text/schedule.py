@@ -13,8 +13,8 @@ from spec.rules import RULES_BY_ID
 
 
 def text_of_schedule(played: PlayedSchedule, saved: str = "") -> VerdictText:
-    """Return the words on the run, with notes on the lines that were skipped or ended it
-    early. ``saved`` is the label in the schedule's heading, which may name a finding."""
+    """Describe a played schedule, with notes on the lines that were skipped or ended it early.
+    ``saved`` is the label in the schedule's heading, which may name a finding."""
     text = text_of_replay(played.replay, shows_length=False)
     actions = count(len(played.replay.run.moments), "action")
     is_cut = played.reason and played.replay.findings

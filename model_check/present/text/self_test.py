@@ -43,8 +43,7 @@ def describe_self_test(result: SelfTest, visible: Visibility | None) -> str:
 
 
 def _rows(result: SelfTest) -> Iterator[tuple[str, str]]:
-    """Yield rows on the adapter, what the test exercised, each passed check, and the failed
-    check."""
+    """Yield rows on the adapter, on what the test exercised, and on each check's result."""
     command = describe_command(result.adapter)
     yield "adapter", command if result.init is None else f"{result.init.name} ({command})"
     yield "features", ", ".join(sorted(result.init.features)) if result.init else ""
@@ -105,7 +104,5 @@ def _visibility_rows(visible: Visibility) -> Iterator[tuple[str, str]]:
     for name, bugs in visible.costs.items():
         examples = f", such as {bugs[0]}" if bugs else ""
         hidden = f"{len(bugs) or 'none'} of them{examples}"
-        yield (
-            "lacks",
-            f"{_LACKING.get(name, name)}, which hides {_HIDDEN_WITHOUT.get(name, hidden)}",
-        )
+        capability = _LACKING.get(name, name)
+        yield "lacks", f"{capability}, which hides {_HIDDEN_WITHOUT.get(name, hidden)}"

@@ -92,12 +92,10 @@ def _kind(sent: AnyMessage) -> str:
             return "ack" if success else "refusal"
         case RequestVoteReply(vote_granted=False) | PreVoteReply(vote_granted=False):
             return "refusal"
+        case _ if isinstance(sent, AdapterMessage):
+            return sent.kind.removeprefix("raft.")
         case _:
-            return (
-                sent.kind.removeprefix("raft.")
-                if isinstance(sent, AdapterMessage)
-                else type(sent).__name__
-            )
+            return type(sent).__name__
 
 
 def _describe_final_leader(run: AnyReplay, stall: Stall) -> str:

@@ -162,8 +162,7 @@ def joined(parts: Sequence[str]) -> str:
 
 
 class _NamedRead(NamedTuple):
-    """A read whose id is not unique in the run, with the action that begins it and a unique
-    name."""
+    """A read whose id occurs twice in the run: its first action, and a unique name."""
 
     begins: int
     node: int
@@ -190,8 +189,7 @@ def _names_of_reads(moments: Sequence[AnyMoment]) -> list[_NamedRead]:
 
 
 def with_names_of_reads(text: str, run: AnyReplay, node: int) -> str:
-    """Return ``text``, which is about the end of ``run``, with the reads of ``node`` named as in
-    `story`."""
+    """Return ``text``, about the end of ``run``, with ``node``'s reads named as in `story`."""
     reads = _names_of_reads(run.moments)
     return _with_names(text, {read.id: read.name for read in reads if read.node == node})
 

@@ -37,8 +37,7 @@ from spec.rules import RULES_BY_ID
 
 
 def summary(result: CheckResult) -> str:
-    """Return the verbose text of an exploration: the verdict, a row for each fact, and the
-    notes."""
+    """Return the verbose text of an exploration: the verdict, a row per fact, and the notes."""
     found = result.exploration
     rows = [
         ("core", result.setup.core or ""),
@@ -356,8 +355,7 @@ def describe_exercised(rule: Rule) -> str:
 
 
 def without_guard(ids: Iterable[str]) -> Iterator[str]:
-    """Yield a line for each of these rules that ``raft-ref prove`` does not assume, with the
-    reason."""
+    """Yield a line, with the reason, for each rule that ``raft-ref prove`` does not assume."""
     for rule in ids:
         if rule in WITHOUT_GUARD:
             yield f"not assumed by raft-ref prove: {rule}, since {WITHOUT_GUARD[rule]}"

@@ -92,8 +92,7 @@ def verdict_on_finding(finding: Finding) -> str:
 
 
 def finding_details(finding: Finding, cause: Cause[Finding], blamed: RuleViolation | None) -> str:
-    """Return what a finding violates, its consequence, the breach that it is ``blamed`` on, and the
-    first rule that its run breaks."""
+    """Describe a finding: its violation, consequence, ``blamed`` breach and first broken rule."""
     violation, actions, breach = finding.violation, len(finding.run.moments), finding.breach
     if finding.is_failure:
         # The explanation may be a whole stack trace, which the table of the run shows.
@@ -196,15 +195,13 @@ def text_of_replay(replay: ReplayResult, *, shows_length: bool = True) -> Verdic
     if has_diverged:
         reason += "; run raft-ref conform again, which adapts its runs to what your servers send"
     length = [("done again", f"{len(run.moments)} actions of a schedule")] if shows_length else []
+    rules = describe_rules(setup, replay.unjudged, sent=replay.sent, provided=replay.provided)
     rows = (
         *describe_adapter(replay.name, setup),
         ("servers", describe_servers(setup.space)),
         *length,
         ("properties", ", ".join(replay.judged)),
-        (
-            "rules",
-            describe_rules(setup, replay.unjudged, sent=replay.sent, provided=replay.provided),
-        ),
+        ("rules", rules),
     )
     return VerdictText(
         otherwise=reason,
