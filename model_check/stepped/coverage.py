@@ -111,7 +111,7 @@ def describe_shortfalls(found: Iterable[Shortfall]) -> str:
 
 
 def shortfalls(cover: Coverage, hidden: frozenset[str]) -> tuple[Shortfall, ...]:
-    """Yield the reasons why played runs without a finding are inconclusive."""
+    """Return the reasons why played runs without a finding are inconclusive."""
     return tuple(each for each in _shortfalls(cover, hidden) if each is not None)
 
 

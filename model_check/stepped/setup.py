@@ -76,7 +76,7 @@ class AdapterSetup:
         object.__setattr__(self, "adapter", adapter)
 
     def aged(self, age: ClusterAge | None) -> AdapterSetup:
-        """The setup for runs that begin at this age."""
+        """Return this setup for runs that begin at the term and index of ``age``."""
         return replace(self, space=replace(self.space, age=age))
 
     def widened(self, is_wide: bool) -> AdapterSetup:

@@ -49,9 +49,9 @@ def confirm(
 ) -> None:
     """Repeat ``run`` on a new process. ``before_each`` is called before each action, and may raise.
 
-    A run with ``histories`` was put together from learnt steps, and has never happened. It rests on
-    fingerprints and kinds of failures, so these must be equal, too. Any other run has happened, on
-    servers that were reset, and is repeated in that way.
+    With ``histories``, the run was assembled from a table of steps, and has never happened. The
+    table relies on fingerprints and kinds of failures, so these must match, too. Otherwise the run
+    has happened after a reset, so the new servers are reset first.
 
     Raises:
         AdapterFailed: if a step has another outcome now.

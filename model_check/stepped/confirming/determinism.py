@@ -33,11 +33,10 @@ from model_check.stepped.protocol.step_failure import StepFailed
 from raft_ref import NodeId
 
 PROCESSES = 8
-"""The maximum number of processes to compare. They miss a coin flip once in 128 times."""
+"""The most processes to compare. Eight miss a random two-way choice once in 128 times."""
 FEW_PROCESSES = 2
-"""The number of processes that are compared before a search is repeated without trust in
-fingerprints. It is low, since an adapter with incomplete fingerprints needs them in every
-search."""
+"""The processes to compare before a search is repeated without relying on fingerprints. The number
+is low, since an adapter with incomplete fingerprints pays for it in every search."""
 PASSES = 3
 """How often each process takes the run, with resets in between."""
 

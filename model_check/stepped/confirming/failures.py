@@ -29,4 +29,6 @@ def failure_label(description: str) -> str:
 
 def waste_of(failed: StepFailed) -> int:
     """The time that a failure wastes, counted in ordinary steps."""
-    return 0 if failed.is_alive else HANG_COST if failed.has_hung else RESTART_COST
+    if failed.is_alive:
+        return 0
+    return HANG_COST if failed.has_hung else RESTART_COST

@@ -45,8 +45,8 @@ def is_cleared(
 def clear(
     choice: FallbackChoice, finding: Finding, setup: AdapterSetup, hidden: frozenset[str]
 ) -> None:
-    """Add the fallbacks that allow the first rule that the run breaks, or else its violation. A
-    property that only restates a rule may be allowed although the run has broken another rule."""
+    """Add to ``choice`` the fallbacks that allow the first violation in the run of ``finding``.
+    Failing that, try the final violation, if it is of a property that only restates a rule."""
     first = first_breach(finding) or finding
     is_restated = first is not finding and finding.violation.property in REPLACING
     for each in (first, finding) if is_restated else (first,):

@@ -49,7 +49,7 @@ _TAKEN: BoundedCache[Hashable, tuple[tuple[AdapterOutcome, MonitoredStep], objec
 
 @lru_cache(maxsize=1 << 8)
 def _shared(names: frozenset[str]) -> frozenset[str]:
-    """Return one object for equal sets, since each step's cache lookups compare identity first."""
+    """Return one shared object for equal sets, so that cache lookups compare them by identity."""
     return names
 
 
@@ -141,7 +141,7 @@ class StepReader:
         return tuple(messages)
 
     def read_from(self, cluster: Cluster, node: NodeId, reply: EventReply) -> AdapterStep:
-        """Like `read`, for the last ``reply`` of ``cluster``, which reports an invalid reply.
+        """Like `read`, but an invalid ``reply`` raises the error of ``cluster``, which quotes it.
 
         Raises:
             AdapterFailed: if the reply violates the protocol.
@@ -169,7 +169,7 @@ class StepReader:
         """
         if reply is None:
             (reply,) = cluster.perform(node, (event,), from_start=False)
-        # Replies share their parts only if their lines are equal but for the number.
+        # Two replies share a state object only if their lines differ in `in_reply_to` alone.
         cause = id(event.message) if isinstance(event, Arrival) else event
         key = self, node, id(before), cause, id(reply.state)
         if (known := _TAKEN.get(key)) is not None:
@@ -177,7 +177,7 @@ class StepReader:
         learnt = self.read_from(cluster, node, reply)
         after = learnt.state
         if after is not before and after.fingerprint == before.fingerprint and after == before:
-            # A search knows an idle step by identity, which must not depend on a cache.
+            # Searches test `after is before` for an idle step, even if a cache has lost the state.
             learnt = replace(learnt, state=before)
         outcome = outcome_of(before, event, learnt, self.servers, reply.notes)
         both = outcome, monitored_step(node, before, event, outcome.state, outcome.outputs)

@@ -43,7 +43,7 @@ class AdapterResult(ABC):
     """The failure that has ended the check after its findings were confirmed."""
 
     def __post_init__(self) -> None:
-        # A rule that some steps leave undecided has been judged if another one breaks it.
+        # A broken rule counts as checked, even if other steps left it undecided.
         violated = {finding.violation.property for finding in self.findings}
         violated |= {finding.breach.rule.id for finding in self.findings if finding.breach}
         others = {name: why for name, why in self.unjudged.items() if name not in violated}

@@ -39,7 +39,7 @@ def up_to_finding(
         if is_promise(name) and promise_finding(replayed(result).uncut, setup, name):
             return result
         if found == name:
-            # If it comes earlier, the user has extended the run to show a consequence.
+            # If the first result ends later, the user has extended the run to show a consequence.
             run = at_last_breach(name, replayed(result)).run
             is_last = len(run.moments) >= len(replayed(first).run.moments)
             return result if is_last else first

@@ -34,7 +34,7 @@ def signatures_in(
 ) -> RunSignatures:
     """The signatures of a run that ends with a violation.
 
-    ``corruption`` is an earlier action, with the property that it violates. The finding then counts
+    ``corruption`` is an earlier action's number and the property it breaks. The finding then counts
     as a result of that violation, and gets its signatures.
     """
     assert run.violation is not None

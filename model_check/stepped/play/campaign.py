@@ -95,8 +95,8 @@ class Campaign(AdapterResult):
 
 
 def _lacks_contest(setup: AdapterSetup, selection: RunSelection, coverage: Coverage) -> bool:
-    """Whether the played runs should have had two candidates in one term, but never did. Other runs
-    only get a warning."""
+    """Whether no term had two candidates, although the mutants' runs on three voters should cause
+    that. Any other selection of runs only gets a warning for it."""
     has_three = setup.adapter.servers == len(setup.adapter.initial_voters) == 3
     is_wanted = (
         has_three and "mutants" in selection.kinds and "ElectionSafety" in setup.space.properties
@@ -150,7 +150,7 @@ def run_campaign(
                 if violating is not None:
                     break
                 with deadline.phase(PLAYING):
-                    pass
+                    pass  # raises if the deadline has passed
             if violating is None and _lacks_contest(setup, selection, progress):
                 played = player.drive(_contest, deadline.check)
                 progress.add(played.coverage)

@@ -158,8 +158,8 @@ class Player:
         *,
         passes_rules: bool = False,
     ) -> Played:
-        """Reset the servers, and let ``script`` take moves up to a violation; if it
-        ``passes_rules``, up to that of a property."""
+        """Reset the servers, and let ``script`` take moves up to a violation. With
+        ``passes_rules``, the run continues past broken rules, up to a violated property."""
         before_each()
         run, violated = Run(self.servers).resume(), []
         if not self.setup.space.rules:
@@ -209,12 +209,13 @@ class Player:
         return replace(played, coverage=coverage)
 
     def scripts(self, run: SelectedRun, *, is_known: bool) -> Iterator[Script]:
-        """The ways to play a run; first, as closely as the implementation allows.
+        """Yield the ways to play a run. The first follows it as closely as the implementation
+        allows.
 
-        Servers with asynchronous disks, or a thread that applies, play it twice: with fast ones,
-        then with slow ones. Sticky servers also play a run of Figure 2 literally, in which they
-        must ignore some candidates. A run that ``is_known`` to expose a bug is also followed by its
-        goals: after one no-op more, the same messages achieve something else.
+        Asynchronous disks and apply threads are fast at first, and slow in a second script. Servers
+        that ignore candidates while they have a leader also play a run of Figure 2 literally. If
+        the run ``is_known`` to expose a mutant, a further script follows its goals instead of its
+        messages, since one extra no-op entry changes what the same messages achieve.
         """
         others: list[Script] = []
         if isinstance(run, SeededRun):
@@ -232,7 +233,8 @@ class Player:
         yield from (partial(self._varied, each) for each in others)
 
     def _varied(self, script: Script, driver: RecordingDriver) -> None:
-        """A variation takes the servers away from the run, so skipped deliveries are no fault."""
+        """Take a ``script`` that departs from the run, so its skipped deliveries are not
+        counted."""
         try:
             self._completed(script, driver)
         finally:

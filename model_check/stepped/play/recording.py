@@ -60,8 +60,8 @@ class RecordingDriver(GoalDriver[AdapterMessage]):
         self.moments: list[AdapterMoment] = []
         self.coverage = Coverage(undecided=run.checker.rules.undecided)
         self.unknown: dict[AdapterMessage, int] = {}
-        """Messages of other kinds that were not delivered since they were last sent, oldest
-        first. Each has the number of the move that sent it."""
+        """The undelivered messages whose kinds are not in `SCRIPTED_KINDS`, oldest first. Each has
+        the number of the move that last sent it."""
         self._reached_by = reached_by
         self._sendings: dict[AdapterMessage, SentMessage[AdapterMessage]] = {}
 
@@ -119,7 +119,7 @@ class RecordingDriver(GoalDriver[AdapterMessage]):
     def complete_writes(
         self, node: NodeId, until: Callable[[ObservedState], bool] = lambda _: False
     ) -> None:
-        """Complete the outstanding writes of a server, ``until`` that is true of its state."""
+        """Complete the outstanding writes of a server, or stop once ``until`` accepts its state."""
         for _ in range(MOST_WRITES):
             if not (state := self.state(node)).outstanding_writes or until(state):
                 return

@@ -78,7 +78,7 @@ def _shortened(
 
 
 def minimal_finding(player: Player, finding: Finding, deadline: Deadline) -> Finding:
-    """Return ``finding`` with a run that has other labels if any single action is left out."""
+    """Return ``finding`` with a run from which no single action can be left out."""
 
     def without(longer: Finding, places: Collection[int]) -> Finding | None:
         rest = omitting((moment.action for moment in longer.run.moments), places)

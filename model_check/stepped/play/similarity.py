@@ -35,7 +35,7 @@ _FAR = 1 << 53
 """Added to the distance between an acknowledgement and a refusal, so that any two acknowledgements
 are more similar."""
 _ROUND = 1 << 20
-"""The distance between consecutive rounds, if one is wanted: it matters more than indexes."""
+"""The distance between consecutive read rounds, which outweighs a distance of indexes."""
 
 
 def most_similar(

@@ -170,7 +170,7 @@ class Translation:
             self._unknown_until(never, lambda _, sent: sent == start + 1)
 
     def _has_own_kinds(self, wanted: Message) -> bool:
-        """Whether the implementation has sent nothing of this kind, but may have kinds for it."""
+        """Whether the implementation has never sent this kind, but has sent kinds of its own."""
         sent = self._driver.coverage.sent
         return kind_name(type(wanted)) not in sent and not sent.keys() <= ADAPTER_TYPES.keys()
 
@@ -244,8 +244,8 @@ class Translation:
                 self._delivery(reply[0])
 
     def _after_request_timeout(self, wanted: Message) -> tuple[AdapterMessage, Similarity] | None:
-        """The most similar message, once the timer has fired that it may wait for. A leader that
-        does not announce itself waits for the follower's timer."""
+        """Fire the request timer that ``wanted`` may wait for, and return the most similar message.
+        A leader that does not announce itself waits for the follower's timer."""
         if RequestTimeout not in self._driver.servers.events:
             return None
         if not isinstance(wanted, AppendEntries):
@@ -373,4 +373,7 @@ def _refuses_pre_vote(message: AdapterMessage) -> bool:
 
 def _has_same_effect(found: tuple[AdapterMessage, Similarity] | None) -> bool:
     """Whether a message was found that grants, refuses or carries entries like the wanted one."""
-    return found is not None and found[1][0]
+    if found is None:
+        return False
+    _, (has_same_effect, _) = found
+    return has_same_effect

@@ -412,7 +412,7 @@ class Cluster(AdapterProcess):
 
     def _require_shape(self, node: NodeId, reply: ImpossibleReply) -> None:
         """Raise `AdapterFailed` if a reply with an impossible number is also malformed. The server
-        is blamed for the number only if the adapter got all else right."""
+        is blamed for the number only if the rest of the reply is valid."""
         mended, provided = reply.mended, self.init.provided
         try:
             observed_state(mended.state, mended.fingerprint, provided, custom=self.init.custom)

@@ -66,7 +66,7 @@ COMMAND = (sys.executable, "-m", "raft_ref.entry.core_adapter")
 _Part = dict[str, Any]
 _type_hints = lru_cache(get_type_hints)
 _LONG_FINGERPRINT = 4096
-"""Characters. A longer one counts as several in the memory of steps."""
+"""In the cache of steps, a fingerprint counts as one more item for each such length."""
 
 
 def configured(
@@ -186,7 +186,7 @@ class _Servers:
             reply["redirect"] = next(named, None)
         if answers := [*answers_of_core(event, outcome.outputs)]:
             reply["answers"] = answers
-        if (outcome.state, pending) != place[:2]:
+        if (outcome.state, pending) != (place.state, place.pending):
             place = self._place(node, outcome.state, pending)
         return place, reply | place.shown
 
@@ -244,7 +244,8 @@ def _encoded(value: Entry | Members) -> _Part:
 
 
 def _view(state: NodeState, pending: frozenset[int] | None, everyone: Members | None) -> _Part:
-    """``everyone`` stands in for members that a snapshot lacks; None if they cannot change."""
+    """Return ``state`` as the protocol reports it. ``everyone`` is used for a snapshot without
+    members, and is None if the members cannot change."""
     shown = _stored(state.persistent, everyone)
     shown |= {"role": role_name(state.role), "commit_index": state.commit_index}
     shown["in_contact"] = isinstance(state.role, Follower) and state.role.in_contact

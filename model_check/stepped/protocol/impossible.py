@@ -18,7 +18,7 @@ from model_check.encoding.messages import ADAPTER_FIELDS, MessagePart
 from model_check.encoding.parts import MOST
 
 _OF_THE_ADAPTER = ("in_reply_to", "from")
-"""Fields whose values the adapter has from the request."""
+"""The fields that the adapter copies from the request, so the Raft is not blamed for them."""
 
 _type_info = cache(inspect.type_info)
 
@@ -74,7 +74,7 @@ def _in_fields(data: dict[str, Any], expected: inspect.StructType, path: str) ->
 
 
 def _in_message(data: dict[str, Any], expected: inspect.StructType) -> Iterator[str]:
-    """A message is named by its kind, not by its place: the same fault is then one finding."""
+    """Like `_in_fields`, but name the message by its kind, so that one fault is one finding."""
     kind = str(data.get("kind"))
     found = [*_in_fields(data, expected, "")]
     if kind in ADAPTER_FIELDS and "fields" in data:

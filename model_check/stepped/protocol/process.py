@@ -48,13 +48,13 @@ _KEPT_STDERR_LINES = 1000
 comes before its stack."""
 _CHUNK = 1 << 16
 _BRIEF_POLL = 20
-"""Milliseconds."""
+"""The milliseconds to wait for a reply on the fast path."""
 _LONGEST_POLL = 3600
-"""Seconds. The system call takes milliseconds in 32 bits."""
+"""The longest poll in seconds, since the system call takes milliseconds in 32 bits."""
 EXIT_TIMEOUT = 1.0
 """Seconds within which an idle adapter may exit at the end of its input, before it is killed."""
 MOST_MISSED_EXITS = 5
-"""The number of such kills in a row after which a command is no longer waited for. It may ignore
+"""After this many kills in a row, a command's exit is no longer waited for. The command may ignore
 the end of its input, and a check starts hundreds of processes."""
 _missed_exits = Counter[tuple[str, ...]]()
 
@@ -165,7 +165,8 @@ class AdapterProcess:
                 replies.append(decode_reply(line, request))
             except AdapterProtocolError as error:
                 hint = "" if looks_like_reply(line) else f"; {STDOUT_IS_FOR_REPLIES}"
-                hint += "; write null for no vote" * str(error).endswith(".voted_for`")
+                if str(error).endswith(".voted_for`"):
+                    hint += "; write null for no vote"
                 raise self._failed(f"{error}{hint}", text, line) from None
         return replies
 

@@ -153,7 +153,7 @@ def _add(schedule: TextSchedule, number: int, text: str, words: list[str]) -> No
 
 
 def _burst(words: list[str], room: int) -> list[str]:
-    """The commands or the reads of a line such as ``request 1 v3 to v67``."""
+    """Expand a line such as ``request 1 v3 to v67`` to at most ``room`` commands or reads."""
     ends = [re.fullmatch(BURST_END, each) for each in words[2::2]]
     first, last = ends[0], ends[-1]
     if len(words) != 5 or not first or not last or first[1] != last[1]:
@@ -167,6 +167,7 @@ def _burst(words: list[str], room: int) -> list[str]:
 
 
 def _set(schedule: TextSchedule, words: list[str]) -> None:
+    """Apply a line with a setting, such as ``servers 5``, to ``schedule``."""
     match words:
         case ["servers", count]:
             schedule.servers = _number(count, "servers", MAX_RUN_SERVERS)

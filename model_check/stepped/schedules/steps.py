@@ -34,7 +34,7 @@ from raft_ref.event_kinds import (
 )
 
 CRASH = "crash"
-"""Another word for ``restart``; the one that is written."""
+"""A synonym of ``restart``. Saved schedules use this word."""
 EVENT_WORDS: Mapping[str, EventKind] = {**KINDS_BY_WORD, CRASH: KINDS_BY_TYPE[Restart]}
 """The event for the first word of a line. An omitted number is 0; see `EventStep.event_at`."""
 LEASES = "leases"
@@ -44,7 +44,7 @@ WRITES = "writes"
 APPLIES = "applies"
 """In the setting ``manual``: a thread that applies takes a turn only where the schedule says so."""
 BURST_END = r"([A-Za-z_]{0,20})([1-9][0-9]{0,17})"
-"""The first or the last command of a burst, or read: a prefix and a number."""
+"""Matches either end of a range such as ``v3 to v67``: a prefix and a number."""
 GROUPS = ("voters", "outgoing", "learners")
 """The fields of `Members`, as the words of ``change`` and ``expect``."""
 
@@ -157,7 +157,7 @@ class MessageStep:
         )
 
     def pulled(self) -> MessageStep | None:
-        """The step for a Raft that pulls, if that has another kind of message for it."""
+        """Return this step for a Raft whose followers pull; None if it has no such message."""
         if self.kind not in _PULLED or FieldTest("success", "=", False) in self.tests:
             return None
         tests = (

@@ -11,7 +11,7 @@ import re
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from itertools import groupby
-from typing import cast
+from typing import Literal, cast
 
 from model_check.encoding.messages import FIGURE_2_KINDS, AdapterMessage, own_name
 from model_check.findings.crashes import without_traceback
@@ -205,8 +205,9 @@ def _describing(
     tests = (FieldTest(name, "=", fields[name]) for name in effect)
     has_entries = FieldTest("entries", ">", 0)
     is_pending = mailbox.is_pending(message)
+    arrival: Literal["deliver", "redeliver"] = "deliver" if is_pending else "redeliver"
     step = MessageStep(
-        "lose" if isinstance(action, Lose) else "deliver" if is_pending else "redeliver",
+        "lose" if isinstance(action, Lose) else arrival,
         0 if mailbox.is_fifo else -1,
         message.kind,
         *link_of(message),

@@ -1,4 +1,4 @@
-"""The self-test and its result: it records runs, says what they lack, and has them repeated."""
+"""Runs the self-test: records some runs, checks what they reach, and repeats them."""
 
 from __future__ import annotations
 
@@ -60,7 +60,7 @@ NO_MESSAGE = "no server sent a message: election_timeout must start an election"
 
 RANDOM_RUNS = 3
 REPETITIONS = 12
-"""An event that leads to a new fingerprint so often in a row probably does so for ever."""
+"""If repeating an event gives this many new fingerprints, it probably always will."""
 
 
 @dataclass(frozen=True)
@@ -94,8 +94,8 @@ class SelfTest:
     failed_step: str = ""
     """The label of the failure of a server, if that is the shortfall."""
     custom_failure: str = ""
-    """How a server failed in the run with custom events. It is no shortfall: such events provoke
-    bugs, which searches report, and a baseline may know."""
+    """How a server failed in the run with custom events. This is only a warning: such events
+    provoke bugs of the Raft, which the searches report and a baseline may accept."""
     replayed_steps: int = 0
     """The steps of simulated runs that a replay has verified."""
     five_servers: str = ""
@@ -183,9 +183,11 @@ def self_test(
 
 
 def with_five_servers(result: SelfTest) -> SelfTest:
-    """Repeat a passed self-test with five servers, and return ``result`` with the outcome; or the
-    new result, if the adapter fails. More peers expose more unordered sets. An adapter need not
-    support five servers."""
+    """Repeat a passed self-test with five servers, where unordered sets of peers show more often.
+
+    Return the new result if the adapter fails, and otherwise ``result`` with a note on the outcome.
+    An adapter need not support five servers.
+    """
     if result.verdict != "passed":
         return result
     five = self_test(replace(result.adapter, servers=5), is_brief=True)
@@ -201,8 +203,8 @@ def with_five_servers(result: SelfTest) -> SelfTest:
 
 
 def _refused_presets(adapter: Adapter, cluster: Cluster) -> list[str]:
-    """Start the defaults and each preset, and return a shortfall for each refusal: searches would
-    draw again in silence. Afterwards, the servers are new and have their first settings."""
+    """Try the defaults and each preset, and return a message for each that the adapter refuses. A
+    search would skip them silently. Afterwards, the servers are new, with their first settings."""
     declared, refused = cluster.init.settings, []
     if not declared:
         return []
@@ -239,7 +241,7 @@ def _record(
                 runs[-1].append(step)
                 check_time()
             for node in range(1, len(initial) + 1):
-                cluster.perform(node, [], from_start=True)
+                cluster.perform(node, [], from_start=True)  # a reset
     except StepFailed as failed:
         if failed.position == RESET:
             raise
@@ -340,14 +342,14 @@ def _idle_events(result: SelfTest) -> Iterator[str]:
 def _endless_fingerprints(
     cluster: Cluster, steps: Sequence[RecordedStep]
 ) -> Iterator[EndlessFingerprint]:
-    """A warning if a repeated event changes the fingerprint each time, and neither a message nor
-    anything that bounds limit."""
+    """Yield a warning if repeating a heartbeat or a restart changes the fingerprint every time,
+    although the visible state and the messages stay the same."""
     for kind in (HeartbeatTimeout, Restart):
         step = next((step for step in steps if isinstance(step.history[-1], kind)), None)
         if step is None:
             continue
         history = step.history + step.history[-1:] * REPETITIONS
-        with suppress(StepFailed):  # a new step, so a matter of the Raft
+        with suppress(StepFailed):  # a crash on a new step is a bug of the Raft
             replies = cluster.perform(step.node, history, from_start=True)[-REPETITIONS:]
             states = [AdapterStep(step_in(reply, step.node, cluster).state) for reply in replies]
             if len(set(states)) < REPETITIONS or len(set(map(without_fingerprint, states))) > 1:
@@ -365,8 +367,8 @@ def _endless_fingerprints(
 def _counts_tokens(
     cluster: Cluster, node: NodeId, history: Sequence[AdapterEvent], replies: Sequence[EventReply]
 ) -> bool:
-    """Whether the last repetition in ``history`` changes the server's messages. A counter of
-    tokens does, and belongs in the fingerprint. ``replies`` are those to the repetitions."""
+    """Whether the last repetition in ``history`` changes the server's messages, as a counter of
+    requests does. Such a counter belongs in the fingerprint. ``replies`` answer the repetitions."""
     one, other = replies[-2:]
     if not other.messages and "election_timeout" in cluster.init.provided:
         one, other = (

@@ -1,9 +1,9 @@
-"""Finds a translation that contradicts itself: a field that never agrees with the other reports.
+"""Finds message fields that an adapter always translates wrongly.
 
-A whole check would report such a field as a broken rule. But a bug of a Raft needs its occasion,
+``conform`` would report such a field as a broken rule. But a bug of a Raft shows only sometimes,
 whereas a wrong translation is wrong every time, in a cluster that still elects and commits. So a
-field counts only if it is wrong in all messages of its kind. Even that may be the library's doing,
-so the result is inconclusive, and not a failure of the adapter.
+field counts only if it contradicts its sender's state in all messages of its kind. The library may
+still be at fault, so the self-test is then inconclusive, and does not fail.
 
 Only ``raft-ref adapter test`` does this. ``conform`` shows the run that breaks the rule.
 """
@@ -23,7 +23,7 @@ from raft_ref import AppendEntries, AppendEntriesReply, Leader, RequestVote, Req
 from raft_ref.messages import Message, PreVote, PreVoteReply, ReadIndex, ReadIndexReply
 
 LEAST_CASES = 2
-"""A single message does not show what its kind always has."""
+"""The fewest messages of a kind from which a field counts as always wrong."""
 OR_A_BUG = "If the library really does that, raft-ref conform shows the run"
 
 
@@ -38,7 +38,7 @@ class _Comparison(NamedTuple):
 
 
 def with_contradictions(result: SelfTest) -> SelfTest:
-    """Return ``result`` with a shortfall for each contradiction, if it has passed so far."""
+    """Return a passed ``result`` as inconclusive if a field is always wrong or always missing."""
     if result.verdict != "passed":
         return result
     found = [*_wrong_fields(result), *_missing_fields(result)]

@@ -1,7 +1,7 @@
-"""Finds the mistakes of a translation that show only when two logs differ.
+"""Finds an adapter's mistakes of translation that show only when two logs conflict.
 
-A bug of a Raft shows on the same occasion. So a mistake counts only if the servers act correctly,
-and merely their reports do not fit. Only ``raft-ref adapter test`` does this.
+Bugs of a Raft show in the same runs. So a mistake counts only if the servers act correctly, and
+just the adapter's reports are wrong. Only ``raft-ref adapter test`` does this.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ _NO_FLAG = "describe a reply without a flag as a LastEntryReply"
 
 
 def with_diverged_logs(result: SelfTest) -> SelfTest:
-    """Return ``result`` with a shortfall for each such mistake, if it has passed so far."""
+    """Return a passed ``result`` as inconclusive if runs with conflicting logs show a mistake."""
     adapter = result.adapter
     is_suited = adapter.servers == len(adapter.initial_voters) == 3
     if (
@@ -43,7 +43,7 @@ def with_diverged_logs(result: SelfTest) -> SelfTest:
             runs = _DivergedRuns(cluster, StepReader.of(adapter, cluster).initial)
             found = [*runs.log_in_memory(), *runs.misread_replies()]
     except StepFailed:
-        return result  # a whole check has this finding
+        return result  # a crash is a bug of the Raft, which conform reports
     except AdapterFailed as failure:
         return replace(result, failure=failure)
     return replace(result, shortfalls=(f"{'; '.join(found)}. {OR_A_BUG}",)) if found else result
@@ -56,7 +56,7 @@ class _DivergedRuns(NamedTuple):
     initial: tuple[ObservedState, ...]
 
     def _new_run(self) -> RunRecorder:
-        self.cluster.repeat(len(self.initial), [])
+        self.cluster.repeat(len(self.initial), [])  # resets all servers
         return RunRecorder(self.cluster, self.initial)
 
     def log_in_memory(self) -> Iterator[str]:
@@ -75,7 +75,8 @@ class _DivergedRuns(NamedTuple):
             )
 
     def misread_replies(self) -> Iterator[str]:
-        """Yield the mistakes if S3 reads a reply of S1 against its flag, and is right to do so."""
+        """Yield a mistake if the leader S3 rightly acts against the reported ``success`` of a
+        reply."""
         run = self._new_run()
         logs = {step.node: step.result.state.log for step in run.diverging()}
         steps = [*run.losing((2,), 3, *_HEARTBEATS)]

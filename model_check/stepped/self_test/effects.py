@@ -1,10 +1,10 @@
-"""Finds the declared events and features without effect, which leave a whole check inconclusive.
+"""Finds the events and features that an adapter declares, but that never have an effect.
 
-An event may need a setting or a lost message to do anything. So it is reported only after further
-runs under every value of every setting. These runs have fixed seeds, and are taken only while an
-event is still without effect.
+They would make ``conform`` inconclusive, so ``raft-ref adapter test`` reports them early.
 
-Only ``raft-ref adapter test`` does this. ``conform`` measures the effects in its own searches.
+An event may do nothing until a setting is changed or a message is lost. So before an event is
+reported, further runs try every value of every setting. These runs have fixed seeds, and stop once
+every event has had an effect.
 """
 
 from __future__ import annotations
@@ -49,19 +49,20 @@ RANDOM_SETTINGS = 8
 """The number of random combinations of settings, for an effect that needs several values."""
 WALK_STEPS = 150
 LEAST_VOTERS = 3
+"""In a smaller cluster, some events have no effect even in a correct Raft."""
 
 _EVENTS = {**EVENT_TYPES, "disk": WriteCompleted}
 """The events by the names that declare them."""
 _MAY_DO_NOTHING = frozenset({"contact_lost", "compact"})
-"""The protocol allows the first to do nothing, and a server may have compacted its log unasked."""
+"""Never reported: ``contact_lost`` may do nothing, and a log may be compacted already."""
 _MILESTONES = {
     name: milestone
     for name in ("noop", "follower_reads", "joint_consensus")
     for milestone in FEATURE_MILESTONES[name]
     if milestone.name == FEATURES[name].milestone
 }
-"""The features that can be declared in vain without breaking a rule or failing an earlier check,
-each with the milestone that shows its effect."""
+"""The milestone that shows the effect of each feature. Only these features are listed, since a rule
+or an earlier check notices if any other feature is declared but missing."""
 _REMEDIES = {
     "noop": "describe that entry without a command, or do not declare noop (in a kit, unset NoOp)",
     "follower_reads": "report the follower's answer, or do not declare follower_reads",
@@ -79,8 +80,8 @@ _REMEDIES = {
 
 
 def with_effects(result: SelfTest) -> SelfTest:
-    """Return ``result`` with a shortfall for each event or feature without effect, if it has passed
-    so far. Fewer than three voters do not give every event its occasion."""
+    """Return ``result``, made inconclusive if a declared event or feature has no effect. A result
+    that has not passed is returned unchanged."""
     adapter, init = result.adapter, result.init
     if result.verdict != "passed" or init is None or len(adapter.initial_voters) < LEAST_VOTERS:
         return result
@@ -88,10 +89,11 @@ def with_effects(result: SelfTest) -> SelfTest:
     if {"applied", "commit_index", "log", "role"} <= init.provided:
         idle |= _MILESTONES.keys() & init.features
     try:
-        if idle := _without_effect(idle, result.steps, adapter.servers):
+        idle = _without_effect(idle, result.steps, adapter.servers)
+        if idle:
             idle = _idle_in_further_runs(adapter, init, idle)
     except StepFailed:
-        return result  # a whole check has this finding, whatever else its events do
+        return result  # a crash is a bug of the Raft, which conform reports
     except AdapterFailed as failure:
         return replace(result, failure=failure)
     return replace(result, shortfalls=tuple(map(_describe, sorted(idle))))
@@ -119,8 +121,10 @@ def _without_effect(names: set[str], steps: Sequence[RecordedStep], servers: int
     effective = {
         type(step.history[-1])
         for step in steps
-        if (done := step.result).state != step.before
-        or any((done.messages, done.applied, done.restored, done.answers))
+        if step.result.state != step.before
+        or any(
+            (step.result.messages, step.result.applied, step.result.restored, step.result.answers)
+        )
     }
 
     def has_effect(name: str) -> bool:
@@ -144,7 +148,8 @@ def _idle_in_further_runs(adapter: Adapter, init: InitOk, idle: set[str]) -> set
             with suppress(OptionsRefused):  # not all values go together
                 cluster.configure(settings)
                 for steps in _runs(adapter, cluster, seed):
-                    if not (idle := _without_effect(idle, steps, adapter.servers)):
+                    idle = _without_effect(idle, steps, adapter.servers)
+                    if not idle:
                         return idle
     return idle
 
@@ -172,4 +177,4 @@ def _runs(adapter: Adapter, cluster: Cluster, seed: int) -> Iterator[list[Record
     plans += [*directed_plans(cluster.init), walk]
     for plan in plans:
         yield [*plan(RunRecorder(cluster, initial))]
-        cluster.repeat(len(initial), [])
+        cluster.repeat(len(initial), [])  # resets all servers

@@ -18,7 +18,7 @@ from raft_ref import ElectionTimeout, NodeId
 from raft_ref.features import MEMBERSHIP
 
 _MANY, _FEW = 7, 2
-"""The sizes to try. The second is for a Raft that cannot start servers beyond its list."""
+"""The cluster sizes to try. `_FEW` is for a Raft that cannot start servers beyond its list."""
 
 
 def undeclared_size(adapter: Adapter, init: InitOk) -> int | None:
@@ -32,7 +32,7 @@ def undeclared_size(adapter: Adapter, init: InitOk) -> int | None:
             size = len(listed)
             if size <= _FEW or size == servers or max(listed) != size:
                 return None
-            # A Raft may ask only a few peers at a time. But then all its servers ask equally many.
+            # A correct Raft may ask only a few peers at a time, so ask the last server, too.
             return (
                 size if size > servers or _asked_by(cluster, servers) in (listed, set()) else None
             )

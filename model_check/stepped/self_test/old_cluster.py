@@ -1,4 +1,4 @@
-"""The self-test of a ``reset`` with a ``snapshot``."""
+"""Tests that an adapter can reset its servers to a snapshot with a high term and index."""
 
 from __future__ import annotations
 
@@ -17,11 +17,11 @@ from model_check.stepped.self_test.recording import RecordedStep
 from raft_ref import Restart
 
 TERM, INDEX = 85, 70
-"""Below every boundary, so that a bug of age is not taken for a fault of the adapter."""
+"""Too low to overflow anything, so that such a bug of the Raft is not blamed on the adapter."""
 
 
 def try_old_start(adapter: Adapter, cluster: Cluster, steps: Sequence[RecordedStep]) -> None:
-    """Begin an old cluster, if the adapter offers that. ``steps`` are those of a new one.
+    """Reset the servers to a snapshot, if the adapter can. ``steps`` come from a new cluster.
 
     Raises:
         AdapterFailed: if its states are wrong, differ between servers, or are not durable.

@@ -1,4 +1,4 @@
-"""Runs of the self-test. No property or rule is checked on them.
+"""Takes and records the runs of the self-test. No property or rule is checked on them.
 
 Messages arrive in order and once. In the `directed_plans` and the random walk, only restarts lose
 them, so those runs suit every network.
@@ -38,7 +38,7 @@ from raft_ref.event_kinds import (
 from spec.extensions.membership.unique_ids import UNIQUE_IDS
 
 MOST_DELIVERIES = 40
-"""After one event, since some servers answer each other for ever."""
+"""The limit on deliveries after one event, since some servers answer each other for ever."""
 RANDOM_STEPS = 40
 MOST_TIMEOUTS = 3
 """How often a timer fires in a row, since a server may count the rounds without an answer."""
@@ -74,8 +74,8 @@ class RunRecorder:
         self._first_members = last_members(initial[0].log).servers
 
     def orderly(self) -> Iterator[RecordedStep]:
-        """An election, a command, the events of features, restarts of all servers, and the same
-        with another leader."""
+        """Yield the steps of an election, a command, the events of each feature, and a restart of
+        all servers. S1 leads first; then the last server does the same."""
         for node in (1, len(self._states)):
             for name in (
                 "election_timeout",
@@ -107,7 +107,7 @@ class RunRecorder:
             yield from self._cause(1, name)
             yield from self._settle(without=last)
         yield from self._cause(last, "restart")
-        yield from self._in_turn("propose", *["heartbeat_timeout"] * 3)
+        yield from self._at_first_server("propose", *["heartbeat_timeout"] * 3)
         yield from self._cause(last, "restart")
 
     def changing(self) -> Iterator[RecordedStep]:
@@ -115,7 +115,7 @@ class RunRecorder:
         If ids must be unique, it leaves last."""
         everyone, last = frozenset(self._states), frozenset({len(self._states)})
         others = everyone - last
-        yield from self._in_turn("election_timeout", "propose", "heartbeat_timeout")
+        yield from self._at_first_server("election_timeout", "propose", "heartbeat_timeout")
         goals = [Members(others), Members(others, learners=last), Members(everyone)]
         if UNIQUE_IDS in self._cluster.init.requires and last <= self._first_members:
             goals.append(goals.pop(0))
@@ -125,8 +125,8 @@ class RunRecorder:
                 request = change_towards(goal, state.log, self._cluster.init.features)
                 if others and last_members(state.log) != goal and can_occur(request, state):
                     yield self._take(1, request)
-                    yield from self._in_turn(*["heartbeat_timeout"] * 2)
-            yield from self._in_turn("compact")
+                    yield from self._at_first_server(*["heartbeat_timeout"] * 2)
+            yield from self._at_first_server("compact")
         for server in self._states:
             yield from self._cause(server, "restart")
 
@@ -141,25 +141,25 @@ class RunRecorder:
                         yield from self._cause(server, timer)
             for server in self._states:
                 yield from self._cause(server, "contact_lost")
-            yield from self._in_turn("election_timeout", "propose", "heartbeat_timeout")
+            yield from self._at_first_server("election_timeout", "propose", "heartbeat_timeout")
             yield from self._retry(1)
 
     def of_features(self) -> Iterator[RecordedStep]:
         """A follower's read and a joint change, each with heartbeats until it must have ended."""
         heartbeats = self._provided("heartbeat_timeout", "request_timeout") * MOST_TIMEOUTS
-        yield from self._in_turn("election_timeout", "propose", *heartbeats)
+        yield from self._at_first_server("election_timeout", "propose", *heartbeats)
         yield from self._retry(1)
         yield from self._cause(2, "read")
-        yield from self._in_turn(*heartbeats, "propose")
+        yield from self._at_first_server(*heartbeats, "propose")
         if "joint_consensus" in self._cluster.init.features:
             goal = Members(frozenset(self._states) - {len(self._states)})
             yield self._take(1, change_towards(goal, self._states[1].log, ["joint_consensus"]))
-            yield from self._in_turn(*heartbeats)
+            yield from self._at_first_server(*heartbeats)
 
     def diverging(self, last_index: int = 0) -> Iterator[RecordedStep]:
         """Of three servers, S3 comes to lead with uncommitted entries. S1 is cut off, fills its log
         in an older term up to ``last_index``, by default that of S3, and asks for votes."""
-        yield from self._in_turn("election_timeout", "propose", "heartbeat_timeout")
+        yield from self._at_first_server("election_timeout", "propose", "heartbeat_timeout")
         yield from self._elect_without_first(2)
         yield from self.losing((1,), 2, "propose", "heartbeat_timeout")
         yield from self._elect_without_first(3)  # its first request does not match at S1
@@ -195,7 +195,7 @@ class RunRecorder:
             self._in_flight = [it for it in self._in_flight if it.destination not in cut_off]
             yield from (self._take(*work) for work in self._pending()[:1])
 
-    def _in_turn(self, *names: str) -> Iterator[RecordedStep]:
+    def _at_first_server(self, *names: str) -> Iterator[RecordedStep]:
         """Events at the first server, each followed by all messages."""
         for name in names:
             yield from self._cause(1, name)
@@ -267,7 +267,7 @@ class RunRecorder:
     def custom(self) -> Iterator[RecordedStep]:
         """Yield the steps of a run that commits a command, and then causes each custom event at the
         first server that allows it."""
-        yield from self._in_turn("election_timeout", "propose")
+        yield from self._at_first_server("election_timeout", "propose")
         for kind in self._cluster.init.events:
             for node, state in self._states.items():
                 other = node % len(self._states) + 1

@@ -58,7 +58,7 @@ class StepRepeater:
         """The events of the last run that was repeated, as far as it has come."""
         self._initial = dict(enumerate(map(AdapterStep, initial), start=1))
         self._unstable: AdapterFailed | None = None
-        """The first difference of fingerprints alone, which only the last check reports."""
+        """The first step in which only the fingerprint differed. The last check reports it."""
 
     def checks(self, runs: Sequence[Sequence[RecordedStep]]) -> Iterator[AdapterCheck]:
         """Run the checks on the recorded ``runs``, and yield the name of each that passes."""
@@ -82,7 +82,7 @@ class StepRepeater:
         for run in runs:
             self._repeat(run, _NOT_DETERMINISTIC)
             for node in self._initial:
-                self._cluster.perform(node, [], from_start=True)
+                self._cluster.perform(node, [], from_start=True)  # a reset, checked only below
         yield "determinism"
         try_old_start(adapter, self._cluster, [*chain(*runs)])
         for run in runs:

@@ -37,8 +37,8 @@ class _TimedSimulation(SimulationSearch):
     """A simulation that can also measure the adapter's speed."""
 
     def low_speed(self) -> float | None:
-        """Return the most steps a second in some short requests, if all were far slower than
-        declared. Return None if a server hangs or exits, since that distorts the time."""
+        """Return the best measured speed in steps a second, if it is far below the declared speed.
+        Return None otherwise, or if a server hangs or exits, since that distorts the time."""
         servers, coverage, best = self._servers, self.coverage, 0.0
         cluster, end = servers.process.cluster, perf_counter() + WARM_UP_SECONDS
         while (start := perf_counter()) < end:

@@ -1,8 +1,8 @@
-"""Computes which of the catalogue's bugs an adapter's reports could show.
+"""Computes which mutants a check could expose with the fields and events of an adapter.
 
 The recorded run of each bug is taken on its mutant, and checked with only the properties, rules and
-events that the adapter provides. Another run may show a bug that this one does not. Whether a
-search comes upon the run is another question.
+events that the adapter provides. This is an estimate: another run may expose more, and a
+search may never find the run.
 """
 
 from __future__ import annotations
@@ -36,20 +36,20 @@ from spec.rules import RULES_BY_ID
 
 @dataclass(frozen=True, kw_only=True)
 class Visibility:
-    """The cost of what an adapter does not provide."""
+    """The mutants that stay hidden because of what an adapter does not provide."""
 
     known: int
     """The number of mutants."""
     invisible: tuple[str, ...]
-    """The ids of those that their run does not show through this adapter."""
+    """The ids of the mutants whose recorded runs show nothing through this adapter."""
     costs: dict[str, tuple[str, ...]]
-    """For each field, event, kind of message or size of cluster that it lacks: the bugs that this
-    lack alone would hide."""
+    """For each missing field, event, kind of message or size of cluster: the mutants that it alone
+    would hide."""
 
 
 def visibility(provided: Collection[str], features: Collection[str] = ()) -> Visibility:
-    """The visibility through an adapter that provides these fields and events, of the bugs that a
-    Raft with these features can have."""
+    """Return which mutants of these ``features`` are hidden from an adapter that has only the
+    ``provided`` fields and events."""
     bugs = harmful_mutants(features)
     lacking = BASIC_NAMES.union(get_args(OptionalName)).difference(provided)
     return Visibility(
@@ -60,8 +60,8 @@ def visibility(provided: Collection[str], features: Collection[str] = ()) -> Vis
 
 
 def visibility_after(tested: SelfTest) -> Visibility | None:
-    """The `visibility` through a ``tested`` adapter, less the bugs whose runs need a kind of
-    message that it never sent, or more servers than it supports. None if it has failed."""
+    """Like `visibility`, but also hide the mutants that need a kind of message that the ``tested``
+    adapter never sent, or more servers than it supports. None if the self-test has failed."""
     if tested.init is None or tested.failure:
         return None
     declared = visibility(tested.init.provided, tested.init.features)

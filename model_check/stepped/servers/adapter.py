@@ -114,7 +114,7 @@ class AdapterServers(Servers[AdapterMessage]):
         self._begin(reader, shortcuts=shortcuts)
 
     def _declare(self, reader: StepReader) -> None:
-        """Set all that depends on the adapter's declarations, and so on its settings."""
+        """Set the attributes that depend on the adapter's declarations, and so on its settings."""
         setup = self.given.declaring(reader.init.features)
         if (checker := self._checkers.get(key := (setup.features, reader.hidden))) is None:
             checker = self._checkers[key] = setup.checker(reader.hidden)
@@ -145,7 +145,7 @@ class AdapterServers(Servers[AdapterMessage]):
         self.no_unknown_fetches = NO_UNKNOWN_FETCHES in reader.init.reports
 
     def _begin(self, reader: StepReader, *, shortcuts: bool) -> None:
-        """Set all that depends on the age, at which the process has just begun."""
+        """Set the attributes that depend on the initial states, which ``reader`` has just read."""
         self.reader, self.initial, self._age = reader, reader.initial, self._cluster.age
         fingerprints = [state.fingerprint for state in reader.initial]
         self._shortcuts = Shortcuts(fingerprints) if shortcuts else None
@@ -206,7 +206,7 @@ class AdapterServers(Servers[AdapterMessage]):
         return self.given.adapter.settings
 
     def started(self, age: ClusterAge | None, chosen: ChosenSettings) -> Self | None:
-        """Servers of this age and these settings in the same process, if they can begin so."""
+        """Return servers with this age and these settings, in the same process; None if refused."""
         if (age, chosen) == (self.setup.age, self._chosen):
             return self
         if (reader := self.process.begin_at(age, chosen)) is None:
@@ -231,8 +231,7 @@ class AdapterServers(Servers[AdapterMessage]):
 
     def memoized(self) -> Servers[AdapterMessage] | None:
         """Return these servers with cached steps, in a process of their own; None once the cache
-        has proved wrong. They are valid until servers of another age or other settings are asked
-        for."""
+        has proved wrong. The result is valid until a call for another age or other settings."""
         if not self._memoized:
             self._memoized.append(MemoizedServers(self.given))
         (last,) = self._memoized
@@ -426,9 +425,10 @@ class MemoizedServers(AdapterServers):
         super()._begin(reader, shortcuts=shortcuts)
         self._known: dict[tuple[NodeId, str, AdapterEvent], Stepped[AdapterMessage]] = {}
         self._ahead: dict[NodeId, tuple[str, tuple[AdapterEvent, ...]]] = {}
-        """A fingerprint, and the events that lead there from where the server in the process is."""
+        """For each server: the fingerprint that the run has reached, and the cached events that the
+        server in the process must still take to get there."""
         self.is_misled = False
-        """Whether the adapter has seemed to fail, as it does if its fingerprints omit something."""
+        """Whether a cached run has failed to repeat, as it does if fingerprints omit state."""
 
     def restore(
         self,

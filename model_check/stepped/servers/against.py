@@ -63,8 +63,8 @@ class AdapterBuild:
 
     def like(self, servers: Servers[Any]) -> AdapterServers | None:
         """Return servers of this build with the number, settings and initial term and index of
-        ``servers``; None if the build refuses these. Settings that this build lacks are left
-        out. So are an initial term and non-voters, if the base's adapter has no such thing."""
+        ``servers``; None if the build refuses these. Whatever the build's adapter does not support
+        is left out: unknown settings, an initial term, and non-voters."""
         given = cast(AdapterServers, servers).given
         adapter = replace(
             self._differences.applied_to(given.adapter),

@@ -41,8 +41,8 @@ class SharedProcess:
     def resetting(
         self, age: ClusterAge | None, settings: ChosenSettings, work: Callable[[], None]
     ) -> None:
-        """Do ``work`` on a sound process, whose servers have these ``settings``, and are reset to
-        this ``age``."""
+        """Set the ``age`` and ``settings`` for resets, and call ``work``, which must reset the
+        servers that it uses. A process that an earlier failure has damaged is replaced."""
         self.prefetch = None
         if self.failed is None or self.failed.is_alive:
             try:

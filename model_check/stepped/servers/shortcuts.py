@@ -14,6 +14,8 @@ from raft_ref import NodeId
 
 
 class _Way(NamedTuple):
+    """A path to a state, as a linked list from its last event back to the first."""
+
     length: int
     last: AdapterEvent | None = None
     earlier: _Way | None = None

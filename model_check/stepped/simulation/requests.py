@@ -41,7 +41,7 @@ class SimulationRequests:
         """The compressed requests, with their settings, since the process last forgot its counts of
         steps. Later runs depend on these counts."""
         self._counting: Cluster | None = None
-        """The process that has got the requests in `_history`."""
+        """The process that has received the requests in `_history`."""
         self._traces = False
         self._moves: list[bytes] = []
         """The traced moves of the present run."""

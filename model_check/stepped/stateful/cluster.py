@@ -137,14 +137,15 @@ class CheckedCluster:
         until: Callable[[], bool] = never,
     ) -> Stabilized:
         """Deliver the messages between all but the ``absent`` servers, and then their answers, for
-        this many ``hops``. Those sent before ``since`` stay under way, unless links keep the order.
-        """
+        this many ``hops``. Messages sent before move ``since`` stay in flight, unless links are
+        FIFO."""
         present = [each for each in self.servers if each not in absent]
         moves = self._hops(present, 0 if self.keeps_order else since, hops or MOST_HOPS)
         return take_moves(self.run, moves, limit=MOST_MOVES, until=until, take=self._take)
 
     def _hops(self, among: Sequence[NodeId], since: int, count: int) -> Iterator[RunMove[Any]]:
-        """Disks and due events finish before each hop. Apply threads lag: a rule moves them."""
+        """Yield ``count`` rounds of deliveries, each after the pending writes and due events. Apply
+        threads are left to a hypothesis rule."""
         for _ in range(count):
             for server in among:
                 while write := next(self.run.moves_for(server, WriteCompleted()), None):
@@ -221,12 +222,13 @@ class CheckedCluster:
         except AdapterFailed as failed:
             add_evidence(failed)
             raise
-        # An episode may be under way, so the run keeps its identity and its messages.
+        # A series of moves may still use this run object and its messages, so update it in place.
         run.servers, run.checker, run.violated = again.servers, again.checker, None
         run.states[:] = again.states
 
     def _with_fallbacks(self, run: Run[Any]) -> Run[Any]:
-        """``run`` with fallbacks that it obeys; without any, the run to report."""
+        """Return ``run`` repeated with the deviations that make it legal, or else the run to
+        report."""
         while (name := run.violated) is not None:
             profile, tried = self._choice.profile, {self._choice.profile: run}
             self._choice.clears(ViolatingRun(name, partial(self._is_cleared, name, tried)))

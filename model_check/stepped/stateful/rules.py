@@ -316,8 +316,9 @@ class RaftMachine(RuleBasedStateMachine):
         absent: Group,
         compacted: bool,
     ) -> None:
-        """Each leader is asked some ``times`` to make voters of all servers but some, of which one
-        may become a learner. ``at_once``, it may have to refuse. Snapshots may follow."""
+        """Each leader is asked, ``times`` times, to remove the voters in ``without``. With
+        ``learner``, one of them becomes a learner. With ``at_once``, all change in one request,
+        which the leader may have to refuse. With ``compacted``, snapshots follow."""
         goal = Members(frozenset(self._present(without)), learners=frozenset(without[:learner]))
         for leader in self._leaders(settled) * times:
             self.cluster.change(leader, goal, at_once=at_once)

@@ -40,7 +40,7 @@ def bugs_within(bounds: Bounds) -> dict[str, Mutant]:
 
 
 def remembers(bug: Mutant) -> bool:
-    """Whether its servers remember more than Raft requires.
+    """Whether the mutant's servers keep more state than Raft requires.
 
     Such a bug does not show in a single step from a given state, only in a run.
     """
@@ -49,7 +49,7 @@ def remembers(bug: Mutant) -> bool:
 
 @dataclass(frozen=True)
 class WrongAnswer:
-    """An answer of some bugs that breaks rules."""
+    """An answer to a step that some mutants give, and the rules that it breaks."""
 
     answer: Transition
     bugs: tuple[str, ...]
