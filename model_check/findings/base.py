@@ -44,8 +44,8 @@ class BaseOfRun(Protocol):
         """Return whether this violation by the last step, or this ``stall``, is old."""
 
     def repeats(self, signature: Signature, stall: Stall) -> bool:
-        """Return whether a suspected ``stall``, a lack of progress, needs no further waiting: its
-        kind is known to be new, or is old and the base seems to stall in this run, too."""
+        """Return whether a run can stop waiting for a suspected ``stall`` to end. It can if that
+        kind of stall is known to be new, or if it is old and the base seems to stall here, too."""
 
     def shows_consequence(self, signature: Signature, causes: list[Signature]) -> bool:
         """Return whether a violated property is old. ``causes`` are the run's earlier violations of

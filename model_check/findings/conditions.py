@@ -109,8 +109,7 @@ def without_background(conditions: frozenset[str]) -> frozenset[str]:
 
 
 def without_variations(conditions: frozenset[str], name: str) -> frozenset[str]:
-    """Return the conditions that name a kind of request or fault, without the conditions that name
-    its exact form, for a run that violates the rule or property ``name``.
+    """Return the ``conditions`` of a violation of ``name``, without those that only refine another.
 
     For example, ``restart`` stays and ``lost write`` goes. Shortening removes moves but never
     varies them, so it does not show whether a plain restart would have done.

@@ -85,7 +85,7 @@ OF_LEADERS = "ElectionSafety", "LeaderCompleteness"
 that keeps all rules can be such a leader: it wins alone, and crashes before it writes its term."""
 
 MAY_GO_UNSEEN = frozenset({*OF_LEADERS, "LinearizableReads", *UNSEEN_REASONS})
-"""The properties whose `lesser_consequences` no server or client can see."""
+"""The properties that a run can violate without any other server or client seeing it."""
 
 SURVIVED = "survived"
 """The first word by which an adapter marks a failure that the implementation catches, after which
@@ -112,8 +112,8 @@ def rank(name: str) -> int:
 
 
 def rank_of_consequence(name: str, *, is_lesser: bool) -> int:
-    """Return a number that orders violations by the consequence that their runs show. It is as
-    `rank`, but a violation that nobody can see follows all other consequences."""
+    """Like `rank`, but a violation that nobody can see ranks after all other consequences.
+    ``is_lesser`` says that its run shows less than the usual consequence."""
     is_last = name not in _RANKS or (is_lesser and name in MAY_GO_UNSEEN)
     return rank(name) + len(_RANKS) * is_last
 
@@ -140,8 +140,8 @@ class Consequence:
     survives: bool = False
     """Whether all failures are `SURVIVED`."""
     lesser: tuple[tuple[str, str], ...] = ()
-    """The names in `violated` whose best run shows less than the usual consequence, each with the
-    words for what it does show."""
+    """The names in `violated` whose runs show less than the usual consequence, each with a
+    description of the milder consequence."""
     recorded_harm: tuple[str, ...] = ()
     """The consequence that is on record for its known bugs, if it was not searched for again. No
     run of this check need show it."""
@@ -155,9 +155,8 @@ class Consequence:
         """A sort key that puts the worst consequence first; see `rank_of_consequence`."""
         if self.kind in ("unknown", "none"):
             is_safe = all(map(risks_no_data, self.rules)) and not self.promise
-            return CONSEQUENCE_KINDS.index(self.kind), rank(
-                self.violated[0]
-            ) if self.violated else is_safe
+            within_kind = rank(self.violated[0]) if self.violated else is_safe
+            return CONSEQUENCE_KINDS.index(self.kind), within_kind
         return 0, self._rank_of_consequence(self.violated[0])
 
     def _rank_of_consequence(self, name: str) -> int:

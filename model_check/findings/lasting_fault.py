@@ -14,7 +14,7 @@ from spec.describe import servers_text
 ServerFault: TypeAlias = Literal["hung-disk", "failing-disk", "fast-clock", "slow-clock"]
 FAULT_KINDS: tuple[str, ...] = ("two-way-cut", "one-way-cut", *get_args(ServerFault))
 SURVIVES = "raft.survives."
-"""Followed by one of the `FAULT_KINDS`, the name of a library's promise of progress under it."""
+"""The prefix of a promise of progress under a lasting fault, as in ``raft.survives.hung-disk``."""
 CLOCK_FACTOR = 3
 """The factor by which a faulty clock runs fast or slow."""
 

@@ -123,7 +123,8 @@ class BaselineMonitor:
         return bool(self.seen_in_raft or (self.base and self.base.has_old))
 
     def accepts(self, *signatures: Signature, stall: Stall | None = None) -> bool:
-        """Return whether these violations by the last step, or this ``stall``, are known or old."""
+        """Return whether these violations by the last step, or this ``stall``, are in the baseline
+        or old. The matching entries are added to `seen`."""
         return self._is_covered(*signatures) or (
             self.base is not None and all(self.base.shows(found, stall) for found in signatures)
         )

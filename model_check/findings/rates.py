@@ -37,6 +37,5 @@ def exceeds(seen: int, runs: int, rate: float) -> bool:
     if seen <= rate * runs:
         return False
     outcomes = (seen, rate), (runs - seen, 1 - rate)
-    return sum(count * log(count / (runs * share)) for count, share in outcomes if count) > -log(
-        _CHANCE
-    )
+    exponent = sum(count * log(count / (runs * share)) for count, share in outcomes if count)
+    return exponent > -log(_CHANCE)

@@ -66,8 +66,8 @@ def settings_phrase(settings: Iterable[SettingValue], most: int | None = None) -
     """Return a phrase that names the non-default ``settings`` of a run; empty if the adapter
     declares no settings.
 
-    The application's choices follow the library's settings. With ``most``, they form one list,
-    which names at most that number of them.
+    The application's choices follow the library's settings. With ``most``, both form one list of at
+    most that length.
 
     >>> disk = SettingValue("slow_disk", "", "false", ("true",))
     >>> settings_phrase([SettingValue("pre_vote", "PreVote", "false", ("false",)), disk])

@@ -51,8 +51,8 @@ _RULES_OF_PROMISE = {
     "election-tick": ("TIMER-VARIES",),
     "election-timeout": ("TIMER-VARIES",),
 }
-"""The rules that check a part of what these promises of shipped libraries checked in 0.5.0. They
-may fail at a later step than the promise did."""
+"""For each promise of release 0.5.0 that rules have replaced: those rules. Old baselines name the
+promise. A rule may fail at a later step than the promise did."""
 _NON_LEADERS = frozenset(("role", role) for role in ("follower", "pre_candidate", "candidate"))
 
 
@@ -182,7 +182,8 @@ class Signature:
         return None
 
     def _confirmed_needs(self, searches: Iterable[Collection[Signature]]) -> frozenset[str]:
-        """Return all conditions, or only the general conditions if just one search saw the finding.
+        """Return all conditions; but if exactly one search saw the finding, drop those that only
+        refine another (`without_variations`).
 
         The runs of a search extend each other, so all of them may have a ``lost write`` only
         because their common prefix has it. A finding that no search saw comes from a fixed run,

@@ -15,7 +15,7 @@ The modules of this package use these terms:
   name with the conditions of its run), or if it is *old*: the *base*, which is the build before the
   user's change, shows it too.
 - A *mutant* is the reference Raft with one function replaced; the *catalogue* lists the shipped
-  mutants. A *mutant* is an entry in a library's ``known.toml``.
+  mutants. A *known bug* is an entry in a library's ``known.toml``.
 
 The modules, in the order of a check, which `checking` runs:
 
@@ -26,7 +26,7 @@ The modules, in the order of a check, which `checking` runs:
 3. Findings. `grouping` sorts them by presumed bug, and `consequences` looks for the worst
    consequence of each bug. `variants` and `worse` look for further bugs. `tasks` and `speculation`
    give such work to workers. `baseline` turns findings into baseline entries, and `known`
-   recognizes mutants.
+   recognizes known bugs.
 4. The `verdict` is positive only if the whole plan was done, and every feature that the subject
    declares had an effect. `detection` says how many mutants the same searches would have found.
 5. Output: `report` (JSON), `text`, `notes`, `junit` and `plan_table`. No other module imports them.

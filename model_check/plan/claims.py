@@ -38,7 +38,7 @@ class FindingClaims:
 
     @property
     def is_held(self) -> bool:
-        """Whether this search has claimed any violation."""
+        """Whether this search has claimed any violation, and so may be confirming a finding."""
         return any(self.directory.glob(f"{self.position}-*"))
 
     def _file(self, label: str, position: int) -> Path:

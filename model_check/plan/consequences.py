@@ -7,8 +7,7 @@ whether each can lose data. So `with_consequences` takes these steps:
 - For each cause, it runs a `ConsequenceSearch` for a run that violates a safety property. The
   search avoids the rules of other causes, so that a harmless bug is not blamed for another bug.
 - It searches once more with all causes together that did no damage alone.
-- It returns each `Cause` with its `Consequence`: the consequences, such as "loses a committed
-  entry".
+- It returns each `Cause` with its `Consequence`, such as "loses a committed entry".
 
 A cause is *open* while a worse consequence may still be found. *Routine* rules are broken even in a
 fault-free run, so no search can avoid them. A run is *unconvincing* if it violates a property with
@@ -61,9 +60,9 @@ from spec.rules import RULES_BY_ID
 STEPS: Mapping[Depth, int] = {"quick": 10_000, "standard": 30_000, "deep": 300_000}
 """The number of steps of one search for consequences, by the ``--depth`` of the check."""
 BRIEF_STEPS = 1_000
-"""The same at ``quick`` in a unit test that fails whatever the consequences are."""
+"""The steps at ``quick`` in a unit test that fails whatever the consequences are."""
 STEPS_AT_FIRST = 2_500
-"""The same in another such check that ends at its first finding."""
+"""The steps at ``quick`` with ``--stop-at-first``, if any finding fails the check."""
 MOST_SEARCHES = 4
 """The number of causes that get a full search. More causes share the same total of steps: at
 ``quick``, eight causes get 5,000 steps each."""
@@ -75,8 +74,8 @@ TWO_LEADERS = "ElectionSafety"
 """The only lesser violation on the way to `DATA_DAMAGE` that is reported, too."""
 LOST_COMMIT, DIVERGENCE = "LeaderCompleteness", "StateMachineSafety"
 DIVERGENCE_DIVISOR = 5
-"""The divisor of the steps for which a search goes on after two leaders of one term have committed
-different entries. That happens soon, and a lost commit would be the worse finding."""
+"""Once two leaders of one term have committed different entries, a search goes on for its steps
+divided by this number, in case it finds the worse violation: a lost commit."""
 CUT_SHORT = "--depth quick skips it for a known bug"
 
 

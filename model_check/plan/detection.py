@@ -101,7 +101,7 @@ def detection(
         and any(name not in searches[cell.search] for name in cell.found_by)
     }.difference(invisible)
     if situations is not None:
-        by_event = defaultdict(list)  # by all fields but the last, which is the pending work
+        by_event = defaultdict(list)  # keyed by all four fields before the pending work
         for situation in situations:
             by_event[situation[:4]].append(situation)
         found = {

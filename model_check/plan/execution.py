@@ -320,7 +320,7 @@ def _run_on_worker(
 
 @contextmanager
 def _compiling(*, is_needed: bool) -> Iterator[Thread | None]:
-    """Have the engine compiled while the first searches run; gives the thread that waits for it."""
+    """Compile the engine in the background. Yield its thread, or None if nothing is to be built."""
     if not is_needed:
         yield None
         return
@@ -338,5 +338,5 @@ def _compiling(*, is_needed: bool) -> Iterator[Thread | None]:
     try:
         yield None if is_prepared() else thread
     finally:
-        needed.interrupted(KeyboardInterrupt())
+        needed.interrupted(KeyboardInterrupt())  # stops the compiler
         thread.join()

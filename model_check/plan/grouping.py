@@ -57,7 +57,7 @@ class AnalysedFinding(Generic[CounterexampleT]):
     needed: Sequence[RuleViolation]
     """The breaches that its violation needs, the likeliest cause first."""
     is_found_by_search: bool
-    """Whether a search found it, rather than a search for consequences."""
+    """Whether a search of the plan found it, rather than a search for consequences."""
     follows_corruption: bool
     """Whether it is a breach, a crash or a stall that comes after a violated safety property."""
     is_explained_stall: bool
@@ -202,10 +202,10 @@ class FindingGroups(Generic[CounterexampleT]):
     def _rules_to_blame(self, finding: AnalysedFinding[CounterexampleT]) -> tuple[str, ...]:
         """Return the rules that explain ``finding``.
 
-        A consequence joins the cause of a rule that a search has reported. If it needs none of
-        those, it joins that of an early sign of the same bug. For example, a follower acknowledges
-        and commits an unconfirmed entry in one step. The consequence needs only the commit, but a
-        search has reported the acknowledgement.
+        A violated property is blamed on the rules that its run needs. If no search has reported any
+        of them, a reported rule that is an early sign of the same bug is added. For example, a
+        follower acknowledges and commits an unconfirmed entry in one step. The violation needs only
+        the commit, but a search has reported the acknowledgement.
         """
         if is_promise(finding.name) and not finding.follows_corruption:
             # A promise is a guarantee in the library's documentation, which no rule of Raft covers.
@@ -262,7 +262,7 @@ class FindingGroups(Generic[CounterexampleT]):
 
     def ranked(self, cause: FindingGroup[CounterexampleT]) -> FindingGroup[CounterexampleT]:
         """Return ``cause`` with its worst finding first; in a tie, a finding that needs no other
-        cause. A finding that no search made is dropped if it repeats an earlier finding's
+        cause. A finding of a search for consequences is dropped if an earlier finding has the same
         violation.
 
         For example, a lost commit comes before two leaders, and those before the second vote.

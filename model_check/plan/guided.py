@@ -35,9 +35,9 @@ that, it waits for the end of the search, since a simpler witness may turn up.""
 
 
 class GuidedSearchRunner(Generic[CounterexampleT, MessageT]):
-    """Takes the runs of ``search`` on ``servers``. ``confirmed`` repeats a run with a violation by
-    independent means. Each finding is also put into ``kept`` by its label, where it outlasts an
-    exception."""
+    """Takes the runs of ``search`` on ``servers``. ``confirmed`` replays a violating run, and
+    returns its finding. Each finding is also put into ``kept`` by its label, so that the caller
+    still has it after an exception."""
 
     def __init__(
         self,

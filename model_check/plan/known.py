@@ -140,8 +140,8 @@ class BugsOfRelease(KnownBugs):
         subject: AdapterSubject,
         deadline: Deadline,
     ) -> SearchFinding[Finding] | None:
-        """Return the first finding in the stored runs of ``bug`` that ends as the run ``like``
-        does, and for the same reason: the violation and key of ``found``."""
+        """Return the first finding in the stored runs of ``bug`` that has the label of the run
+        ``like``, and the rule and key of the signature ``found``."""
         for path in self._runs_of(bug):
             # If a schedule is damaged, or no longer fits a checkout, the found run is shown.
             with suppress(AdapterFailed, *_UNREADABLE):

@@ -73,7 +73,7 @@ def measure_cell(kind: SubjectKind, search: PlannedSearch, mutant: str | None) -
 
 def _last_situation(finding: CheckResult | Finding) -> Situation | None:
     """Return the class of the step that shows ``finding``: the server's role, the event, and so on.
-    Whether reads were pending is left open."""
+    Pending reads are ignored."""
     if isinstance(finding, Finding):
         *_, step = monitored_steps(finding.run)
     else:

@@ -52,8 +52,8 @@ from model_check.raft.bounds import Bounds
 def _with_depths(
     depths: Mapping[Depth, str], searches: Iterable[ExhaustiveSearch]
 ) -> list[ExhaustiveSearch]:
-    """Return ``searches``, each with the depth under which ``depths`` lists its name, or its
-    own."""
+    """Return ``searches`` with their depths set. ``depths`` lists names of searches, separated by
+    spaces. A search that is not listed keeps its depth."""
     by_name = {name: depth for depth, names in depths.items() for name in names.split()}
     return [replace(search, depth=by_name.get(search.name, search.depth)) for search in searches]
 
@@ -214,7 +214,7 @@ def with_servers(searches: Sequence[PlannedSearch], servers: int) -> tuple[Plann
                 return True
 
     def resized(search: PlannedSearch) -> PlannedSearch:
-        # If members can change, spare servers stay, and a tiny cluster gives the initial voters.
+        # Keep some non-voters if the search had any, or if it was meant for one or two servers.
         has_spares = search.bounds.voters or search.bounds.servers < min(usual, servers)
         voters = min(len(search.bounds.initial_voters), servers - 1) if has_spares else 0
         bounds = replace(search.bounds, servers=servers, voters=voters or None)

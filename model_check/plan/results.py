@@ -35,8 +35,8 @@ class SearchFinding(Generic[CounterexampleT]):
     counterexample: CounterexampleT
     is_shortened: bool = True
     failure: str | None = None
-    """The label that tells it from others of the same name, if it is a failed step (a crash or a
-    hang), a lack of progress, or a broken promise of the library's documentation."""
+    """The label that tells a crash, a hang, a stall or a broken promise from others with the same
+    name; None for any other finding."""
     signatures: RunSignatures = field(default_factory=RunSignatures)
     """The signatures of the violations in its run, which `Subject.with_signatures` adds."""
     is_old: bool = False

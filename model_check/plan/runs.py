@@ -180,7 +180,11 @@ def is_replaced_by_simulations(search: PlannedSearch) -> bool:
 
 def simulations() -> Iterator[SimulatedRuns]:
     """Yield the searches in which an adapter takes random runs by itself."""
-    sizes = [(depth, *size[1:]) for depth, size in _SIMULATIONS.items() for _ in range(size[0])]
+    sizes = [
+        (depth, seconds, steps)
+        for depth, (count, seconds, steps) in _SIMULATIONS.items()
+        for _ in range(count)
+    ]
     for number, ((depth, seconds, steps), (servers, voters)) in enumerate(
         (*_FIRST_SIMULATIONS, *zip(sizes, cycle(_SIMULATED_SHAPES))), start=1
     ):

@@ -45,8 +45,8 @@ from spec.monitor.run import MonitoredStep, rule_violations
 NONDETERMINISM = "nondeterminism"
 """The reason why a check has ended early, as in "stopped by ..."."""
 SHARE_AFTER_HARMLESS = 0.05
-"""The share of a simulation in which ``stop_at_first`` looks for a worse finding, after a finding
-that risks no data. The check then ends, so no pass rests on the shorter search."""
+"""With ``stop_at_first``, the share of a simulation that is still run after a finding that risks no
+data, to look for a worse finding. The check has failed already, so no pass relies on it."""
 
 
 class ObservedRun(NamedTuple):
@@ -86,8 +86,8 @@ class Subject(ABC, Generic[CounterexampleT]):
     tolerated: tuple[SearchFinding[CounterexampleT], ...] = ()
     """The findings that caused fallbacks to be added to `profile`."""
     uncombined: tuple[tuple[str, Profile], ...] = ()
-    """The violations that a profile would allow alone, but that are not known to be safe together
-    with the fallbacks in force; each with that profile."""
+    """The names of the violations that some deviation would allow, if it were known to be safe with
+    the fallbacks in force. Each comes with the profile that allows it alone."""
     is_deterministic: bool = True
     """False once the same inputs have had different results, which ends the check."""
     _initial_profile: Profile | None = None
@@ -156,8 +156,9 @@ class Subject(ABC, Generic[CounterexampleT]):
     def adopted(
         self, result: SearchResult[CounterexampleT], other: Self
     ) -> SearchResult[CounterexampleT]:
-        """Merge the worker's copy ``other``, and return its ``result``. A finding that the copy has
-        cleared is put back if its fallback is not known to be safe with those in force here."""
+        """Merge the worker's copy ``other`` of this subject, and return the worker's ``result``. A
+        finding that the copy has cleared is put back if its fallback conflicts with this
+        subject's."""
         self.learn_from(other)
         findings = (
             self.with_signatures(finding) for finding in other.tolerated if not self.clears(finding)
@@ -257,8 +258,8 @@ class Subject(ABC, Generic[CounterexampleT]):
     def is_accepted_consequence(
         self, finding: SearchFinding[CounterexampleT], deadline: Deadline
     ) -> bool:
-        """Whether a part of the run of ``finding`` has the same consequence without its new
-        breaches of rules, and is a finding that the subject `accepts`."""
+        """Whether the run of ``finding`` can be shortened to an accepted finding that has the same
+        consequence, and none of the new breaches."""
         return False
 
     # --- running a search ------------------------------------------------------------------------

@@ -96,7 +96,8 @@ def _reason_without_findings(result: PlanResult[CounterexampleT]) -> str:
     if result.inconclusive_reason:
         return result.inconclusive_reason
     runs = _random_runs(result)
-    work = [*[f"{runs:,} random runs"] * bool(runs), *_other_searches(result)]
+    work = [f"{runs:,} random runs"] if runs else []
+    work += _other_searches(result)
     listed = filter(None, (", ".join(work[:-1]), *work[-1:]))
     return f"no violation found in {' and '.join(listed)}"
 
@@ -106,8 +107,8 @@ def _random_runs(result: PlanResult[CounterexampleT]) -> int:
 
 
 def _other_searches(result: PlanResult[CounterexampleT]) -> Iterator[str]:
-    """Yield the completed searches other than guided runs, in words: those of a core that explored
-    every state within their bounds, and the rest."""
+    """Yield a phrase for the completed exhaustive searches of a core, and a phrase for all other
+    completed searches that are not random runs."""
     searches = [search for search in result.completed if not isinstance(search.search, RandomRuns)]
     sizes = [
         search.size

@@ -120,9 +120,9 @@ def other_variants(
 
 
 def _cause_of(signature: Signature) -> Signature:
-    """Return the signature of the variants that a finding makes redundant. It keeps only the
-    conditions that tell bugs apart, and the ``key``, which names the broken clause of the rule.
-    Another clause is never redundant: an accepted finding would hide a new bug there."""
+    """Return a signature that covers the variants with the same cause as ``signature``. It keeps
+    the conditions that tell bugs apart. It also keeps the ``key``, which names the broken clause of
+    the rule, so that an accepted finding cannot hide a new bug in another clause."""
     cause = signature.of_cause
     return replace(cause, key=cause.key or signature.key)
 

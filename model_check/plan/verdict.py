@@ -71,7 +71,7 @@ class PlanResult(Generic[CounterexampleT]):
         return of_causes or self.search_findings
 
     def is_found_by_search(self, finding: SearchFinding[CounterexampleT]) -> bool:
-        """Whether a search has found ``finding``, rather than a search for consequences."""
+        """Whether ``finding`` is from a search of the plan, not from a search for consequences."""
         return any(found.counterexample is finding.counterexample for found in self.search_findings)
 
     @property
@@ -175,8 +175,7 @@ class PlanResult(Generic[CounterexampleT]):
 
     @property
     def detection(self) -> Detection:
-        """The catalogued bugs that a check with these completed searches and this coverage
-        finds."""
+        """The mutants that a check with these completed searches and this coverage finds."""
         measured = (result for result in self.completed if not result.search.is_resized)
         searches, subject = (
             {result.search.name: result.unjudged for result in measured},
@@ -205,8 +204,9 @@ class PlanResult(Generic[CounterexampleT]):
         )
 
     def _pace_of(self, search: PlannedSearch) -> float:
-        """Return the wall-clock time for each of the `estimated_seconds` of ``search``. Simulations
-        are timed apart from other searches, since their time depends on the declared speed."""
+        """Return the measured seconds per estimated second for searches like ``search``.
+        Simulations are timed apart from other searches, since their time depends on the declared
+        speed."""
         timed = [result for result in self.results if self._work_in(result)]
         simulates = isinstance(search, SimulatedRuns)
         timed = [

@@ -26,9 +26,8 @@ def with_worse_bugs(
     deadline: Deadline,
     on_search: Callable[[], None],
 ) -> PlanResult[CounterexampleT]:
-    """Return ``result`` with the consequences that ``analysed`` adds. If these show no real
-    consequence, it gets the findings of a brief further search, provided that they add a
-    consequence or another cause."""
+    """Return ``result`` with the consequences that ``analysed`` adds. If none is grave, search
+    briefly for more findings, and keep them if they add a cause or a grave consequence."""
     first = analysed(result)
     if not first.consequences or any(map(_is_grave, first.consequences)):
         return first

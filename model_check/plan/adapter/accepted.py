@@ -26,8 +26,8 @@ from spec.monitor.checker import RuleChecker
 def with_accepted_breaches(
     finding: SearchFinding[Finding], setup: AdapterSetup, checker: RuleChecker
 ) -> SearchFinding[Finding]:
-    """Return ``finding`` with its signatures, and with what the baseline and the base of ``setup``
-    accept of it. The rule that explains it becomes the first broken rule that is not accepted."""
+    """Return ``finding`` with its signatures, `is_old` and `accepted_breaches` filled in from the
+    baseline and the base of ``setup``. It then names the first broken rule that is not accepted."""
     found = finding.counterexample
     signatures, compared = signatures_of(found, checker), ComparedFinding(finding.is_old, ())
     if setup.base and not finding.is_old:

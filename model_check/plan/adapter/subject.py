@@ -259,14 +259,14 @@ class AdapterSubject(DeclaredSubject):
         return self.known_bugs is not None and self.known_bugs.includes(finding, self, deadline)
 
     def with_signatures(self, finding: SearchFinding[Finding]) -> SearchFinding[Finding]:
-        """Return ``finding`` with its signatures, and with what is accepted of it."""
+        """Return ``finding`` with its signatures, and with its accepted breaches marked."""
         return with_accepted_breaches(finding, self.setup, self._checker_of(finding.counterexample))
 
     def is_shown_by(
         self, other: BaseComparison, finding: SearchFinding[Finding], *, with_breaches: bool = False
     ) -> bool:
-        """Whether an ``other`` build shows ``finding``, in its run or a variation of it;
-        ``with_breaches``, also every breach on the way."""
+        """Whether an ``other`` build shows ``finding``, in its run or a variation of it. If
+        ``with_breaches`` is set, that build must also show every breach in the run."""
         found = finding.counterexample
         setup = replace(setup_like(self.setup, found.run.initial), base=other)
         is_old, old_breaches = compare_finding(
@@ -315,8 +315,8 @@ class AdapterSubject(DeclaredSubject):
         return confirmed_search_finding(setup_like(self.setup, run.servers.initial), run)
 
     def is_accepted_consequence(self, finding: SearchFinding[Finding], deadline: Deadline) -> bool:
-        """Whether a part of the run of ``finding`` has the same consequence without its new
-        breaches, and is accepted."""
+        """Whether the run of ``finding`` can be shortened to an accepted finding that has the same
+        consequence, and none of the new breaches."""
         if deadline.ended or not ((self.base or self.baseline) and has_new_breach(finding)):
             return False
         if (shortest := shortest_run_to_consequence(finding, self.setup, deadline)) is None:
@@ -331,10 +331,10 @@ class AdapterSubject(DeclaredSubject):
 def adapter_subject(
     setup: AdapterSetup, deadline: Deadline, seed: int = 0
 ) -> Iterator[AdapterSubject]:
-    """Self-test the adapter of ``setup``, and give its implementation as a subject.
+    """Self-test the adapter of ``setup``, and yield its implementation as a subject.
 
     Raises:
-        AdapterFailed: if not even runs can be played on it.
+        AdapterFailed: if the self-test shows that no run can be played on it.
         OutOfTime: at the deadline.
     """
     with enforced(deadline), deadline.phase("testing the adapter"):
