@@ -52,11 +52,12 @@ class AgeReduction(Generic[MessageT]):
         self._before_each, self._steps = before_each, 0
 
     def in_new_cluster(self, run: Run[MessageT]) -> Run[MessageT] | None:
-        """Return ``run`` replayed in a new cluster, if it started in an old cluster."""
+        """Return ``run`` replayed from term and index 0; None if it began there, or that fails."""
         return None if run.servers.setup.age is None else self._replay_at(None, run)
 
     def at_lowest_age(self, run: Run[MessageT]) -> Run[MessageT] | None:
-        """``run`` in a new cluster, or else as near to as low a boundary as possible."""
+        """Return ``run`` in a new cluster, or else just below the lowest boundary that keeps its
+        violation; None if no simpler age does."""
         found = None
         while (better := next(filter(None, self._attempts(found or run)), None)) is not None:
             found = better
@@ -216,7 +217,7 @@ def _deliverable_like(
 def _matching_fields(
     new: SentMessage[MessageT], old: SentMessage[MessageT], shifts: Collection[int]
 ) -> int:
-    """The number of fields in which two messages of one kind agree, but for the ``shifts``."""
+    """Count the fields in which two messages of one kind are equal, or differ by a shift."""
     if not (isinstance(new.arrival, Receive) and isinstance(old.arrival, Receive)):
         return 0
     count, messages = 0, (new.arrival.message, old.arrival.message)

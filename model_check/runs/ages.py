@@ -80,8 +80,8 @@ def distance(number: int) -> int:
 
 
 def crossings(age: ClusterAge, state: NodeState) -> Iterator[tuple[str, bool]]:
-    """Tags that say whether a server's term or log is at its boundary, each with whether that is a
-    power of ten. The search prefers steps with rare tags, and so tries every kind of step there."""
+    """Yield a tag if a server's term or log is at its boundary, with whether that is a power of
+    ten. The search prefers steps with rare tags, and so tries every kind of step there."""
     term, index = age.term + distance(age.term), age.index + distance(age.index)
     if term >= OLD and term in (state.current_term, state.log.last_term):
         yield "term at a boundary", not term % 10

@@ -66,9 +66,8 @@ def repetitions(items: Sequence[object]) -> Iterator[Burst]:
             for period in periods
             if items[start + period] == items[start]
         )
-        if burst := next(
-            (candidate for candidate in tried if candidate.repetitions >= MIN_REPETITIONS), None
-        ):
+        burst = next((found for found in tried if found.repetitions >= MIN_REPETITIONS), None)
+        if burst:
             yield burst
         start = burst.positions.stop if burst else start + 1
 
@@ -109,8 +108,8 @@ def counter_in(first: str, last: str) -> tuple[str, int, str] | None:
 
 
 def counted_texts(texts: Sequence[str]) -> Iterator[tuple[str, str, int]]:
-    """The first, the last and the count of each long series of texts that are equal, or in which
-    one number counts up. Any other text is a series of one.
+    """Yield (first, last, count) for each long series of texts that are equal, or in which one
+    number counts up. Any other text is a series of one.
 
     >>> [*counted_texts(["a", *(f"v{number}" for number in range(3, 12))])]
     [('a', 'a', 1), ('v3', 'v11', 9)]

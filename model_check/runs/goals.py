@@ -119,8 +119,8 @@ class GoalDriver(Generic[MessageT]):
         return self.run.links.is_pending(sent) or sent in self.run.delivered
 
     def deliver(self, sent: SentMessage[MessageT]) -> None:
-        """Deliver a message. On a link that keeps the order, those before it are lost, or else
-        delivered."""
+        """Deliver a message. On a FIFO link, the messages ahead of it are lost first, or delivered
+        if the network loses none."""
         run, node = self.run, sent.link[1]
         while head := run.links.ahead_of(sent):
             self._take(RunMove(node, None, head, is_loss=run.servers.setup.loss))
@@ -163,8 +163,8 @@ class GoalDriver(Generic[MessageT]):
         *,
         is_hasty: bool = False,
     ) -> Stabilized:
-        """Deliver what two servers have sent each other ``since`` that move, ``until`` a goal is
-        reached, ``without`` the messages of some kinds.
+        """Deliver the messages that two servers have sent each other from move ``since`` on, until
+        the goal ``until`` holds. Messages of the types in ``without`` stay in flight.
 
         Writes stay outstanding as long as possible, so that a later crash can lose them. ``other``
         completes a write only if it owes an answer. Once no message is left, ``node`` completes its
@@ -185,8 +185,8 @@ class GoalDriver(Generic[MessageT]):
     def _exchange_moves(
         self, node: NodeId, other: NodeId, since: int, without: tuple[type, ...], *, is_hasty: bool
     ) -> Iterator[RunMove[MessageT]]:
-        """The moves of `exchange`. ``asked`` is the time of the last delivery, if ``other`` got
-        it."""
+        """Yield the moves of `exchange`."""
+        # `asked` is the position of the last delivery if that went to `other`, and otherwise None.
         links, asked = ((node, other), (other, node)), None
         while True:
             for sent in self.run.links.oldest_first():

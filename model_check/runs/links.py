@@ -62,7 +62,7 @@ class RunLinks(Generic[MessageT]):
         self._contents: set[MessageT] = set()
         """On a ``once`` network, the pending and the delayed messages."""
         self._swept: tuple[object, int] = (None, 0)
-        """The links of the last `hold_back_on`, and the last rank at that time."""
+        """The links of the last `hold_back_on`, and the rank of the newest message that it saw."""
 
     def copy(self) -> RunLinks[MessageT]:
         """The same messages, for another continuation of the run."""

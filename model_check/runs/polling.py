@@ -82,9 +82,8 @@ def overdue_timeout(
             # The server may have missed the leader's announcement, which this timeout repeats.
             return RunMove(leader, RequestTimeout())
         may_owe_acknowledgement = own.commit_index < own.log.last_index
-        # A server that does not lag gets one timeout (True is 1) if the leader may still need its
-        # fetch as an acknowledgement.
-        if fired[node] < (MOST_RETRIES if lags(state, own) else may_owe_acknowledgement):
+        # A server that does not lag gets one timeout if its fetch is needed as an acknowledgement.
+        if fired[node] < (MOST_RETRIES if lags(state, own) else int(may_owe_acknowledgement)):
             return RunMove(node, RequestTimeout())
     return None
 

@@ -58,7 +58,7 @@ class Rarity:
     def count(self, step: Detailed) -> int:
         """How often the rarest detail of ``step`` has occurred in its situation."""
         situation, details = step
-        counts = self._counts[situation[:4]]
+        counts = self._counts[situation[:4]]  # all fields but `pending`
         least = counts[situation.pending]
         for detail in details:
             if (found := counts[detail]) < least:

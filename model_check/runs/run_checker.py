@@ -47,8 +47,8 @@ class RunChecker:
         return other
 
     def violated(self, step: MonitoredStep, states: Sequence[NodeState]) -> str | None:
-        """The name of a property or rule that the next step violates; ``states`` are those of all
-        servers after it."""
+        """Record the next step, and return the name of a property or rule that it violates, if any.
+        ``states`` are the states of all servers after the step."""
         changes = changes_in(cast("RaftStep", step))
         if changes and (name := self._violated_property(step, changes, states)):
             return name
@@ -113,9 +113,9 @@ class RunChecker:
         of_histories, of_steps, of_pairs = _affected_properties(self._properties, changes)
         for history in of_histories:
             if (fact := history.fact(step)) is not None:
-                baseline_monitor = self._memories[history]
-                memory = self._memories[history] = history.remember(baseline_monitor, fact)
-                if memory is not baseline_monitor and history.violation(memory):
+                before = self._memories[history]
+                memory = self._memories[history] = history.remember(before, fact)
+                if memory is not before and history.violation(memory):
                     return history.name
         for item in of_steps:
             if item.violation(step):

@@ -42,8 +42,8 @@ ELECTION_REMOVAL_BUDGET = 3_000
 """The number of replayed moves without success after which `_remove_elections` gives up on a costly
 run. Its attempts grow quadratically with the number of elections."""
 HASTY_BUDGET = 1_000
-"""The number of replayed moves after its first pass at which `hastily` gives up on a costly run.
-Each further pass takes quadratic time, and seldom removes much."""
+"""The number of moves that `hastily` may replay on a costly run after its first pass. Each further
+pass takes quadratic time, and seldom removes much."""
 MOST_HANGS = 30
 """Shortening is given up once crashed or hung servers have cost as much time as this many hangs."""
 LARGE_RUN_MOVES = 150

@@ -31,8 +31,8 @@ from spec.monitor.run import MonitoredStep
 MOST_VALUES = 16
 """The number of values that are tried for one setting."""
 FURTHER_COMMANDS = -1, 1, 8, 128
-"""The changes of the number of a run's commands. A minimal run overfills a smaller batch by one
-entry, and the base's batch may take many more."""
+"""The numbers of commands to add to a run; -1 removes one. A minimal run overfills a smaller batch
+by one entry, and the base's batch may take many more."""
 
 _Outcome: TypeAlias = tuple[int, ...] | Literal["same crash"] | None
 """The sizes of the last step's batches, or its crash. None if the run fails in another way."""

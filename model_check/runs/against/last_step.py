@@ -70,5 +70,6 @@ def shortened_to_last_step(
             if replay.effect() == effect:
                 occurrence = replace(occurrence, moves=replay.run.moves)
             end, steps = start, steps + len(replay.run.moves)
+        # Halve the pieces. Single moves are tried again as long as that removes any.
         size = size // 2 or int(len(occurrence.moves) < length)
     return occurrence

@@ -187,7 +187,7 @@ class _VariedReplay(TolerantReplay):
         self._chance = Random(number)  # noqa: S311 - no secret
         self._most = INSERTIONS[number % len(INSERTIONS)]
         self._noise = number % 3 / (len(search.occurrence.moves) + 1)
-        """The probability, at each move, of a variation for which no state gives a reason."""
+        """The probability, at each move, of a purely random variation."""
         self._position, self._violations, self._is_found = 0, 0, False
 
     def shows_violation(self) -> bool:

@@ -45,8 +45,10 @@ class Occurrence:
     @property
     def checked(self) -> str:
         """The name of the only check that a replay needs; see `Run`."""
-        name, key = self.signature.violates, self.signature.key
-        return PROGRESS if self.stall else f"{name}: {key}" if is_promise(name) else name
+        if self.stall:
+            return PROGRESS
+        name = self.signature.violates
+        return f"{name}: {self.signature.key}" if is_promise(name) else name
 
     def is_like(self, other: Signature) -> bool:
         """Return whether ``other`` violates the same rule in the same way."""

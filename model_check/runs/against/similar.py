@@ -77,7 +77,7 @@ class SimilarRuns:
         self._sought: Signature | None = None
         """If set, shortening passes over the violations that it does not cover."""
         self._least_moves = 0
-        """The number of moves before which a repeated run passes over all violations."""
+        """A repeated run passes over all violations before it has this many moves."""
 
     def passes_over(self, occurrence: Occurrence) -> bool | None:
         """Return whether a run that is being shortened goes on after this violation; None if that
@@ -87,8 +87,8 @@ class SimilarRuns:
         return len(occurrence.moves) < self._least_moves if self._is_suspended else None
 
     def is_old_while_shortening(self, replay: TolerantReplay) -> bool:
-        """Return whether the present shortening tries nearby runs, and one shows the violation.
-        That leaves the changed build at the end of the same moves, so its run can go on."""
+        """Return whether a nearby run shows the violation on the base; False unless `_varies_all`
+        is set. The changed build is left at the end of the same moves, so its run can go on."""
         return self._varies_all and self._is_found_near(replay, FIRST_STEPS)
 
     def evidence(self, replay: TolerantReplay, *, is_unexpected: bool) -> OldEvidence | None:
@@ -204,8 +204,8 @@ class SimilarRuns:
     def _is_masked(self, short: Occurrence) -> bool:
         """Return whether the base has the violation in a shorter run.
 
-        Shortening has kept the moves that crash the base or overfill a batch, even if the violation
-        does not need them, since it is old without them. So it is repeated without the base.
+        Shortening rejects old runs, so it may have kept needless moves that crash the base or
+        overfill a batch. The run is therefore shortened again, without asking the base.
         """
         self._is_suspended = True
         try:

@@ -41,11 +41,12 @@ from model_check.runs.run import Run
 from model_check.runs.servers import MessageT, Servers
 
 SEEDS = 8
-"""The seeds under all of which a base must make progress and the change must stall."""
+"""A stall is new if, under each of this many seeds, the base makes progress and the change
+stalls."""
 SEEDS_IF_RARE = 32
-"""The seeds under which a base must make progress, if the change owes it and stalls under some."""
+"""If the change owes progress and stalls under only some seeds, the base must survive this many."""
 LEAST_STEPS = 200
-"""The steps that a scenario counts as at least, since it resets the servers."""
+"""The minimum number of steps charged for a scenario, since it resets the servers."""
 NO_START = "the cluster commits nothing even without a fault"
 MAJORITY_STALLS = "the healthy servers stall even by themselves"
 REMEDIES = {
@@ -73,6 +74,7 @@ class LastingFaultSearch(Generic[MessageT]):
         self.inconclusive_reason: str | None = None
         """The first promise of progress that could not be judged, with the remedy."""
         self._seen: set[object] = set()
+        """The outcomes met so far: crash labels, (symptom, verdict) pairs and `MAJORITY_STALLS`."""
 
     def runs(
         self, trials: Iterable[tuple[Servers[MessageT], Scenario]], steps: float = inf
@@ -146,7 +148,9 @@ class LastingFaultSearch(Generic[MessageT]):
             return
         is_new = self._base is not None and self._is_new(self._base, servers, scenario, likely)
         is_old = self._base is not None and not (is_new or likely.is_limit)
-        verdict = "old" if is_old else "limit" if likely.is_limit and not is_new else "violation"
+        verdict = "old" if is_old else "violation"
+        if likely.is_limit and not is_new:
+            verdict = "limit"
         if (likely.symptom, verdict) in self._seen:
             return
         if is_new:
@@ -177,7 +181,8 @@ class LastingFaultSearch(Generic[MessageT]):
             yield whole.run if is_new else self._simplified(whole.run, scenario)
 
     def _stall_of_majority(self, servers: Servers[MessageT], alone: Scenario) -> Stall | None:
-        """Return the stall of the healthy servers ``alone``. Only the first gets a long wait."""
+        """Return the stall of the scenario in which the healthy servers are ``alone``, if any. Once
+        such a stall has been seen, the wait is shorter."""
         timeouts = TIMEOUTS if MAJORITY_STALLS in self._seen else LONG_TIMEOUTS
         if stall := self._try(servers, alone, timeouts).stall:
             self._seen.add(MAJORITY_STALLS)

@@ -75,7 +75,7 @@ SKIP_CHANCE = 0.05
 """The chance that an action is left out, so that episodes vary."""
 SETTLING_MOVES = 10
 """The moves per server after which the next action comes, even if the cluster is still busy. It
-also limits the moves by which a pause outlasts its episode, and those of catching up."""
+also limits how long a pause outlasts its episode, and how many items then catch up."""
 MOST_LATE = 6
 """The maximum number of messages that ``late`` delivers."""
 

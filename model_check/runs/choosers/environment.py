@@ -50,10 +50,9 @@ from spec.observation.changed import shallow_copy
 CHOICES = 10
 """The number of moves that are drawn when the rarest is to be taken."""
 LONGEST_TAIL = 6
-"""The number of uncommitted entries from which a server rarely gets a command: more only cost
-time."""
+"""A server with this many uncommitted entries rarely gets a command, since more only cost time."""
 RARE = 2
-"""The count below which a situation is rare, so that its step comes before the ordinary choices."""
+"""A situation that was seen fewer times is rare, and its step comes before the ordinary choices."""
 RESEND_CHANCE = 0.3
 """The probability that old messages are resent after a read begins."""
 MOST_RESENT = 6

@@ -74,7 +74,7 @@ class ScriptedEnvironment(Environment[MessageT]):
     extra_moves = 0
     """The moves that stabilizing may take beyond its usual limit."""
     requests_time_out = True
-    """Whether stabilizing ends the wait for replies that are held back."""
+    """Whether request timeouts fire while the cluster stabilizes, so that lost requests recur."""
     _script: ChosenMoves[MessageT] | None = None
     _random_moves = 0
     _paused_server: NodeId | None = None

@@ -61,8 +61,8 @@ class CauseNames:
 
     def _without_chance(self, signature: Signature) -> Signature:
         """Return ``signature`` without its unusual conditions, if it follows a breach of a related
-        rule that needs no such condition. They would wrongly tie that rule's bug to a bug that does
-        need them."""
+        rule that needs none. Those conditions are then chance, and would merge two different
+        bugs."""
         follows_ordinary = any(
             AFTER + rule in signature.needs and _group(rule) == _group(signature.violates)
             for rule in self._ordinary_rules
@@ -94,8 +94,8 @@ class CauseNames:
         """
         name, needs = signature.violates, self._without_chance(signature).needs
         same_rule = self._alike(signature)
-        # Take the first cause whose conditions the run all has; otherwise the cause of this rule of
-        # whose conditions it lacks the fewest.
+        # Take the first cause whose conditions the run meets; otherwise the cause of this rule with
+        # the fewest unmet conditions.
         fitting = [known for known in (*same_rule, *self._related(name)) if known.needs <= needs]
         cause = min(fitting or same_rule, key=lambda known: len(known.needs - needs), default=None)
         if cause is None:

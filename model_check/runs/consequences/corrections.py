@@ -38,12 +38,13 @@ from spec.monitor.run import MonitoredStep
 _Correction: TypeAlias = Callable[[MonitoredStep], MonitoredStep]
 
 MOST_SINGLE_MESSAGES = 4
-"""The number of messages of a step up to which each is also left out alone."""
+"""If a step sends at most this many messages, leaving out each one is a correction, too."""
 
 
 def stand_ins(step: MonitoredStep) -> Iterator[MonitoredStep]:
-    """Yield ``step`` with one correction, then with two, then with no effect but its new term, and
-    then without any. An output that is left out becomes None, so the others keep their places."""
+    """Yield replacements for ``step``: with one correction, with two, with only its new term, and
+    with no effect at all. An output that is left out becomes None, so the others keep their
+    places."""
     start = from_durable_state(step).before
     for proposed in _proposals(step, start):
         applied = (it.index for it in proposed.outputs if isinstance(it, Apply | Restore))

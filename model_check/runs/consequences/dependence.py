@@ -38,8 +38,8 @@ from spec.properties import ALL_PROPERTIES, PROPERTY_NAMES
 from spec.rules import RULES_BY_ID
 
 SECONDARY_RULES = "TERM-ADOPT", "COMMIT-STABLE"
-"""Safety is proved without these rules, so they are blamed only if no other is. A repair of the
-first drops a whole term, and correct servers break the second once a wrong entry is committed."""
+"""Safety is proved without these rules, so they are blamed only if no other is. Repairing
+TERM-ADOPT drops a whole term, and correct servers break COMMIT-STABLE after a wrong commit."""
 
 _Run: TypeAlias = Replay[Any, Any, Any, Any]
 _Fault: TypeAlias = list[RuleViolation]
@@ -133,8 +133,8 @@ def _likeliest_first(
 ) -> list[RuleViolation]:
     """Sort needed breaches into chains, in which each may follow from an earlier one.
 
-    The chain that begins last comes first. Its repair has shown that the earlier chains are
-    harmless alone in this run, while their repair has also removed the occasion for it.
+    The chain that begins last comes first: repairing it has shown that the earlier chains alone are
+    harmless in this run. Repairing an earlier chain may only have kept the later from happening.
     """
     chains: list[list[RuleViolation]] = []
     for breach in sorted(breaches, key=lambda breach: breach.action):

@@ -194,7 +194,8 @@ class ContinuingSearch(GuidedSearch[MessageT]):
         return True
 
     def _has_shown_enough(self) -> bool:
-        """Return whether there are witnesses, unless a broken rule may still have a consequence."""
+        """Return whether a run may end: there is a witness, and either a property is violated or no
+        rule is broken. A broken rule alone may still lead to a consequence."""
         labels = self.witnesses.keys()
         awaits_consequence = labels.isdisjoint(PROPERTY_NAMES) and not labels.isdisjoint(
             RULES_BY_ID

@@ -1,8 +1,8 @@
 """A search that takes only the scripted changes of the leader, with drawn settings.
 
-Long guided searches end with these scripts. An adapter that simulates, or whose members can change,
-gets no such search on five voters at ``quick``. Random runs seldom bring a leader back to an old
-reply.
+Random runs seldom deliver a reply from a leader's earlier term, but these scripts do. Long guided
+searches end with them too. At ``quick``, though, an adapter that simulates or whose members can
+change gets no long guided search on five voters.
 """
 
 from __future__ import annotations

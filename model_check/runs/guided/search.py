@@ -64,7 +64,7 @@ EXTENSION_SHARE = 0.4
 FRESH_SHARE = 0.2
 """The share of the runs that are fresh."""
 MAX_LENGTH_FACTOR = 4
-"""The length, in fresh runs, from which a run is no longer kept: its steps become slow."""
+"""A run this many times as long as a fresh run is no longer kept, since its steps become slow."""
 SMALL_STEPS = 6_000
 """The number of steps of a search before its first burst. As in QuickCheck, sizes grow during a
 search, since small runs are easier to explain."""
@@ -82,8 +82,8 @@ MOST_IDLE = 200
 TOURNAMENT_SIZE = 8
 """The number of kept runs that are drawn; the run whose discovery is still rarest is extended."""
 TIMEOUT_PENALTY = 0.05
-"""The share of its own count that is added to an election timeout's frequency, so that a timeout
-that is repeated without effect does not stay the rarest move."""
+"""The share of an election timeout's count that is added to its frequency, so that a timeout that
+is repeated without effect does not stay the rarest move."""
 LARGE_RUN_SCALE = 0.2
 """The factor on the rates of custom events in a large run, so that they last to its end."""
 

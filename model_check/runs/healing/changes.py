@@ -195,7 +195,9 @@ def _removals(members: Members) -> list[_Shift]:
 
 
 def _status(members: Members, node: NodeId) -> int:
-    return _VOTER if node in members.voters else _LEARNER if node in members.learners else _OUTSIDE
+    if node in members.voters:
+        return _VOTER
+    return _LEARNER if node in members.learners else _OUTSIDE
 
 
 def _with_status(members: Members, node: NodeId, status: int) -> Members:

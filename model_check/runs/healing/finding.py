@@ -33,8 +33,8 @@ class PeriodEnd(NamedTuple, Generic[MessageT]):
     state: Hashable
     """All state that determines the next period. If it recurs, the run is in a cycle."""
     outlasting: UnmetGoal | None = None
-    """A goal of this period that the cluster misses by losing its leader. The first unmet goal is
-    then only the recovery from that loss."""
+    """The missed goal if the cluster has lost its leader in this period. `unmet` is then only the
+    recovery from that loss."""
 
 
 def with_stall(

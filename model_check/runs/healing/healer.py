@@ -276,8 +276,8 @@ class PhaseHealer(Generic[MessageT]):
         return goals.leader() is not None or not led.issuperset(map(goals.term, goals.leaders()))
 
     def _applies_exemption(self) -> bool:
-        """End the phase if a correct Raft may stay stuck. If the other goals can still be checked,
-        remove the obstacle instead, and return True."""
+        """Remove the obstacle if a correct Raft may be stuck on it, and return whether that was
+        done. Raise `_End` if the obstacle cannot be removed and Raft owes no progress."""
         goals, ends = self._goals, self._period_ends
         recent = self._run.moves[len(ends[0].run.moves) :]
         if learners := exemptions.silent_learners(goals, recent):

@@ -57,7 +57,8 @@ class ReadGoals:
         if isinstance(step.event, ReadRequest):
             waiting, latest = waiting | {step.event.id}, step.event.id
             # A library's learner need not serve reads, if it refuses at once and sends no message.
-            is_optional = not (reader[1] or self._run.servers.is_white_box or self._run.sent)
+            _, is_voter, _ = reader
+            is_optional = not (is_voter or self._run.servers.is_white_box or self._run.sent)
         for output in step.outputs:
             if isinstance(output, ReadReady | ReadLost) and output.id in waiting:
                 waiting -= {output.id}

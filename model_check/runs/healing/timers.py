@@ -165,7 +165,8 @@ class PhaseTimers(Generic[MessageT]):
                     node in goals.leaders() and goals.term(node) > term
                 ):
                     return
-                tries += not term < goals.term(node) <= highest
+                is_catching_up = term < goals.term(node) <= highest
+                tries += not is_catching_up
 
     def next_election(self) -> Iterator[Timeout]:
         """Yield the end of leader contact for the servers that have heard nothing, and the election

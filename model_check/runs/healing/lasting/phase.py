@@ -31,9 +31,9 @@ from spec.describe import servers_text
 from spec.monitor.run import MonitoredStep
 
 TIMEOUTS = 30
-"""The minimum election timeouts after which the cluster has stalled."""
+"""The length of a phase, in minimum election timeouts. After it, the cluster has stalled."""
 BRIEF_TIMEOUTS = 10
-"""The timeouts after which a stall is likely."""
+"""The length of a brief phase, after which a stall is likely but not confirmed."""
 LONG_TIMEOUTS = 100
 """The timeouts for which a stall must last before a search reports a violation. Backoff, a wide
 range of timeouts and a slow watchdog are all legal."""
@@ -95,6 +95,8 @@ class _Commands:
 
 
 class _Phase(Generic[MessageT]):
+    """One healing phase under ``fault``, taken tick by tick on ``run``."""
+
     def __init__(
         self, run: Run[MessageT], fault: LastingFault, before_each: Callable[[], None], seed: int
     ) -> None:
