@@ -233,8 +233,7 @@ class Consequence:
         return "; ".join(found)
 
     def _words(self, name: str) -> str:
-        """Return the consequence of violating ``name``, telling a crash from a hang or an
-        exception."""
+        """Describe the consequence of violating ``name``. A failure may be a hang or a throw."""
         if words := dict(self.lesser).get(name):
             return words
         if name == TOTALITY and self.survives:

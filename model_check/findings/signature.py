@@ -67,8 +67,7 @@ class Signature:
     goal. An entry of a baseline with an empty key fits any key. A stall's key may be
     ``goal/symptom``, which an entry with either part fits, too."""
     needs: frozenset[str] = frozenset()
-    """The conditions that the run had met; for an entry, the conditions that a run must have
-    met."""
+    """The conditions that the run had met, or that an entry requires of a run."""
     step: frozenset[tuple[str, str]] = frozenset()
     """The kind of the step, as pairs such as ``("role", "leader")``. Several values of one name are
     alternatives."""

@@ -182,8 +182,7 @@ class CoreSubject(Subject[CheckResult]):
         return result
 
     def _may_be_allowed_with_fewer_features(self, finding: SearchFinding[CheckResult]) -> bool:
-        """Whether only the features of its run keep a fallback profile from allowing
-        ``finding``."""
+        """Whether a fallback would allow ``finding`` if its run had fewer features."""
         features = finding.counterexample.setup.bounds.features
         return any(
             profile.weakened.issuperset(finding.names)
@@ -259,8 +258,7 @@ class CoreSubject(Subject[CheckResult]):
         return profile.covers(self._intended_features) and is_cleared(counterexample, profile)
 
     def observed(self, counterexample: CheckResult) -> ObservedRun:
-        """Return the run of ``counterexample`` with its steps, and the rule checker for its
-        features."""
+        """Return the run and steps of ``counterexample``, and a checker of its rules."""
         run, checker = counterexample.counterexample, counterexample.setup.bounds.checker
         assert run is not None
         return ObservedRun(run, [*core_steps(run.moments)], replace(checker, profile=self.profile))

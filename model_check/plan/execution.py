@@ -125,8 +125,7 @@ def _may_stop_early(so_far: PlanResult[CounterexampleT]) -> bool:
 
 
 def _must_leave_time(so_far: PlanResult[CounterexampleT], deadline: Deadline) -> bool:
-    """Whether the remaining searches would use up the time for finding the findings'
-    consequences."""
+    """Whether the remaining searches would leave no time to search for consequences."""
     if (
         deadline.left is None
         or deadline.seconds is None
@@ -147,8 +146,7 @@ def _labels_found(so_far: PlanResult[CounterexampleT]) -> frozenset[str]:
 def _with_result(
     so_far: PlanResult[CounterexampleT], result: SearchResult[CounterexampleT]
 ) -> PlanResult[CounterexampleT]:
-    """Return ``so_far`` with ``result`` appended, minus the findings that earlier searches have
-    found."""
+    """Return ``so_far`` with ``result`` appended, without the findings that are not new."""
     new = (finding for finding in result.findings if finding.is_new(_labels_found(so_far)))
     return replace(so_far, results=(*so_far.results, replace(result, findings=tuple(new))))
 

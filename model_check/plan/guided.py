@@ -166,8 +166,7 @@ class GuidedSearchRunner(Generic[CounterexampleT, MessageT]):
     def _finding_of(
         self, run: Run[MessageT], *, shortens: bool = True
     ) -> SearchFinding[CounterexampleT]:
-        """Return the shortened and confirmed finding of ``run``. Confirming ignores the
-        deadline."""
+        """Return the shortened finding of ``run``, confirmed even after the deadline."""
         if not shortens:
             return self._finished(run, is_minimal=False)
         if (base := self._subject.base) and run.label in base.new_runs:

@@ -19,8 +19,7 @@ from spec.rules import RULES_BY_ID
 STEP_SHARE = 0.04
 """The length of the search on the reference, as a share of the steps taken on the subject."""
 MIN_OCCURRENCES = 3
-"""How often the reference must reach a situation, so that the subject hardly misses it by
-chance."""
+"""How often the reference must reach a situation, so that a miss is hardly chance."""
 
 
 def missed_situations(

@@ -20,8 +20,7 @@ if TYPE_CHECKING:
 SubjectKind: TypeAlias = Literal["core", "adapter"]
 """The kind of system under test: a Python step function, or an implementation behind an adapter."""
 Depth: TypeAlias = Literal["quick", "standard", "deep"]
-"""The amount of work that the user chooses. Each depth includes the searches of the lesser
-depths."""
+"""The amount of work that the user chooses. Each depth includes the lesser depths."""
 
 DEPTHS: tuple[Depth, ...] = get_args(Depth)
 

@@ -298,8 +298,7 @@ class Subject(ABC, Generic[CounterexampleT]):
     def uncleared(
         self, finding: SearchFinding[CounterexampleT]
     ) -> SearchFinding[CounterexampleT] | None:
-        """Add the fallbacks that ``finding`` needs. Return None if they clear it, else the
-        finding."""
+        """Add the fallbacks that ``finding`` needs, and return it unless they clear it."""
         return None if self.clears(finding) else finding
 
     def clears(self, finding: SearchFinding[CounterexampleT]) -> bool:

@@ -221,8 +221,7 @@ def _search_names(searches: Iterable[PlannedSearch]) -> str:
 
 
 def milestone_names(result: PlanResult[CounterexampleT], *, reached: bool) -> list[str]:
-    """Return the milestones (events such as a commit) that some run ``reached``, or that none
-    did."""
+    """Return the names of the milestones that some run has ``reached``, or that none has."""
     names = (milestone.name for milestone in result.subject.milestones)
     return [name for name in names if (name in result.reached) == reached]
 

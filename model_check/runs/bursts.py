@@ -81,8 +81,7 @@ def _burst_at(start: int, period: int, items: Sequence[object]) -> Burst:
 
 
 def units(length: int, bursts: Iterable[Burst]) -> list[Burst]:
-    """A run of ``length`` actions, divided into its bursts and a one-action burst for each other
-    action."""
+    """Divide a run of ``length`` actions into its bursts; each other action is a burst of one."""
     by_start, found, position = {burst.start: burst for burst in bursts}, [], 0
     while position < length:
         found.append(by_start.get(position) or Burst(position, 1, 1))

@@ -48,8 +48,7 @@ class RunLinks(Generic[MessageT]):
         self.delayed: list[SentMessage[MessageT]] = []
         """The messages that were held back, as by a partition. They may arrive much later."""
         self.delivered: list[SentMessage[MessageT]] = []
-        """The delivered messages, which may arrive again. Empty unless the network is
-        replayable."""
+        """The delivered messages, which may arrive again; only on a replayable network."""
         self.overflows: list[tuple[NodeId, NodeId]] = []
         """The link of each message that was lost because the link was full. The check of progress
         does not blame the servers while their links overflow."""

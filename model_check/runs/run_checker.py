@@ -136,8 +136,7 @@ class RunChecker:
 
 
 class PropertyChecker(RunChecker):
-    """A checker of properties alone. It is faster: tracking what rules need takes most of the
-    time."""
+    """A checker of properties alone. It is faster, since the rules take most of the time."""
 
     def _broken_rules(self, step: MonitoredStep) -> list[str]:
         return []

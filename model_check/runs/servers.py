@@ -91,8 +91,7 @@ class Checks:
     baseline: Baseline = ()
     """The findings that the user has accepted."""
     base: Callable[[], BaseOfRun] | None = None
-    """Creates, for each run, the object that tells whether an earlier build shows a violation
-    too."""
+    """Creates, for each run, the object that says whether the base shows a violation too."""
     monitor: type[RunMonitor] = RunMonitor
     promises: frozenset[str] = frozenset()
     """The labels of the guarantees in the library's own documentation, which its adapter checks."""
@@ -159,8 +158,7 @@ class Servers(ABC, Generic[MessageT]):
 
     @property
     def waste(self) -> int:
-        """The time lost so far to servers that crashed or hung, as an equivalent number of
-        steps."""
+        """The time lost so far to crashed or hung servers, counted in steps."""
         return 0
 
     def drawn(self, chance: Random) -> Servers[MessageT]:

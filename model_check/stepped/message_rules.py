@@ -40,8 +40,7 @@ def core_kinds(sent: Iterable[str]) -> frozenset[str]:
 
 @cache
 def kinds_read_by(rule_id: str) -> tuple[str, ...]:
-    """Return the kinds of messages without which no step can break a rule; empty if the rule needs
-    no message."""
+    """Return the kinds of messages that a breach of a rule needs; empty if it needs none."""
     concerns = RULES_BY_ID[rule_id].concerns
     aspects = {
         kind: {"Send", f"sends_{message_type.__name__}", f"receives_{message_type.__name__}"}

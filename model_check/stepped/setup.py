@@ -107,13 +107,11 @@ class AdapterSetup:
         return self.space.bounds.features
 
     def checker(self, hidden: frozenset[str]) -> RuleChecker:
-        """Return the checker of the rules that bind the implementation and need no ``hidden``
-        field."""
+        """Return the checker of the binding rules that need no ``hidden`` field."""
         return adapter_checker(self.space, self.profile, hidden)
 
     def checker_of(self, run: AdapterReplay, hidden: frozenset[str]) -> RuleChecker:
-        """Return the rule checker for a ``run`` that may have its own settings, and so other
-        rules."""
+        """Return the rule checker for ``run``, whose own settings may change the rules."""
         if (settings := run.initial[0].settings) is None:
             return self.checker(hidden)
         return self.declaring(settings.features).checker(settings.hidden)

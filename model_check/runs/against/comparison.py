@@ -95,8 +95,8 @@ class BaseComparison:
         return evidence is not None
 
     def repeats(self, occurrence: Occurrence) -> bool:
-        """Return whether a suspected stall, a lack of progress, needs no further waiting: its kind
-        is known to be new, or is old and the base seems to stall in this run, too."""
+        """Return whether a run can stop waiting for a suspected stall to end. It can if that kind
+        of stall is known to be new, or if it is old and the base seems to stall here, too."""
         kind = kind_of(occurrence.signature)
         if kind in self._new_kinds:
             return True

@@ -38,8 +38,7 @@ class Occurrence:
 
     @property
     def is_of_one_server(self) -> bool:
-        """Whether the violation depends only on the inputs of one server, as a broken rule or a
-        crash does."""
+        """Whether the violation, such as a crash, depends only on one server's inputs."""
         return self.stall is None and self.signature.violates not in PROPERTY_NAMES
 
     @property
@@ -116,8 +115,7 @@ class TolerantReplay:
         self.run = listing_run(base, occurrence.checked)
         self.is_literal = True
         self.is_impatient = False
-        """Whether the fault-free phase ends as soon as the same stall is likely, before its time is
-        up."""
+        """Whether the fault-free phase ends early, as soon as the same stall is likely."""
         self._sent: dict[int, Sequence[SentMessage[Any]]] = {}
         """The messages of the base, by the position of the move that has sent them."""
         self._delivered: dict[SentMessage[Any], SentMessage[Any]] = {}

@@ -65,8 +65,7 @@ class SimilarRuns:
         self._replay, self._changed = replay_of, changed
         self._deadline, self._presumes = deadline, presumes
         self.new_runs: dict[str, tuple[Run[Any], bool]] = {}
-        """The shortened runs to new violations, each with whether it is minimal, by the violation's
-        name."""
+        """By label, the shortened run to each new violation, and whether it is minimal."""
         self._repetitions: dict[StepEffect | None, Counter[Signature]] = {}
         """For each effect of a step: the conditions of the occurrences that were old once
         shortened, each with the number of later occurrences that had these conditions."""

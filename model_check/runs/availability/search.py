@@ -41,8 +41,7 @@ from model_check.runs.run import Run
 from model_check.runs.servers import MessageT, Servers
 
 SEEDS = 8
-"""A stall is new if, under each of this many seeds, the base makes progress and the change
-stalls."""
+"""A stall is new if the base makes progress and the change stalls under this many seeds."""
 SEEDS_IF_RARE = 32
 """If the change owes progress and stalls under only some seeds, the base must survive this many."""
 LEAST_STEPS = 200
@@ -148,9 +147,8 @@ class LastingFaultSearch(Generic[MessageT]):
             return
         is_new = self._base is not None and self._is_new(self._base, servers, scenario, likely)
         is_old = self._base is not None and not (is_new or likely.is_limit)
-        verdict = "old" if is_old else "violation"
-        if likely.is_limit and not is_new:
-            verdict = "limit"
+        is_limit = likely.is_limit and not is_new
+        verdict = "old" if is_old else "limit" if is_limit else "violation"
         if (likely.symptom, verdict) in self._seen:
             return
         if is_new:
@@ -213,8 +211,7 @@ class LastingFaultSearch(Generic[MessageT]):
         return not stall.is_limit and base_survives(range(SEEDS, SEEDS_IF_RARE))
 
     def _simplified(self, run: Run[MessageT], scenario: Scenario) -> Run[MessageT]:
-        """Return the stalled ``run`` without the preparations and settings that it does not
-        need."""
+        """Return the stalled ``run`` without needless preparations and settings."""
         servers, simplest = run.servers, scenario
 
         def is_alike(healing: Healing[MessageT]) -> bool:

@@ -63,8 +63,7 @@ _FOLLOWER_EPISODES: tuple[_Episode, ...] = (
 """The episodes for any slow server, usually a follower. In order: a snapshot overtakes its pending
 work; it needs a snapshot; it lags behind two membership changes during an election."""
 _AFTER_SNAPSHOT: _Episode = "append", "elect", "elect", "compact", "heal", "late"
-"""The actions of which two are drawn to happen while a server writes a snapshot that it
-received."""
+"""Two of these actions are drawn to happen while a server writes a received snapshot."""
 
 AT_START, AT_COMMIT, AT_SNAPSHOT = 0.4, 0.15, 0.7
 """The chance that an episode begins with a run, when a leader commits, and when a snapshot arrives.
@@ -98,8 +97,7 @@ class BacklogEnvironment(Environment[MessageT]):
     _actions: _Episode = ()
     """The remaining actions of the current episode."""
     _settling_until = _paused_until = 0
-    """The lengths of the run at which the fault-free moves after an action end, and the pause
-    ends."""
+    """The run's lengths at which the quiet moves after an action end, and the pause ends."""
 
     @property
     def is_in_episode(self) -> bool:
@@ -164,8 +162,7 @@ class BacklogEnvironment(Environment[MessageT]):
         self._actions = tuple(action for action in actions if self._chance.random() >= SKIP_CHANCE)
 
     def _settling_move(self) -> RunMove[MessageT] | None:
-        """A write, an apply turn or the oldest delivery, at random; None if only paused work is
-        left."""
+        """Draw a write, an apply turn or the oldest delivery; None if all work is paused."""
         moves = [move for move in self.run.work_left(self.run.nodes) if move != self._paused]
         moves += map(delivery_of, self._deliverable()[:1])
         return self._chance.choice(moves) if moves else None
@@ -186,8 +183,7 @@ class BacklogEnvironment(Environment[MessageT]):
         self._paused = RunMove(self._slow, WriteCompleted() if writes else ApplyTurn())
 
     def _perform(self, action: _EpisodeAction) -> Iterator[RunMove[MessageT]]:
-        """The moves of one action. If it needs a leader and there is none, an election replaces
-        it."""
+        """Yield the moves of an action, or of an election if the action lacks a leader."""
         run, leader = self.run, self._leader()
         if action == "pause":
             self._pause()

@@ -121,8 +121,7 @@ class CustomEventMixer(Generic[MessageT]):
         return RunMove(move.node, choice[0].event(choice[1], event))
 
     def _random_move(self) -> RunMove[MessageT] | None:
-        """Return an enabled event at a random server. Leaders have the most code, and count
-        thrice."""
+        """Return an enabled event at a random server. A leader is three times as likely."""
         run, chance = self._run, self._chance
         weights = [3 if isinstance(state.role, Leader) else 1 for state in run.states]
         (node,) = chance.choices(run.nodes, weights)

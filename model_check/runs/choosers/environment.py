@@ -314,8 +314,7 @@ class Environment(NetworkChooser[MessageT]):
         return rarest(moves, partial(self._frequency, run), RARE)
 
     def _followed_up(self, rare: RunMove[MessageT]) -> Iterator[RunMove[MessageT]]:
-        """Yield ``rare`` if it is possible, and plan to look for another rare step at its
-        server."""
+        """Yield ``rare`` if it is possible, and plan another rare step at its server."""
         for move in self._moves_for_rarest([rare]):
             self._watched = rare.node
             yield move

@@ -359,5 +359,4 @@ QUORUMS = RunLoad(
         (*_COMMIT, Do.CONNECT(), Do.ELECT(LAGGING), Do.ELECT(HELPER), Do.PROPOSE(), Do.READ()),
     ),
 )
-"""A load for large clusters: decisions are tried one short of a quorum, and with exactly a
-quorum."""
+"""A load for large clusters: each decision is tried just short of a quorum, and with one."""

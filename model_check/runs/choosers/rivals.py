@@ -52,6 +52,5 @@ def returning_leader(environment: ScriptedEnvironment[MessageT]) -> ChosenMoves[
 
 
 def _replacing(old: ScriptPart, new: ScriptPart) -> ActionScript:
-    """Return a script in which the leader ``old`` is cut off, appends, and is replaced by
-    ``new``."""
+    """Return a script in which the leader ``old`` is cut off, appends, and loses to ``new``."""
     return Do.ISOLATE(old), *[Do.PROPOSE(old)] * 3, Do.ELECT(new), Do.PROPOSE(new)

@@ -140,8 +140,7 @@ class CauseNames:
         )
 
     def _related(self, name: str) -> list[Signature]:
-        """Return the causes with an unusual condition that break a rule in the group of
-        ``name``."""
+        """Return the causes with an unusual condition in the rule group of ``name``."""
         return [
             cause
             for cause in self._causes

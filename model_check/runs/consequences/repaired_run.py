@@ -71,8 +71,7 @@ class RepairedRun:
         """The servers whose repair is to complete each write within its step."""
         self._votes: dict[tuple[NodeId, _Vote], _Vote] = {}
         self._logs: dict[tuple[NodeId, Log], Log] = {}
-        """The log that a server writes in place of each recorded log; `_votes` is the same for
-        votes."""
+        """The log that a server writes in place of each recorded log, as `_votes` for votes."""
         self._trials = 0
         original = RunMonitor(recorded.initial, recorded.checker)
         for number, step in enumerate(recorded.steps, start=1):

@@ -107,8 +107,7 @@ class ConsequenceSearch(Generic[MessageT]):
         """The violations for which a further run is needed only if it shows a consequence that a
         user would notice."""
         self.takes_any_damage = True
-        """Whether damage to clients' data is reported even if the run breaks no ``bug_rules``
-        rule."""
+        """Whether damage to data is reported even if the run breaks none of ``bug_rules``."""
         self.avoided: Baseline = ()
         """The signatures of other bugs. A run ends at a violation that matches any of them."""
         self.charged_steps = 0

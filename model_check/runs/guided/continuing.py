@@ -156,8 +156,7 @@ class ContinuingSearch(GuidedSearch[MessageT]):
 
     @property
     def _unwanted(self) -> frozenset[str]:
-        """The labels to skip: none, so that the variants do not depend on other searches'
-        findings."""
+        """No label is skipped, so the variants do not depend on other searches' findings."""
         return frozenset()
 
     def _keep(self, discovery: Detailed, environment: Environment[MessageT]) -> None:

@@ -69,16 +69,14 @@ class ChangeGoals:
         self.asked = AskedChanges()
 
     def notice(self, step: MonitoredStep) -> None:
-        """Record a request for a change. An implementation that supports no changes gets no
-        more."""
+        """Record a request for a change. After "unsupported", no further change is asked."""
         if isinstance(step.event, ChangeRequest):
             self.asked = self.asked._replace(last=step.event)
             if ChangeRefused("unsupported") in step.outputs and not self._has_accepted:
                 self.asked = AskedChanges("done")
 
     def unmet_goals(self, leader: NodeId, up: frozenset[NodeId]) -> Iterator[UnmetGoal]:
-        """Yield the unmet goal, if any. Call this once the members have caught up with
-        ``leader``."""
+        """Yield the unmet goal, if any. The members must have caught up with ``leader``."""
         if ChangeRequest not in self._run.requests.asked:
             return
         old = last_members(self._run.states[leader - 1].log)
@@ -180,8 +178,7 @@ class ChangeGoals:
         return changes
 
     def _requests(self, leader: NodeId, goal: Members) -> list[ChangeRequest]:
-        """Return a list with the next change towards ``goal``; empty if the run may not ask for
-        it."""
+        """Return a list of the next change towards ``goal``; empty if it is not allowed."""
         run = self._run
         features = run.servers.checks.checker.features
         change = change_towards(goal, run.states[leader - 1].log, features)

@@ -59,8 +59,7 @@ class RunningCluster:
         )
 
     def leader(self) -> NodeId | None:
-        """Return the leader that shares its term with a running quorum and is not removed, if
-        any."""
+        """Return the leader whose term a running quorum shares, unless it is removed."""
         for node in sorted(self.leaders(), key=self.term, reverse=True):
             alike = frozenset(peer for peer in self.up if self.term(peer) == self.term(node))
             if self.members(node).is_quorum(alike) and not self.is_removed(node):

@@ -46,8 +46,7 @@ class LeaderContacts:
         return (self.heard if pushes else self._replicated) & self._answering
 
     def notice(self, move: RunMove[Any], step: MonitoredStep) -> None:
-        """Record whether the message that ``move`` delivers has reset its receiver's election
-        timer."""
+        """Record whether the message of ``move`` has reset its receiver's election timer."""
         if move.sent_message is None:
             return
         (source, node), after = move.sent_message.link, step.after

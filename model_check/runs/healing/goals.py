@@ -105,8 +105,7 @@ class Goals(RunningCluster, Generic[MessageT]):
             self._asked = self._asked._replace(periods=min(self._asked.periods + 1, IDLE_PERIODS))
 
     def notice(self, step: MonitoredStep) -> None:
-        """Record the requests, the applied entries and a shutdown in a step of the healing
-        phase."""
+        """Record the requests, applied entries and shutdown in a step of the phase."""
         node, asked = step.node, self._asked
         self._reads.notice(step)
         self._changes.notice(step)
@@ -182,8 +181,7 @@ class Goals(RunningCluster, Generic[MessageT]):
             yield from self._transfers(leader)
 
     def _when_idle(self, leader: NodeId, command: UnmetGoal) -> Iterator[UnmetGoal]:
-        """Yield the unmet goals that need no client: the log is committed and applied
-        everywhere."""
+        """Yield the unmet goals that need no client: all members commit and apply the log."""
         state, is_core = self.state(leader), self.run.servers.is_white_box
         log, name = state.log, f"the leader S{leader}"
         assert isinstance(state.role, Leader)
@@ -216,8 +214,7 @@ class Goals(RunningCluster, Generic[MessageT]):
         return (self.term(leader), self.state(leader).log.last_index) in requests.transferring
 
     def _lagging(self, leader: NodeId) -> Iterator[UnmetGoal]:
-        """Yield a goal for each running member that has not committed or applied the leader's
-        log."""
+        """Yield a goal for each running member that lags in committing or applying."""
         committed = self.state(leader).commit_index
         for node in sorted(self.members(leader).servers & self.up):
             if (commit_index := self.state(node).commit_index) < committed:
@@ -249,8 +246,7 @@ class Goals(RunningCluster, Generic[MessageT]):
             )
 
     def _with_command(self, leader: NodeId, command: UnmetGoal) -> Iterator[UnmetGoal]:
-        """Yield the unmet goals of a new command: the leader appends it, and each member applies
-        it."""
+        """Yield the unmet goals of a new command: it is appended, and all members apply it."""
         base, members = self._asked.last_index, self.members(leader).servers & self.up
         if base is None or self.state(leader).log.last_index <= base:
             yield command

@@ -92,8 +92,7 @@ class RunHealer(Generic[MessageT]):
     def _find_in(
         self, run: Run[MessageT], healed: Callable[[Run[MessageT]], Run[MessageT]]
     ) -> None:
-        """Apply the function ``healed`` to ``run``, and set `finding` if the result has a new
-        violation."""
+        """Heal ``run`` with the function ``healed``, and set `finding` on a new violation."""
         # Answers to clients are not checked after an accepted finding. The phase checks no other
         # property, so it would miss that bug's consequence, and report the resulting wrong answer
         # as a new bug.

@@ -68,8 +68,7 @@ class RecoveryLimits:
         is cut off."""
 
     def _queued_at(self, state: NodeState) -> int:
-        """Return the number of unapplied entries, unfinished writes and held messages at a
-        server."""
+        """Count the unapplied entries, unfinished writes and held messages at a server."""
         disk = disk_of(state)
         writes = () if disk is None else disk.writes
         return self._run.servers.backlog(state) + sum(1 + len(write.messages) for write in writes)

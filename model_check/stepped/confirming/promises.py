@@ -21,8 +21,7 @@ from spec.property_forms import StepProperty
 
 
 def promise_findings(run: AdapterReplay, setup: AdapterSetup) -> Iterator[Finding]:
-    """Yield ``run`` up to each broken promise that ``setup`` neither ignores nor has in its
-    baseline."""
+    """Yield ``run`` up to each broken promise that is neither ignored nor in the baseline."""
     outcomes = (moment.outcome for moment in run.moments if moment.outcome)
     if not setup.space.rules or not any(broken_promises(outcome.outputs) for outcome in outcomes):
         return

@@ -81,8 +81,7 @@ def _with_rules(setup: AdapterSetup, reader: StepReader, run: AdapterReplay) -> 
 
 
 class _SteppingOnce(AdapterNode):
-    """Caches the current step, since a replay asks for it again and a live server cannot redo
-    it."""
+    """Caches the current step, since a replay asks again and a live server cannot redo it."""
 
     def __init__(self, reader: StepReader, take: TakeStep) -> None:
         super().__init__(reader)

@@ -233,8 +233,7 @@ class Player:
         yield from (partial(self._varied, each) for each in others)
 
     def _varied(self, script: Script, driver: RecordingDriver) -> None:
-        """Take a ``script`` that departs from the run, so its skipped deliveries are not
-        counted."""
+        """Take a variation of the run. Its skipped deliveries are not counted."""
         try:
             self._completed(script, driver)
         finally:

@@ -210,8 +210,7 @@ def _decode_event(part: EventPart, servers: int) -> AdapterEvent:
 
 
 def within_cluster(event: EnvironmentEvent, servers: int) -> EnvironmentEvent:
-    """Return ``event``, after checking that the servers which it names are among this many
-    ``servers``."""
+    """Return ``event``, after checking that each server that it names is in the cluster."""
     kind = kind_of(event)
     argument = kind.argument_of(event)
     if kind.argument_kind is Kind.SERVER:

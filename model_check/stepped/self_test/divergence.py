@@ -75,8 +75,7 @@ class _DivergedRuns(NamedTuple):
             )
 
     def misread_replies(self) -> Iterator[str]:
-        """Yield a mistake if the leader S3 rightly acts against the reported ``success`` of a
-        reply."""
+        """Yield a mistake if the leader S3 rightly acts against a reply's reported flag."""
         run = self._new_run()
         logs = {step.node: step.result.state.log for step in run.diverging()}
         steps = [*run.losing((2,), 3, *_HEARTBEATS)]

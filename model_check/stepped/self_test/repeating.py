@@ -115,8 +115,7 @@ class StepRepeater:
             self._compare(step.result, now, fault, step.when, reply)
 
     def _repeat_at_once(self, last_steps: Iterable[RecordedStep]) -> None:
-        """Check that the request ``repeat`` with a server's whole history leads to its recorded
-        state."""
+        """Check that ``repeat`` with a server's whole history leads to its recorded state."""
         for step in last_steps:
             self._events = [(step.node, event) for event in step.history]
             reply = self._cluster.catch_up([step.node], {step.node: step.history})[step.node]

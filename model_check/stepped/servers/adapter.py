@@ -98,11 +98,9 @@ class AdapterServers(Servers[AdapterMessage]):
         self.given, self._adapter = setup, setup.adapter
         self.process = SharedProcess(self._adapter)
         self._memoized: list[MemoizedServers] = []
-        """The servers that `memoized` has returned last, if any. Servers of all ages share the
-        list."""
+        """The last result of `memoized`, if any. Servers of all ages share this list."""
         self._checkers: dict[tuple[frozenset[str], frozenset[str]], RuleChecker] = {}
-        """The rule checkers, by features and hidden fields. They are shared, since each has
-        caches."""
+        """The rule checkers, by features and hidden fields; shared for their caches."""
         reader = StepReader.of(self._adapter, self._cluster)
         try:
             self._declare(reader)
@@ -188,8 +186,7 @@ class AdapterServers(Servers[AdapterMessage]):
         return self
 
     def aged(self, age: ClusterAge | None) -> Self | None:
-        """Return servers that start at this term and index, in the same process; None if they
-        cannot."""
+        """Return servers that start at ``age``, in the same process; None if they cannot."""
         return self.started(age, self._chosen)
 
     def with_settings(

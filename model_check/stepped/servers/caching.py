@@ -58,8 +58,7 @@ class CachingServers(AdapterServers):
         actions: Iterable[Action[EnvironmentEvent, AdapterMessage]],
         states: Sequence[NodeState],
     ) -> None:
-        """Move to the histories after ``actions``, which must be cached. The adapter is not
-        called."""
+        """Move to the cached histories after ``actions``, without calling the adapter."""
         self._histories = {**self._roots}
         for node, event in filter(None, map(local_event, actions)):
             self._histories[node] = self._histories[node].steps[event][0]
@@ -87,8 +86,7 @@ class CachingServers(AdapterServers):
         return stepped
 
     def _catch_up(self, node: NodeId, state: ObservedState) -> None:
-        """Reset a server in the adapter, replay its history, and verify that it reaches
-        ``state``."""
+        """Reset a server, replay its history, and verify that it reaches ``state``."""
         events = ((node, event) for event in self._histories[node].events)
         try:
             reply = self._cluster.catch_up([node], {node: self._histories[node].events})[node]

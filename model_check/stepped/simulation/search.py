@@ -184,8 +184,7 @@ class SimulationSearch(ContinuingSearch[AdapterMessage]):
         del waiting[:-MOST_WAITING]
 
     def _replay(self, returned: ReturnedRun, servers: AdapterServers) -> Run[AdapterMessage]:
-        """Return a simulated run, taken again with all checks. A suspected stall gets a fault-free
-        phase."""
+        """Replay a simulated run with all checks. A suspected stall gets a fault-free phase."""
         run, coverage = self._begin(servers).resume(), self.coverage
         milestones, situations = self._unreached_milestones(run), run.observer(SituationObserver)
         for move in replayed_moves(returned, run):

@@ -227,8 +227,7 @@ class CheckedCluster:
         run.states[:] = again.states
 
     def _with_fallbacks(self, run: Run[Any]) -> Run[Any]:
-        """Return ``run`` repeated with the deviations that make it legal, or else the run to
-        report."""
+        """Return ``run`` under the deviations that make it legal, or else the run to report."""
         while (name := run.violated) is not None:
             profile, tried = self._choice.profile, {self._choice.profile: run}
             self._choice.clears(ViolatingRun(name, partial(self._is_cleared, name, tried)))

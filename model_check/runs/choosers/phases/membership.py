@@ -40,8 +40,7 @@ class MembershipChooser(PartitionChooser[MessageT]):
     uses_spare_servers = True
 
     def _phase(self) -> ChosenMoves[MessageT]:
-        """Elect a leader, replicate a few changes to most servers, and further changes to only a
-        few."""
+        """Elect a leader; replicate some changes to most servers, and later changes to few."""
         chance, leader = self._chance, (yield from self._new_leader())
         if leader is None:
             return
@@ -68,8 +67,7 @@ class MembershipChooser(PartitionChooser[MessageT]):
                 yield from self._trigger(node, Restart())
 
     def _new_leader(self) -> Generator[RunMove[MessageT], None, NodeId | None]:
-        """Hold elections until one is won, and return the winner; otherwise an old leader, or
-        None."""
+        """Hold elections, and return the first winner; otherwise an old leader, or None."""
         order: list[NodeId] = self._chance.sample(self._nodes, len(self._nodes))
         for node in order * 2:
             if self._leads(node):
@@ -83,8 +81,7 @@ class MembershipChooser(PartitionChooser[MessageT]):
         return next(filter(self._leads, order), None)
 
     def _random_group(self, node: NodeId, share: float) -> list[NodeId]:
-        """``node`` and a random subset of the other servers, each with the probability
-        ``share``."""
+        """Return ``node``, and each other server with the probability ``share``."""
         return [other for other in self._nodes if other == node or self._chance.random() < share]
 
     def _request_change(self, leader: NodeId) -> ChosenMoves[MessageT]:

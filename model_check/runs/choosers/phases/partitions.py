@@ -209,8 +209,7 @@ class PartitionChooser(Generic[MessageT]):
     def _deliver_old(
         self, is_wanted: Callable[[SentMessage[MessageT]], bool], most: int
     ) -> ChosenMoves[MessageT]:
-        """Deliver up to ``most`` random wanted messages, however old, even if they arrived
-        before."""
+        """Deliver up to ``most`` random wanted messages, even old or already delivered ones."""
         run = self.run
         wanted = [*filter(is_wanted, (*run.delivered, *run.delayed, *run.deliverable()))]
         return self._arrive(self._chance.sample(wanted, min(most, len(wanted))))

@@ -32,8 +32,7 @@ class ReadChooser(PartitionChooser[MessageT]):
     phases = 3
 
     def _phase(self) -> ChosenMoves[MessageT]:
-        """Elect a leader, read there before and after it commits, and then read at other
-        servers."""
+        """Elect a leader, read there before and after it commits, then read elsewhere."""
         chance, half = self._chance, len(self._nodes) // 2
         leader, others = yield from self._elect(avoids_leader=True)
         connected = {leader, *others[:half]}  # a deposed leader is the last of the others

@@ -30,8 +30,7 @@ def why_promised(servers: Servers[Any], fault: LastingFault) -> str:
 
 
 def why_owed(run: Run[Any], fault: LastingFault) -> str:
-    """Return why the servers of ``run`` must make progress under ``fault``; empty if they need
-    not."""
+    """Return why the servers of ``run`` owe progress under ``fault``; empty if they do not."""
     healthy = fault.healthy(run.nodes)
     others = [node for node in run.nodes if node not in healthy]
     if all({(one, other), (other, one)} <= {*fault.cut} for one in healthy for other in others):
