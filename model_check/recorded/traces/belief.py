@@ -52,7 +52,7 @@ class Belief:
     undecided: str | None = None
     """The reason why an earlier step could not be checked completely; None if all steps could."""
     is_commit_guessed: bool = False
-    """Whether no rule could check that the commit index is so high; it may be lower."""
+    """Whether the commit index is an upper bound that no rule could confirm."""
     base: Index = 0
     """The last index that a snapshot is known to cover. ``log`` may still have these entries."""
     is_installed: bool = False
@@ -129,7 +129,7 @@ def recording(
     if "informed_terms" in names and first.current_term > 0:
         evidence = replace(evidence, informed_terms=frozenset({first.current_term}))
     is_term_hidden = first.role == "leader" and first.log.beginning.last_term == first.current_term
-    if evidence.reads and is_term_hidden:  # its own term may begin at any of the entries not shown
+    if evidence.reads and is_term_hidden:  # the leader's term may begin at any unshown entry
         evidence = replace(evidence, reads=replace(evidence.reads, inherited_index=0))
     return replace(first, evidence=evidence)
 
@@ -183,9 +183,8 @@ def contradiction(belief: Belief) -> str | None:
     if belief.commit_index > log.last_index:
         return f"the commit index is {belief.commit_index}, but the log ends at {log.last_index}"
     terms = [(chain.last_index, entry.term) for chain, entry in log.back_to(0)]
-    if (
-        terms or belief.current_term
-    ):  # etcd starts with a snapshot of term 1 and no entries, in term 0
+    # Skip an empty log in term 0, where etcd starts with a snapshot of term 1.
+    if terms or belief.current_term:
         terms.append((log.beginning.last_index, log.beginning.last_term))
     next_term = belief.current_term
     for index, term in terms:

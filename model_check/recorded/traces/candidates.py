@@ -84,7 +84,7 @@ class StepContext:
     """Returns the entry with this index and term, if any line of the trace has shown it."""
     chains: Chains
     has_late_outputs: bool = False
-    """Whether its messages may have been made earlier, so that they say nothing of this step."""
+    """Whether the step's messages may have been built earlier, and so say nothing about it."""
 
     @property
     def upcoming(self) -> Upcoming:
@@ -221,10 +221,8 @@ def _logs(context: StepContext, before: Belief, term: Term, role: RoleName) -> I
 
 
 def _shorter_than_unshown(context: StepContext, before: Belief, base: LogBase) -> Chain | None:
-    """The observed log, if the line shows all of it, and it ends before the entries not shown do.
-
-    Whatever those entries were, some are lost.
-    """
+    """The log after a restart that has lost some of the entries from before the trace; None unless
+    the line shows the whole log, and that log ends before `Belief.unshown`."""
     shown = context.step.observed.log
     if not isinstance(shown, LogChange) or shown.start != base.index + 1:
         return None
@@ -248,7 +246,7 @@ def _bases(context: StepContext, before: Belief, log: Chain) -> Iterator[Index]:
 
 
 def _installed(context: StepContext, log: Chain) -> Iterator[Chain]:
-    """The log that consists of the snapshot which arrives, if one does."""
+    """Yield the log that results from installing the arriving snapshot, if there is one."""
     if isinstance(context.received, InstallSnapshot):
         base = _base_in(context.received)
         if holds_entry(log, base):

@@ -119,8 +119,8 @@ class Claims:
 
     @property
     def has_all_applied(self) -> bool:
-        """Whether every entry that it applies has a line, and every event that may excuse a gap: a
-        start, a restart, and the arrival of a snapshot."""
+        """Whether every applied entry has a line, as does every event that may explain a gap
+        between applied entries: a start, a restart, and the arrival of a snapshot."""
         return self.complete.issuperset(_OF_APPLYING)
 
     @property
@@ -131,7 +131,7 @@ class Claims:
 
     @property
     def has_all_writes(self) -> bool:
-        """Whether every write that its disk completes has a line."""
+        """Whether every write that the server's disk completes has a line."""
         return "persist" in self.complete
 
     @property
@@ -149,7 +149,7 @@ class Claims:
     def unjudged(self, features: frozenset[str]) -> dict[str, tuple[str, ...]]:
         """The rules that cannot be checked with ``features``, each with the claims that it lacks.
 
-        Those of elections relate an answer to its request, so they need whole steps. A timer
+        The liveness rules relate an answer to its request, so they need whole steps. A timer
         without a line may have fired at any moment, an answer without a line may have been sent,
         and an entry without a line may have been applied.
         """

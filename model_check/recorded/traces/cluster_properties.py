@@ -1,8 +1,8 @@
 """The properties of Figure 3 that are about all servers together, checked over a whole trace.
 
-They are those of `spec.properties`. An engine stores what they remember with every state, so it
-has to be small. Here there is one history, but a long one: each step must take time that depends on
-what it changes, not on the length of the logs.
+`spec.properties` defines the same properties for an engine, which stores a small history with every
+state. A trace has a single long history instead, so the time for a step must depend on what the
+step changes, not on the length of the logs.
 
 Two things are known of servers: what their own lines show, and what their messages say to others. A
 server that sends AppendEntries leads the term, and one that grants a vote has voted. So two leaders
@@ -145,11 +145,11 @@ class ClusterProperties:
         is_durable: bool = True,
         has_led: bool = False,
     ) -> Iterator[PropertyViolation]:
-        """Add a step of a server, and find what it violates.
+        """Record a step after which ``server`` is in one of ``beliefs``, and yield the violations.
 
-        After it, the server is in one of the states ``beliefs``. Whatever is the same in all of
-        them is certain. A vote that is not durable may be lost in a crash, unless a message tells
-        it. ``has_led`` says that it was leader within the step, whatever its role is now.
+        Only the facts on which all beliefs agree are used. The vote is ignored unless it
+        ``is_durable``, since a crash may lose it. ``has_led`` says that the server was leader
+        within the step, whatever its role is now.
         """
         last = self._last.setdefault(server, LastCertain())
         logs = {belief.log for belief in beliefs}
@@ -180,11 +180,11 @@ class ClusterProperties:
                     last.led = term
 
     def show(self, step: TraceStep) -> Iterator[PropertyViolation]:
-        """Add what the lines of a step say by themselves, and find what that violates."""
+        """Record the facts that a step's lines state directly, and yield the violations."""
         seen = step.observed
         if seen.role == "leader" and not isinstance(seen.current_term, UnsetType):
-            # It leads the term if it has also voted for itself in it. Otherwise, it may lead an
-            # earlier one, and has not stepped down yet.
+            # The server leads the term only if it has voted for itself in it. Otherwise it may be
+            # an earlier term's leader that has not stepped down yet.
             vote, *_ = self._votes.get((seen.current_term, step.server)) or (None,)
             if step.server == (vote if isinstance(seen.voted_for, UnsetType) else seen.voted_for):
                 yield from self._lead(seen.current_term, step.server)
@@ -207,9 +207,8 @@ class ClusterProperties:
                 pass  # a crash may still undo what it says
             case AppendEntries():
                 yield from self._lead(message.term, message.source)
-                committed = message.entries[
-                    : max(message.leader_commit - message.prev_log_index, 0)
-                ]
+                count = max(message.leader_commit - message.prev_log_index, 0)
+                committed = message.entries[:count]
                 for index, entry in enumerate(committed, start=message.prev_log_index + 1):
                     conflict = self.apply(message.source, index, entry)
                     if conflict is not None:
@@ -228,7 +227,7 @@ class ClusterProperties:
                 pass  # an acknowledgement says nothing about a single entry
 
     def snapshot(self, server: NodeId, base: LogBase) -> Iterator[PropertyViolation]:
-        """Add a snapshot that a server has, and find what that violates."""
+        """Record that a server has a snapshot which ends at ``base``, and yield the violations."""
         entry, first = self._applied.get(base.index), self._bases.setdefault(base.index, base.term)
         term = first if entry is None else entry.term
         if term != base.term:
@@ -239,7 +238,7 @@ class ClusterProperties:
             )
 
     def apply(self, server: NodeId, index: Index, entry: Entry) -> PropertyViolation | None:
-        """Add an entry that a server applies, or considers committed, so that it may apply it."""
+        """Record an entry that a server applies or considers committed; return any violation."""
         first = self._applied.setdefault(index, entry)
         if first == entry:
             term = self._bases.get(index)
@@ -377,8 +376,7 @@ class ClusterProperties:
             )
 
     def _leader_completeness(self, elected: LeaderOfTerm) -> Iterator[PropertyViolation]:
-        """Yield a violation if a new leader lacks an entry that was committed in an earlier
-        term."""
+        """Yield a violation if a new leader lacks an entry committed in an earlier term."""
         index, first = self._last_committed, None
         while (each := self._committed.get(index)) and _lacks(elected.log, index, each.entry):
             first = _incomplete(index, each, elected) if each.term < elected.term else first
@@ -388,8 +386,8 @@ class ClusterProperties:
 
 
 def _shared_length(before: Chain | None, after: Chain) -> Index:
-    """The index up to which a server's log ``after`` a step has no entry that it lacked ``before``.
-    A restart may bring back entries that a snapshot had covered."""
+    """The length of the prefix that a server's logs before and after a step share. It is 0 if a
+    restart has brought back entries that a snapshot had covered."""
     if before is None or after.beginning.last_index < before.beginning.last_index:
         return 0
     return before.meeting(after)

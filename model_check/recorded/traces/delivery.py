@@ -62,7 +62,7 @@ class Delivery:
     _sent: SpillingDict[MessageKey, frozenset[Message]] = field(default_factory=SpillingDict)
     """The sent messages for each key; empty if their entries are unknown."""
     _links: set[tuple[NodeId, NodeId]] = field(default_factory=set)
-    """The source and destination of each of them."""
+    """The source and destination of each sent message."""
     routine: Blocks[bytes, bool] = field(default_factory=Blocks)
     """The messages sent in fast-path steps (`routine`), by block and key. They are not added to
     `_sent`."""
@@ -70,8 +70,8 @@ class Delivery:
     @classmethod
     def of(cls, trace: Trace) -> Delivery:
         """The `Delivery` at the start of ``trace``, with no sent message recorded yet."""
-        # A server that was killed may have sent messages whose lines were still in memory. In a
-        # trace of one file, nothing comes after them.
+        # A server whose file is cut off was killed, and may have sent messages whose lines were
+        # still in memory. In a trace of one file, the arrivals of those messages are cut off too.
         logs = trace.reading.logs
         cut = {logs.get(place.file) for place in trace.torn}
         torn = {place.file for place in trace.torn if place.file}
@@ -101,7 +101,7 @@ class Delivery:
         return self.may_lack_lines(source_of(message), term_of(message))
 
     def may_lack_lines(self, source: NodeId, term: Term) -> bool:
-        """Whether a server may have sent messages of a term without lines; pre-votes apart."""
+        """Whether ``source`` may have sent unlogged messages in ``term``, other than pre-votes."""
         first_term = self.first_terms.get(source)
         return first_term is None or 0 < first_term >= term
 
@@ -121,7 +121,7 @@ class Delivery:
         return plain is not None and plain.key in self.routine[plain.block]
 
     def full_message(self, arrival: MessageArrival) -> Message | None:
-        """The message with its entries; None if these are not known, or it is opaque."""
+        """The arriving message with its entries; None if they are unknown, or it is opaque."""
         message = arrival.message
         if is_elided(message):
             known = self._sent.get(key_of(message, arrival.digest)) or frozenset()

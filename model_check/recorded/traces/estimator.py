@@ -81,7 +81,7 @@ class EstimatedServer:
     ) -> list[CheckedStep]:
         """All steps that agree with the observation, whether or not they break a rule.
 
-        Of the rules that a step breaks, only the first is found, or ``all_broken``.
+        Each step lists only the first rule that it breaks, unless ``all_broken`` is set.
         """
         steps: list[CheckedStep] = []
         for before in self.beliefs:
@@ -170,8 +170,9 @@ class EstimatedServer:
     def after_torn_write(
         self, stored: ObservedFields, known: Evidence, earlier: Iterable[Belief]
     ) -> EstimatedServer:
-        """The server with only as much of its term, vote and log as a crash has left. That may be
-        the log of an ``earlier`` state. ``known`` is its last evidence in that term."""
+        """The server after a crash that has left only the term, vote and last index in ``stored``.
+        The log may be that of an ``earlier`` state. ``known`` is the last evidence in the stored
+        term."""
         now, end = self.beliefs[0], stored.last_log_index
         assert not isinstance(end, UnsetType)
 
@@ -330,6 +331,7 @@ def _with_shared_logs(beliefs: Sequence[Belief]) -> Iterable[Belief]:
 
 
 def _rank(belief: Belief, needed: Index) -> tuple[Index, bool, Index]:
+    """The sort key by which `EstimatedServer.after` chooses among similar beliefs; higher wins."""
     commit_index = belief.commit_index
     is_too_high = belief.is_commit_guessed and commit_index > needed
     return -commit_index if is_too_high else commit_index, belief.undecided is None, belief.base
@@ -393,8 +395,8 @@ def allowed_changes(
 
 
 def _after_loss(evidence: Evidence, known: Evidence) -> Evidence:
-    """The evidence after a crash has lost writes. As in any restart, the entries that it keeps
-    remain confirmed: the leader of the term may still count on its acknowledgements."""
+    """The evidence after a crash has lost writes. As in any restart, the surviving entries remain
+    confirmed, since the term's leader may still count the server's acknowledgements."""
     return replace(
         evidence.in_next_term(),
         confirmed_index=known.confirmed_index,

@@ -30,6 +30,7 @@ def judge_with_fallbacks(
     judged = cache(lambda each: judge_trace(trace, each, deadline, on_progress, fallbacks))
 
     def is_cleared(fault: TraceViolation, found_in: TraceVerdict, other: Profile) -> bool:
+        """Whether ``fault`` disappears when the trace is checked under the profile ``other``."""
         old, new = {*found_in.profile.deviations}, {*other.deviations}
         if not fits(other, trace.features) or (new >= old and _is_hopeless(fault, new - old)):
             return False

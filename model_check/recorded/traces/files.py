@@ -31,7 +31,7 @@ _LONGEST_PATH = 300
 """The maximum length of a path in an error message. It is generous, because truncation would remove
 the file name."""
 _SET_ASIDE = ".incomplete"
-"""The suffix of a trace that a live server has given up, and that does not go with others."""
+"""The suffix of a trace file that a live server has abandoned. It can only be checked alone."""
 _NO_LOGS = frozenset(
     {".md", ".rst", ".html", ".toml", ".yaml", ".yml", ".png", ".svg", ".py", ".sh", ".go", ".pem"}
     | {".db", ".db-wal", ".db-shm", ".db-watermark", ".lock", ".pid", ".key", _SET_ASIDE}
@@ -150,7 +150,7 @@ class _TraceFiles:
             rank += 1
 
     def _name(self, each: _OpenFile) -> str:
-        """The name of a file in places."""
+        """The file name for a `Place`; empty if the trace has only one file."""
         return "" if self._is_one else each.file.name
 
     def explained(self, error: TraceError, trace_format: TraceFormat) -> str:
@@ -175,7 +175,7 @@ class _TraceFiles:
         return f"{names}: {abridged(message)}"
 
     def added_to(self, trace: Trace) -> Trace:
-        """The trace of these files, with what was read of them."""
+        """Return ``trace`` with the summary of these files, and their cut-off last lines."""
         cut = ((each, each.skipped.cut) for each in self._files if not each.unread)
         reading = replace(
             trace.reading,
@@ -186,6 +186,7 @@ class _TraceFiles:
         return replace(trace, reading=reading, torn=torn)
 
     def _doubts(self, trace: Trace) -> Iterator[str]:
+        """Yield the reasons why skipped input may hide a violation."""
         silent = [trace.names[each] for each in sorted(trace.listed - set(trace.steps.by_server))]
         for each in self._files:
             if each.records and each.skipped.strange:

@@ -1,7 +1,8 @@
 """Detects steps that cannot be checked because the trace shows too little.
 
 Each public function tests for one cause. It returns the reason for the user, or None if the cause
-does not apply.
+does not apply. ``beliefs`` are the server's possible states before the step. A trace may begin with
+a log whose entries, up to `Belief.unshown`, it never shows.
 """
 
 from __future__ import annotations
@@ -25,7 +26,7 @@ from spec.observation.events import ObservedEvent, UnknownMessage
 
 
 def unknown_entries(step: TraceStep, event: ObservedEvent, beliefs: Iterable[Belief]) -> str | None:
-    """The reason if a request arrives whose effect on the log is not known."""
+    """Return a reason if the trace does not show how an arriving request changes the log."""
     match step.cause, event:
         case MessageArrival(ElidedEntries(sent)), UnknownMessage() if step.observed.log is UNSET:
             return (
@@ -46,25 +47,25 @@ def unknown_entries(step: TraceStep, event: ObservedEvent, beliefs: Iterable[Bel
 
 
 def _replaces_unknown(belief: Belief, request: AppendEntries | InstallSnapshot) -> bool:
-    """Whether a request conflicts with the last entry that the trace does not show."""
+    """Whether a request conflicts with the last of the entries from before the trace."""
     beginning = belief.log.beginning
     if belief.unshown <= belief.base or request.term < belief.current_term:
         return False
     if isinstance(request, InstallSnapshot):
-        is_open = belief.commit_index < request.last_included_index <= belief.unshown
-        return is_open and request.last_included_term != beginning.last_term
-    number = beginning.last_index - request.prev_log_index - 1
-    has_entry = 0 <= number < len(request.entries)
-    return has_entry and request.entries[number].term != beginning.last_term
+        may_replace = belief.commit_index < request.last_included_index <= belief.unshown
+        return may_replace and request.last_included_term != beginning.last_term
+    offset = beginning.last_index - request.prev_log_index - 1
+    has_entry = 0 <= offset < len(request.entries)
+    return has_entry and request.entries[offset].term != beginning.last_term
 
 
 def _leader_without_vote(
     step: TraceStep, servers: frozenset[NodeId], beliefs: Iterable[Belief]
 ) -> str | None:
-    """Return the reason for doubt if a request arrives from a leader that has no vote.
+    """Return a reason if a request arrives from a leader that is not among ``servers``.
 
-    A server may follow a leader outside its own configuration (§6). But then ``servers`` is no
-    longer the set of voters.
+    A server may follow a leader outside its own configuration (§6). But then the voters have
+    changed, although the trace does not declare membership changes.
     """
     request: AppendEntries | InstallSnapshot
     match step.cause:
@@ -84,7 +85,7 @@ def _leader_without_vote(
 
 
 def unclear_members(step: TraceStep, trace: Trace, beliefs: Iterable[Belief]) -> str | None:
-    """The reason if it is not known who has a vote at the server."""
+    """Return a reason if the voters in the server's configuration are not known."""
     if not trace.changes_members:
         return _leader_without_vote(step, trace.servers, beliefs)
     if all(each.state.log.snapshot_members for each in beliefs):
@@ -96,7 +97,7 @@ def unclear_members(step: TraceStep, trace: Trace, beliefs: Iterable[Belief]) ->
 
 
 def ends_before_trace(step: TraceStep, beliefs: Iterable[Belief]) -> str | None:
-    """The reason if the log now ends among entries that the trace does not show."""
+    """Return a reason if the step cuts the log back into the entries from before the trace."""
     seen = step.observed
     ends = [seen.last_log_index]
     if not isinstance(seen.log, UnsetType):
@@ -113,11 +114,12 @@ def ends_before_trace(step: TraceStep, beliefs: Iterable[Belief]) -> str | None:
 def excessive_growth(
     context: StepContext, server: EstimatedServer, checker: RuleChecker
 ) -> str | None:
-    """The reason if a leader may have appended more than `MAX_GROWTH` entries."""
+    """Return a reason if a leader may have appended more than `MAX_GROWTH` unlogged entries."""
     step = context.step
     longest = max(belief.log.last_index for belief in server.beliefs)
     if max(log_ends(step)) <= longest + MAX_GROWTH:
         return None
+    # Only a leader grows its log unseen. Find out from the other fields whether the server leads.
     seen = replace(
         step.observed,
         log=UNSET,
@@ -139,8 +141,8 @@ def excessive_growth(
 
 
 def undecided_rule(step: TraceStep, allowed: Sequence[CheckedStep]) -> InconclusiveStep | None:
-    """An `InconclusiveStep` if every allowed completion of ``step`` depends on a rule that could
-    not be checked; otherwise None."""
+    """Return an `InconclusiveStep` if each of the ``allowed`` ways to take ``step`` depends on a
+    rule that could not be checked."""
     reasons = [each.after.undecided for each in allowed]
     reason = reasons[0]
     if reason is None or None in reasons:
@@ -148,17 +150,18 @@ def undecided_rule(step: TraceStep, allowed: Sequence[CheckedStep]) -> Inconclus
     return InconclusiveStep(step, reason, is_final=False)
 
 
-def reused_id(
+def track_removed_ids(
     removed: set[NodeId], before: Iterable[Belief], after: Sequence[Belief]
 ) -> str | None:
-    """The reason if a leader adds one of the ``removed`` servers, though ids must be unique. The
-    servers that it removes are added to these."""
-    olds, news = ({staying(each.log.members) for each in some} for some in (before, after))
+    """Add to ``removed`` the servers that a leader's step removes. Return a reason if the step adds
+    a removed server again, although ids must be unique."""
+    olds = {staying(each.log.members) for each in before}
+    news = {staying(each.log.members) for each in after}
     if len(olds) > 1 or len(news) > 1 or any(each.role != "leader" for each in after):
         return None
     (old,), (new,) = olds, news
-    again = (new - old) & removed
+    reused = (new - old) & removed
     removed |= old - new
-    if not again:
+    if not reused:
         return None
-    return f'S{min(again)} was removed and is added again, though "requires" names {UNIQUE_IDS}'
+    return f'S{min(reused)} was removed and is added again, though "requires" names {UNIQUE_IDS}'

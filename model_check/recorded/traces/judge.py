@@ -25,8 +25,8 @@ def judge_trace(
     """Check the steps of ``trace`` against rules and properties, up to the first violation.
 
     ``on_progress`` is called now and then with the number of steps checked. At the deadline, or an
-    interrupt, the rest of the trace is inconclusive. So is a vote that one of ``fallbacks`` may
-    have changed in a step without a line.
+    interrupt, the rest of the trace is inconclusive. A changed vote is inconclusive too, if one of
+    the deviations ``fallbacks`` may have changed it in a step without a line.
     """
     deadline = deadline or Deadline()
     potential: list[TraceViolation] = []
@@ -52,15 +52,17 @@ def judge_trace(
     except KeyboardInterrupt as interrupt:
         if current is None:
             raise
-        unclear = InconclusiveStep(_whole(current), deadline.interrupted(interrupt), is_final=True)
+        unclear = InconclusiveStep(
+            _full_step(current), deadline.interrupted(interrupt), is_final=True
+        )
     violation = found if isinstance(found, TraceViolation) else None
     if current and not violation and len(trace.steps.starts) == len(trace.steps):
         reason = "the trace shows how servers started, and nothing that they did"
-        unclear = unclear or InconclusiveStep(_whole(current), reason, is_final=False)
-    matched, end = checked - len(potential), last and _whole(last).end
+        unclear = unclear or InconclusiveStep(_full_step(current), reason, is_final=False)
+    matched, end = checked - len(potential), last and _full_step(last).end
     return TraceVerdict(trace, profile, matched, end, violation, unclear, tuple(potential))
 
 
-def _whole(step: NextStep) -> TraceStep:
+def _full_step(step: NextStep) -> TraceStep:
     *_, previous, plain = step
     return previous if plain is None else plain.after(previous)

@@ -78,7 +78,7 @@ VOTES_LATER = Deviation(
     "The role of a candidate shows before its vote for itself, which it records next.",
     lambda step: step.after.state.voted_for is None,
 )
-"""Tolerated of every server whose steps may come apart."""
+"""A deviation that is allowed for every server whose trace does not claim ``synchronous``."""
 
 
 @dataclass(slots=True)
@@ -91,7 +91,7 @@ class Past:
     _received: deque[Receive] = field(default_factory=lambda: deque(maxlen=MAX_MESSAGES))
     """The last messages, the latest first."""
     _snapshots: deque[Receive] = field(default_factory=lambda: deque(maxlen=MAX_SNAPSHOTS))
-    """The last snapshots, likewise."""
+    """The last snapshots, the latest first."""
     _roles: dict[tuple[Term, RoleName], list[Belief]] = field(default_factory=dict)
     """The server's last possible states in each term and role; the latest come last."""
     _stored: Chain | None = None
@@ -100,7 +100,7 @@ class Past:
     def add(
         self, context: StepContext, allowed: Sequence[CheckedStep], server: EstimatedServer
     ) -> None:
-        """Add a step that was taken in one of the ``allowed`` ways; ``server`` is as after it."""
+        """Record a step, taken in one of the ``allowed`` ways, that has led to ``server``."""
         logs = {each.after.log for each in allowed}
         if isinstance(context.event, Restart):
             self._received.clear()
@@ -133,7 +133,8 @@ class Past:
     def _promise(self, log: Chain, promised: Index) -> None:
         """Record that the entries of ``log`` up to index ``promised`` must survive a crash."""
         covered = log.beginning.last_index
-        if promised < covered and (self._stored and self._stored.beginning) is not log.beginning:
+        has_new_snapshot = (self._stored and self._stored.beginning) is not log.beginning
+        if promised < covered and has_new_snapshot:
             # A crash may leave the new snapshot, or the log that it replaces.
             self._stored = self._stored and self._stored.until(covered)
             return
@@ -181,7 +182,7 @@ class Past:
             return
         match context.event:
             case Receive(AppendEntries(entries=entries) as request) if entries:
-                # It has not written the entries yet, and goes on from what it has.
+                # The server may not have written the entries yet.
                 yield server, Receive(replace(request, entries=()))
             case _:
                 pass

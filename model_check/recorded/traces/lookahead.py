@@ -75,18 +75,18 @@ class Upcoming:
     base: Index | None = None
     """The snapshot index that is observed next, in this step or later but before a crash."""
     committed: Index = 0
-    """The least commit index that its state or outputs show next, in this step or later. If it
-    crashes first: the highest index that it applies afterwards, which it may have known to be
-    committed before the crash."""
+    """The next commit index that the server's state or outputs imply, in this step or later. If a
+    crash comes first: the highest index applied after the crash, which the server may have known to
+    be committed before it."""
     applied: Index = 0
-    """The highest index that it applies in this step or later."""
+    """The highest index that the server applies in this step or later."""
     log_ends: tuple[Index, ...] = ()
     """After this step: the indexes that its log must have reached, until its end is observed."""
     log_hints: tuple[Index, ...] = ()
     """Indexes that the log must have reached after this step if the server accepted the requests
     that arrive, until the log's end is observed."""
     current_term: Term | None = None
-    """The next term that it shows, in this step or later."""
+    """The next term that the server shows, in this step or later."""
     next: TraceStep | None = None
     """The step after this one."""
 
@@ -123,7 +123,7 @@ class Upcoming:
 
     @property
     def next_log_start(self) -> Index:
-        """The index up to which the next step keeps the log, so that it has reached it by now."""
+        """The last index that the next step keeps, which the log must therefore have reached."""
         log = UNSET if self.next is None else self.next.observed.log
         return 0 if isinstance(log, UnsetType) else log.start - 1
 
@@ -164,10 +164,10 @@ class Lookahead:
 
 
 def _forwards(steps: SpillingList[TraceStep | PackedSteps]) -> Iterator[tuple[Place, Upcoming]]:
-    """The observations from each step of one server on.
+    """Yield the place and the `Upcoming` of each step of one server, in order.
 
-    They can only be computed backwards. A first pass keeps those at the end of each page; the
-    others are computed again when their page is reached.
+    An `Upcoming` can only be computed backwards. To save memory, a first pass keeps one for the end
+    of each page, and the others are computed again when their page is reached.
     """
     after: SpillingDict[int, Upcoming] = SpillingDict(in_memory=2)
     after[steps.pages - 1] = Upcoming()
@@ -181,7 +181,7 @@ def _forwards(steps: SpillingList[TraceStep | PackedSteps]) -> Iterator[tuple[Pl
 def _backwards(
     steps: Sequence[TraceStep], later: Upcoming
 ) -> tuple[Upcoming, list[tuple[Place, Upcoming]]]:
-    """The observations before ``steps``, and those from each on, the last first."""
+    """Return the `Upcoming` before ``steps``, and the `Upcoming` of each step, the last first."""
     found = []
     for step in reversed(steps):
         upcoming = _from_step_on(step, later)
@@ -191,7 +191,7 @@ def _backwards(
 
 
 def _from_step_on(step: TraceStep, later: Upcoming) -> Upcoming:
-    """The observations from ``step`` on, given those after it."""
+    """Return ``later`` with the observations of ``step`` added."""
     seen = step.observed
     if not isinstance(seen.commit_index, UnsetType):
         later = replace(later, commit_index=seen.commit_index)
@@ -207,7 +207,7 @@ def _from_step_on(step: TraceStep, later: Upcoming) -> Upcoming:
 
 
 def _before_step(step: TraceStep, upcoming: Upcoming) -> Upcoming:
-    """The observations after the step before ``step``, given those from ``step`` on."""
+    """Return ``upcoming``, which belongs to ``step``, as the previous step sees it."""
     seen = step.observed
     ends, hints = upcoming.log_ends, upcoming.log_hints
     if (seen.log, seen.last_log_index) != (UNSET, UNSET):

@@ -87,7 +87,7 @@ class TraceMonitor:
     profile: Profile
     delivery: Delivery
     potential: list[TraceViolation]
-    """The steps that would be violations if no line were missing, and no step came apart."""
+    """The potential violations: steps that a missing line or a delayed effect may explain."""
     chains: Chains = field(default_factory=lambda: Chains(NumberedDict(), NumberedDict()))
     properties: PropertyChecks = field(init=False)
     servers: dict[NodeId, TracedServer] = field(default_factory=dict)
@@ -143,11 +143,12 @@ class TraceMonitor:
     ) -> TraceViolation | InconclusiveStep | None:
         """Like `check`, but try the fast path (`routine`) first. ``previous`` supplies the fields
         that ``step`` omits; see `PlainStep.after`."""
-        if not self._takes_routine(step, previous):
+        if not self._try_fast_path(step, previous):
             return self.check(step.after(previous))
         return self.reads.check_routine(step, previous) if self.trace.steps.has_reads else None
 
-    def _takes_routine(self, step: PlainStep, previous: TraceStep) -> bool:
+    def _try_fast_path(self, step: PlainStep, previous: TraceStep) -> bool:
+        """Record ``step`` and return True if the fast path accepts it."""
         received, sent = step.received, self.delivery.routine
         if received is not None and received.key not in sent[received.block]:
             whole = structs.replace(step, sent=[], applied=[]).after(previous)
@@ -166,7 +167,7 @@ class TraceMonitor:
         return True
 
     def _shown_by_lines(self, step: TraceStep, broken: BrokenRule | None) -> TraceViolation | None:
-        """Return the violation if the lines alone prove it; None if it is only potential."""
+        """Return the violation of ``broken`` if it is proven. Otherwise add it to `potential`."""
         if broken is None:
             return None
         found = TraceViolation(step, broken.rule.id, str(broken.mismatch), mismatch=broken.mismatch)
@@ -198,7 +199,7 @@ class TraceMonitor:
             return self._inconclusive(step, event, reason)
         found = self._check_rules(context)
         if found is None and self.trace.has_unique_ids:
-            reason = inconclusive.reused_id(self.removed, beliefs, server.estimated.beliefs)
+            reason = inconclusive.track_removed_ids(self.removed, beliefs, server.estimated.beliefs)
             return InconclusiveStep(step, reason, is_final=True) if reason else None
         return found
 
@@ -227,11 +228,13 @@ class TraceMonitor:
         if not isinstance(cause, MessageArrival):
             return HeartbeatTimeout() if isinstance(cause, Shutdown) else cause
         if source_of(cause.message) == step.server:
-            # A message to itself is no message: it acts spontaneously, or its timer has fired.
+            # A message from the server to itself stands for a timer or a spontaneous action.
             term = max(each.current_term for each in self.servers[step.server].estimated.beliefs)
             shown = (step.observed.current_term or 0, *(term_of(it.message) for it in step.sent))
-            stands = max(shown) > term or any(isinstance(it.message, PreVote) for it in step.sent)
-            return ElectionTimeout() if stands else HeartbeatTimeout()
+            campaigns = max(shown) > term or any(
+                isinstance(it.message, PreVote) for it in step.sent
+            )
+            return ElectionTimeout() if campaigns else HeartbeatTimeout()
         if isinstance(cause.message, ReadIndexReply) and step.place in self.trace.copies:
             return Receive(replace(cause.message, id=self.trace.copies[step.place]))
         message = self.delivery.full_message(cause) or self._as_taken(step, cause.message)
@@ -328,7 +331,8 @@ class TraceMonitor:
         self._go_on_from(found.step, event)
 
     def _inconclusive(self, step: TraceStep, event: ObservedEvent, reason: str) -> InconclusiveStep:
-        """A step that cannot be checked. The check ends with it if what follows depends on it."""
+        """Return the result for a step that cannot be checked. The check ends there if the server's
+        state was certain; otherwise it goes on from the state that the step shows."""
         server = self.servers.get(step.server)
         is_final = server is None or server.is_certain
         if not is_final:

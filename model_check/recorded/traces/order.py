@@ -116,7 +116,8 @@ class _StepMerger:
     def _is_awaited(self, server: NodeId, message: _Message) -> bool:
         """Whether another server must have a line for sending ``message``, and has one."""
         if isinstance(message, tuple):
-            source, is_unlogged = source_of(message[0]), self._delivery.may_be_unlogged(message[0])
+            observed, _digest = message
+            source, is_unlogged = source_of(observed), self._delivery.may_be_unlogged(observed)
         else:
             source, (term, _, _) = message.source, message.block
             is_unlogged = self._delivery.may_lack_lines(source, term)

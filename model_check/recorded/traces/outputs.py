@@ -71,8 +71,8 @@ def outputs_of(step: TraceStep, before: Belief, after: Belief) -> Iterator[Outpu
 
 
 def _restored(loaded: SnapshotLoaded, server: Belief) -> Iterator[Restore]:
-    """The output for a snapshot that ends at the log's base, or at a later committed entry. Others
-    are earlier or later than the state that the step shows; `state_machines` checks those."""
+    """Yield a `Restore` if the snapshot ends between the log's base and the commit index.
+    `state_machines` checks the other snapshots, which are older or newer than the step's state."""
     log = server.state.log
     if log.snapshot_index <= loaded.index <= max(log.snapshot_index, server.commit_index):
         held = log.term_at(loaded.index) or 0
@@ -100,7 +100,7 @@ def _above_base(message: Message, sender: Belief) -> Message:
 
 
 def _above_snapshot(message: Message | ElidedEntries, sender: Belief) -> Message:
-    """A message without the entries that are not known, since its sender's log begins later."""
+    """``message`` without the entries that precede the known part of its sender's log."""
     log, beginning = sender.log, sender.log.beginning
     if isinstance(message, InstallSnapshot) and message.last_included_index <= sender.unshown:
         message = replace(message, members=None)  # they may have changed before the trace
@@ -136,7 +136,7 @@ def reaches_into_snapshot(message: Message | ElidedEntries, log: Chain) -> bool:
         case AppendEntries(prev_log_index=index) | ElidedEntries(
             AppendEntries(prev_log_index=index)
         ):
-            return 0 < log.beginning.last_index > index
+            return log.beginning.last_index > max(index, 0)
         case InstallSnapshot(last_included_index=index):
             return log.beginning.last_index > index
         case RequestVote() | RequestVoteReply() | AppendEntriesReply():

@@ -43,7 +43,7 @@ class Promises:
     term: Term = 0
     voted_for: NodeId | None = None
     acknowledged: Index = 0
-    """The highest index that it has acknowledged to the leader of the term."""
+    """The highest index that the server has acknowledged to the term's leader."""
     shown_vote: Term = 0
     """The last term in which a state has shown a vote."""
     changed_votes: frozenset[NodeId | None] = frozenset()
@@ -79,7 +79,7 @@ class Promises:
             self.voted_for = self.voted_for if vote is None else vote
 
     def add_shown(self, seen: ObservedFields) -> None:
-        """Add the state in a line."""
+        """Record the term of a line that shows a vote."""
         if not isinstance(seen.current_term, UnsetType) and seen.voted_for not in (UNSET, None):
             self.shown_vote = seen.current_term
 

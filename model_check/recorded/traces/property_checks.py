@@ -75,7 +75,7 @@ class PropertyChecks:
     cluster: ClusterProperties
     fallbacks: Fallbacks = ()
     _leaders: PossibleLeaders | None = None
-    """Made when it is first needed, since it reads the whole trace."""
+    """Built on first use, since it reads the whole trace."""
     _doubt: InconclusiveStep | None = None
 
     # --- what lines say by themselves ---
@@ -85,7 +85,7 @@ class PropertyChecks:
         that missing lines cannot affect the result."""
         server = self.servers[step.server]
         if server.is_exact:
-            return None  # the rules say more
+            return None  # the rules check all this, and more
         broken, suspected = server.promises.broken_by(step), frozenset[Deviation]()
         if broken is not None and broken[0] in (vote_once, restart_vote):
             promised, new = server.promises, step.observed.voted_for or None
@@ -119,11 +119,11 @@ class PropertyChecks:
     def _note_doubt(
         self, step: TraceStep, change: ChangedVote, suspected: frozenset[Deviation] | None
     ) -> bool:
-        """Make the step inconclusive if a leader's request that no line has shown so far, or a
-        custom deviation, may have changed the vote, and return whether it may."""
+        """Make the step inconclusive, and return True, if the vote may have been changed by a
+        custom deviation, or by a leader's request that no line has shown so far."""
         among, custom = self._vote_deviations(), custom_vote_deviations(self.profile)
         if not among or (suspected and not suspected.isdisjoint(among) and not custom):
-            return False  # a suspected fallback is taken up instead
+            return False  # the caller enables the suspected deviation instead
         term, voter, first, second = change
         promised = self.servers[step.server].promises
         if (promised.term, step.server, promised.voted_for) == (term, voter, first):
@@ -208,6 +208,8 @@ class PropertyChecks:
     def _first_proven(
         self, step: TraceStep, violated: Iterable[PropertyViolation]
     ) -> TraceViolation | None:
+        """Return the first of ``violated`` that no allowed or possible change of a vote
+        explains."""
         for each in violated:
             if each.change and self._is_allowed(each.change):
                 self.cluster.allowed_changes.add(each.change)
@@ -246,7 +248,7 @@ class PropertyChecks:
     def _check_step_properties(
         self, step: TraceStep, allowed: list[CheckedStep]
     ) -> TraceViolation | None:
-        """The property that a step violates, however it was taken."""
+        """Return a violation of a step property if each of the ``allowed`` ways violates one."""
         has_all_applied = self.servers[step.server].claims.has_all_applied
         replaced = self.profile.replaced_properties
         violated = [
@@ -271,17 +273,20 @@ class PropertyChecks:
         """Check what a message that arrives says about its sender: a request must be well-formed,
         and the cluster properties must hold."""
         match step.cause:
-            case MessageArrival(message) if source_of(
-                message
-            ) in self.trace.servers | self.trace.joining and not is_to_itself(message):
+            case MessageArrival(message) if self._is_from_peer(message):
                 return self._check_request(step, message) or self._first_proven(
                     step, self.cluster.tell(message)
                 )
             case _:
                 return None  # an unlisted address may be another name of a server
 
+    def _is_from_peer(self, message: ObservedMessage) -> bool:
+        peers = self.trace.servers | self.trace.joining
+        return source_of(message) in peers and not is_to_itself(message)
+
     def _check_request(self, step: TraceStep, message: ObservedMessage) -> TraceViolation | None:
-        """Check a request or a vote whose sender has no line for it; others were checked there."""
+        """Check that an arriving request or vote is well-formed, if its sending may be unlogged. A
+        logged message was already checked in the step that sent it."""
         if not isinstance(
             message, RequestVote | RequestVoteReply | AppendEntries | InstallSnapshot
         ):

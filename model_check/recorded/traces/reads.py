@@ -27,8 +27,8 @@ from raft_ref.types import ReadId
 from spec.properties import LinearizableReads
 
 ShownCommit: TypeAlias = tuple[Index, int, int, str]
-"""The last index that is committed, and the parts of the place of a line that shows it. It is a
-tuple since one is stored with each message."""
+"""(commit index, rank, line number, file): a commit, and the `Place` of a line that shows it. So
+``commit[1:]`` sorts by place. A plain tuple is used because one is stored with each message."""
 _NO_COMMIT: ShownCommit = 0, 0, 0, ""
 _index = itemgetter(0)
 
@@ -37,8 +37,8 @@ class TracedReads:
     """The reads that have begun, each with the highest commit that precedes it."""
 
     def __init__(self, trace: Trace, delivery: Delivery, *, counts_commits: bool = True) -> None:
-        """Unless it ``counts_commits``, a read need only reflect earlier reads, and the entries
-        that a leader has applied. The profile that asks for this leaves no step routine."""
+        """Without ``counts_commits``, a read need only reflect earlier reads, and the entries that
+        a leader has applied. Profiles that ask for this never use the fast path."""
         self._shown_in = _shown_commits if counts_commits else _shown_to_clients
         self._delivery, self._is_chronological = delivery, trace.is_chronological
         self._logs, self._has_plain = trace.reading.logs, trace.steps.stay_packed
@@ -61,7 +61,7 @@ class TracedReads:
             case ReadRequest(read):
                 self._begin(step.server, read, _shown(0, step.place))
             case MessageArrival(message, digest) if not self._delivery.may_be_unlogged(message):
-                heard = max(heard, self._before(message, digest) or heard, key=_index)
+                heard = max(heard, self._commit_before(message, digest) or heard, key=_index)
             case _:
                 pass
         shown = sorted(self._shown_in(step), key=itemgetter(1, 2, 3))
@@ -105,7 +105,7 @@ class TracedReads:
     def _begin(self, server: NodeId, read: ReadId, line: ShownCommit) -> None:
         least = self._heard[server]
         if self._is_chronological:
-            least = max((least, *self._above(line)), key=_index)
+            least = max((least, *self._commits_above(line)), key=_index)
         self._pending[server].setdefault(read, least)
 
     def _check_answers(self, step: TraceStep) -> TraceViolation | InconclusiveStep | None:
@@ -126,7 +126,7 @@ class TracedReads:
                 )
         return unclear
 
-    def _before(self, message: ObservedMessage, digest: str) -> ShownCommit | None:
+    def _commit_before(self, message: ObservedMessage, digest: str) -> ShownCommit | None:
         if self._has_plain and (plain := plain_message(message)):
             return self._sent_plain[plain.block].get(plain.key)
         return self._sent.get(key_of(message, digest))
@@ -140,12 +140,15 @@ class TracedReads:
     def _note_shown(self, server: NodeId, shown: Iterable[ShownCommit]) -> None:
         self._commits[server] = [max(self._commits.get(server, [_NO_COMMIT]), key=_index), *shown]
 
-    def _above(self, read: ShownCommit) -> Iterator[ShownCommit]:
-        """The commits in earlier lines of the same log."""
-        log = self._logs.get(read[3], read[3])
+    def _commits_above(self, read: ShownCommit) -> Iterator[ShownCommit]:
+        """Yield the commits in the lines that precede ``read`` in the same log file."""
+        *_, file = read
+        log = self._logs.get(file, file)
         for shown in self._commits.values():
-            earlier = (each for each in shown if each[1:] < read[1:])
-            yield from (each for each in earlier if self._logs.get(each[3], each[3]) == log)
+            for commit in shown:
+                *_, file = commit
+                if commit[1:] < read[1:] and self._logs.get(file, file) == log:
+                    yield commit
 
 
 def _shown(index: Index, place: Place) -> ShownCommit:
@@ -153,7 +156,8 @@ def _shown(index: Index, place: Place) -> ShownCommit:
 
 
 def _shown_commits(step: TraceStep) -> Iterator[ShownCommit]:
-    """The commits that the lines of ``step`` show, with an item for each message in any case."""
+    """Yield the commits that the lines of ``step`` show. Every sent message yields an item, with
+    index 0 if it names no commit, so that `TracedReads.check` visits its line."""
     seen = step.observed
     if not isinstance(seen.commit_index, UnsetType):
         yield _shown(seen.commit_index, step.place)

@@ -45,8 +45,8 @@ class Refusals:
     """The candidate steps of one server that the rules have rejected."""
 
     may_hide_votes: bool = False
-    """Whether a step may have changed the vote without showing it. The votes that only a deviation
-    allows are not tried before it is in force, so no refusal points to it."""
+    """Whether a step may have changed the vote without showing it. A vote that needs a deviation is
+    not tried until that deviation is enabled, so no rejected step points to the deviation."""
     _unexamined: deque[CheckedStep] = field(default_factory=lambda: deque(maxlen=MAX_REFUSALS))
     _tolerating: frozenset[Deviation] = frozenset()
 
@@ -77,13 +77,13 @@ def _may_tolerate(deviation: Deviation, way: CheckedStep) -> bool:
         return False
     evidence = way.observed.after.evidence
     if any(getattr(evidence, name) is None for name in deviation.keeps.evidence):
-        return True  # that is recorded only once the deviation is in force
+        return True  # its evidence is recorded only once the deviation is enabled
     return any(map(deviation.tolerates, atomic_steps(way.observed)))
 
 
 def custom_vote_deviations(profile: Profile) -> list[str]:
-    """The ids of its deviations from VOTE-ONCE, if it may allow changes of a vote that no built-in
-    profile does. `changing_a_vote` cannot rule those out, since it tries only one kind of step."""
+    """The ids of the profile's deviations from VOTE-ONCE; empty if a built-in profile allows the
+    same changes. `changing_a_vote` cannot rule out custom changes: it tries only a heartbeat."""
 
     def conditions(of: Profile) -> set[object]:
         among = *of.deviating_from(vote_once), *of.deviating_from(vote_self)
@@ -104,8 +104,9 @@ def changing_a_vote(
     *,
     may_be_candidate: bool = True,
 ) -> frozenset[Deviation]:
-    """The deviations by which a vote may have become ``new`` once the ``leader`` of the term was
-    heard, in a step that need not have a line. A vote that was cleared may be given again."""
+    """The deviations in ``among`` that let a heartbeat from ``leader`` change the vote of
+    ``server`` from ``old`` to ``new``. Clearing the vote counts, since it may then be given
+    again."""
     if leader is None or leader == server:
         return frozenset()
     role = BARE_ROLES["candidate" if old == server and may_be_candidate else "follower"]

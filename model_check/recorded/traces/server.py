@@ -92,10 +92,10 @@ class TracedServer:
     """Whether the server is certainly in one of the estimated states: no line is missing, and no
     step was a potential violation. Otherwise only the lines themselves can prove a violation."""
     durable: tuple[PersistentState, ...]
-    """The states that its disk may hold. They differ only in the log, if lines do not show that.
-    Empty if nothing is known, since ``persist`` lines may be missing."""
+    """The states that the server's disk may hold; they differ only in the log. Empty if ``persist``
+    lines may be missing, so that nothing is known."""
     first_base: LogBase | UnsetType
-    """The base in its first line, which need not be committed."""
+    """The snapshot base in the server's first line, which need not be committed."""
     first_term: Term | UnsetType
     """The term in that line."""
     may_lose_writes: bool
@@ -111,7 +111,7 @@ class TracedServer:
     _past: Past = field(default_factory=Past)
     _earlier: EarlierStates = field(default_factory=EarlierStates)
     _running: RuleChecker | None = None
-    """While it is shut down: the checker for its next run."""
+    """While the server is shut down: the checker to use again after its restart."""
 
     @classmethod
     def beginning(
@@ -160,7 +160,7 @@ class TracedServer:
             return allowed
         if self._lost_write(context.step.observed):
             return []
-        # If none has what was written, its disk was ahead of the states that lines have shown.
+        # If no way keeps the writes, the disk was ahead of the states that lines have shown.
         return [way for way in allowed if self._keeps_writes(way.after)] or allowed
 
     def _obeying(self, context: StepContext) -> list[CheckedStep]:
@@ -212,8 +212,8 @@ class TracedServer:
         return self.estimated.possible_steps(context, self.checker, all_broken=True)
 
     def _sends_late_requests(self, context: StepContext) -> bool:
-        """Whether a thread may still send for a term that the server has left. Whatever such a
-        request says, a follower as in Figure 2 is not harmed by it."""
+        """Whether the step sends a request of a term that the server has left, as a slow thread
+        may. Such a request cannot harm a follower that obeys Figure 2."""
         term = max(each.current_term for each in self.estimated.beliefs)
         late = any(is_late(sent.message, term) for sent in context.step.sent)
         return late and not self.claims.is_synchronous
@@ -234,7 +234,7 @@ class TracedServer:
         return not (may_be_late or self._past.doubtful_term)
 
     def prepare(self, context: StepContext) -> None:
-        """Note what the cause of its next step changes, before the rules look at that step."""
+        """Record the effects of a step's cause, before the rules check that step."""
         step = context.step
         if self.may_lose_writes:
             self._earlier.add(step.place, self.estimated.beliefs)
@@ -332,16 +332,15 @@ class TracedServer:
             return None
         now = self.estimated.beliefs[0]
         for sent in step.sent:
-            if isinstance(sent.message, ElidedEntries | OpaqueMessage) or is_to_itself(
-                sent.message
-            ):
+            message = sent.message
+            if isinstance(message, ElidedEntries | OpaqueMessage) or is_to_itself(message):
                 continue
-            rule = DISK_RULES.get(type(sent.message))
-            # Of an earlier term, the entries may have been replaced since they were stored.
-            is_late = term_of(sent.message) < now.current_term
+            rule = DISK_RULES.get(type(message))
+            # Entries acknowledged in an earlier term may have been replaced since then.
+            is_late = term_of(message) < now.current_term
             if rule is None or (rule is ack_durable and (is_late or not self.is_certain)):
                 continue
-            mismatch = self.estimated.sent_before_durable(sent.message, self.durable, rule)
+            mismatch = self.estimated.sent_before_durable(message, self.durable, rule)
             if mismatch is not None:
                 return rule, mismatch
         is_shown = not isinstance(step.observed.commit_index, UnsetType)
@@ -397,7 +396,7 @@ class TracedServer:
         self._restore(context.event, context.step.observed)
 
     def _follow_disk(self, context: StepContext, allowed: Sequence[CheckedStep]) -> None:
-        """Note what a step may have begun to write."""
+        """Record the vote and the entries that a step may have begun to write."""
         step = context.step
         self.refusals.may_hide_votes |= step.observed.voted_for is UNSET or not self.is_exact
         self.vote.add(step, allowed)
@@ -421,5 +420,5 @@ class TracedServer:
 
 
 def _severity(broken: Sequence[tuple[Rule, Mismatch]]) -> tuple[int, int]:
-    """The number of broken rules, then the place of the first: rules are in Figure 2's order."""
+    """A sort key that prefers fewer broken rules, and then a first rule later in Figure 2."""
     return len(broken), -ALL_RULES.index(broken[0][0])

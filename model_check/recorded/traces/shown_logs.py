@@ -45,7 +45,7 @@ def holds_entry(log: Chain, base: LogBase) -> bool:
 
 
 def with_base_members(log: Chain, base: LogBase, chains: Chains) -> Chain:
-    """``log``, which holds the last entry of a snapshot, with the members that this names."""
+    """Return ``log``, which holds the entry at ``base``, with the members that ``base`` names."""
     if base.members in (None, log.until(base.index).members):
         return log
     beginning = chains.beginning(base.index, base.term, base.members)

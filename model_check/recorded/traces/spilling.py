@@ -30,7 +30,7 @@ PAGE = 1024
 
 
 class _TemporaryFile:
-    """Values by the ``repr`` of their keys. It is created when the first is stored.
+    """An SQLite table of values by the ``repr`` of their keys, created on the first `store`.
 
     Raises:
         sqlite3.OperationalError: if the file cannot be written.
@@ -140,7 +140,7 @@ class SpillingList(Generic[V]):
             self.append(item)
 
     def append(self, item: V, count: int = 1) -> None:
-        """Add ``item`` at the end."""
+        """Add ``item`` at the end. It counts as ``count`` items towards the length and the page."""
         self._last.append(item)
         self._length += count
         if self._length - self._in_full >= PAGE:

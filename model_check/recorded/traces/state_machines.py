@@ -25,12 +25,13 @@ class TracedStateMachine:
     last: EntryApplied | SnapshotLoaded | None = None
     """The state machine's last line since the server started or restarted."""
     reached: Index = 0
-    """The highest index that it may have reached, if no such line is missing."""
+    """The highest index that the state machine may have reached, if none of its lines is
+    missing."""
     known: Index = 0
     """The highest index that the server may ever have known to be committed."""
 
     def check(self, step: TraceStep, server: TracedServer) -> BrokenRule | None:
-        """Add the next step, which ``server`` has taken; the first rule that its lines break."""
+        """Record the next step of ``server``, and return the first rule that its lines break."""
         beliefs = server.estimated.beliefs
         committed = (max(it.commit_index, it.base, it.evidence.applied_unseen) for it in beliefs)
         self.known = max(self.known, server.offered, *committed)
@@ -66,36 +67,24 @@ class TracedStateMachine:
             where, found = "the snapshot restored", f"up to index {index}"
             if last is not None and index < last.index:
                 expected = f"up to index {last.index} or later, as applied ({last.place})"
-                yield BrokenRule(
-                    apply_order,
-                    Mismatch(where, expected, found, key="restored-snapshot"),
-                    has_starts,
-                )
+                mismatch = Mismatch(where, expected, found, key="restored-snapshot")
+                yield BrokenRule(apply_order, mismatch, is_proven=has_starts)
             if index > self.known:
                 expected = f"up to index {self.known} at most, the last known to be committed"
-                yield BrokenRule(
-                    apply_committed,
-                    Mismatch(where, expected, found, key="restored-snapshot"),
-                    server.is_exact,
-                )
+                mismatch = Mismatch(where, expected, found, key="restored-snapshot")
+                yield BrokenRule(apply_committed, mismatch, is_proven=server.is_exact)
         elif isinstance(last, SnapshotLoaded) and index <= last.index:
             expected = f"{last.index + 1}, after the snapshot restored ({last.place})"
-            yield BrokenRule(
-                apply_order,
-                Mismatch("the index applied", expected, str(index), key="applied-index"),
-                has_starts,
-            )
+            mismatch = Mismatch("the index applied", expected, str(index), key="applied-index")
+            yield BrokenRule(apply_order, mismatch, is_proven=has_starts)
         elif claims.has_all_restores and index > self.reached + 1:
             expected = f"at most {self.reached + 1}, since no snapshot was restored"
-            yield BrokenRule(
-                apply_order,
-                Mismatch("the index applied", expected, str(index), key="applied-index"),
-                True,
-            )
+            mismatch = Mismatch("the index applied", expected, str(index), key="applied-index")
+            yield BrokenRule(apply_order, mismatch, is_proven=True)
         self.last, self.reached, self.known = line, index, max(self.known, index)
 
     def _early_answers(self, step: TraceStep, server: TracedServer) -> Iterator[BrokenRule]:
-        """The reads that are answered as if a snapshot had been loaded."""
+        """Yield a broken rule for each read that is answered beyond the last applied index."""
         if not (server.claims.has_all_restores and read_applied in server.checker.rules):
             return
         for answer in (each.answer for each in step.answered):

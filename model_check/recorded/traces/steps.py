@@ -47,13 +47,13 @@ class MissingHeader(TraceError):
 
 
 class EmptyTrace(TraceError):
-    """No line is one of a trace."""
+    """The input has no line of a trace."""
 
 
 @dataclass(slots=True, order=True, unsafe_hash=True)
 class Place:
-    """The place of a line in a trace. It is never changed, but not frozen: that would take longer
-    than to parse the line."""
+    """The place of a line in a trace. It is never changed, but is not frozen: constructing a frozen
+    dataclass takes longer than parsing the line."""
 
     rank: int = field(default=0, kw_only=True)
     """Orders records where line numbers cannot. It increases with each file of a rotated log, and
@@ -277,8 +277,8 @@ class TraceStep:
     redirected: tuple[ClientRedirected, ...] = ()
     answered: tuple[ReadEnded, ...] = ()
     stored: ObservedFields = NOTHING_OBSERVED
-    """The fields that its disk has stored now; if a `WriteCompleted` is the cause. In a `Restart`:
-    the term, vote and last index that the crash has left, if it may have torn a write."""
+    """For a `WriteCompleted`: the fields that the disk has now stored. For a `Restart` that may
+    have torn a write: the term, vote and last index that the crash has left."""
     intermediate: tuple[ObservedFields, ...] = ()
     """States within the step, when only some of its changes were made."""
     last_line: Place | None = None

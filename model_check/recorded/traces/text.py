@@ -215,11 +215,8 @@ def _how_to_settle(trace: Trace, claims: Claims) -> str:
     if not claims.has_all_steps:
         explanation, condition, claim = "a missing line", "none is missing", "complete"
     else:
-        explanation, condition = (
-            "a step that shows in several lines",
-            "each line shows a whole step",
-        )
-        claim = "synchronous"
+        explanation = "a step that shows in several lines"
+        condition, claim = "each line shows a whole step", "synchronous"
     return f'{explanation} may explain this; if {condition}, say so in the first line ("{claim}")'
 
 
@@ -245,8 +242,7 @@ def _plain_headline(verdict: TraceVerdict) -> str:
 
 
 def _violation_lines(violation: TraceViolation) -> Iterator[str]:
-    """Yield the verbose lines on the forbidden step, and on what Raft would have allowed
-    instead."""
+    """Yield the verbose lines on the forbidden step, and on what Raft would have allowed."""
     step, rule = violation.step, RULES_BY_ID.get(violation.name)
     if rule is not None:
         yield from as_rows([("rule", rule.statement), ("cites", rule.citation)])

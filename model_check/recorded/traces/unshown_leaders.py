@@ -40,7 +40,7 @@ class PossibleLeaders:
         self._trace, self._delivery = trace, delivery
         self._leaders = defaultdict[Term, set[NodeId]](set)
         self._votes = defaultdict[tuple[Term, NodeId], set[NodeId]](set)
-        # By term, leader, follower, and the one of these that logs it: the first request.
+        # The place of the first request, by term, leader, follower, and the server that logs it.
         self._requests: dict[tuple[Term, NodeId, NodeId, NodeId], Place] = {}
         self._opaque: set[tuple[NodeId, NodeId]] = set()
         for step in trace.steps:
@@ -98,7 +98,8 @@ class PossibleLeaders:
                 yield leader
 
     def elected(self, change: ChangedVote) -> Iterator[NodeId]:
-        """Yield the servers that may have won. Those who elect a leader never change that vote."""
+        """Yield the servers that may have won the term of ``change``. The changing voter is not
+        counted, since a server that elects a leader never changes that vote."""
         trace = self._trace
         if shown := self._leaders[change.term]:
             yield from shown

@@ -43,7 +43,7 @@ class TraceViolation:
     has_all_suspects: bool = False
     """Whether no built-in deviation outside `suspected` can explain the violation."""
     mismatch: Mismatch | None = None
-    """The parts of the `explanation`, if a check of the step against the rules has given it."""
+    """The `explanation` in structured form, if a rule has produced it."""
 
 
 @dataclass(frozen=True)

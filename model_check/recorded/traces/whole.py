@@ -148,7 +148,7 @@ class Trace:
     has_unique_ids: bool = False
     """Whether the implementation requires that a removed server is never added again."""
     copies: Mapping[Place, ReadRequestId] = field(default_factory=dict)
-    """The arrivals of replies that answer an earlier request for a read index than they seem to."""
+    """For each arrival of a duplicated ReadIndex reply, the earlier request that it answers."""
 
     @property
     def listed(self) -> frozenset[NodeId]:
@@ -167,8 +167,8 @@ class Trace:
 
     @property
     def lacking_for_members(self) -> list[str]:
-        """The claims that it lacks for the members in force to be known. Those of all servers
-        count, since the entries of one are inferred from another."""
+        """The missing claims that are needed to know the members in force. Every server's claims
+        count, since one server's entries are inferred from the lines of others."""
         claims = map(self.claims_of, self.steps.by_server if self.changes_members else ())
         return sorted({name for each in claims for name in each.lacking_for_members(self.features)})
 
@@ -178,8 +178,8 @@ class Trace:
 
     @property
     def unjudged(self) -> dict[str, tuple[str, ...]]:
-        """The rules of features, and of snapshots and reads if it has any, that cannot be checked
-        of some server, each with the claims that it lacks."""
+        """The rules that cannot be checked for some server, each with the claims that it needs.
+        Rules of snapshots and reads are listed only if the trace has snapshots or reads."""
         of_servers = (self.claims_of(each).unjudged(self.features) for each in self.steps.by_server)
         lacking = {rule: claims for each in of_servers for rule, claims in each.items()}
         if not self.steps.shows_bases:

@@ -82,7 +82,7 @@ class StoredVote:
                 self._votes[term] = vote
 
     def add_arrival(self, step: TraceStep, beliefs: Iterable[Belief]) -> None:
-        """Add the message of a step from one of ``beliefs``, whose effect no state need show."""
+        """Record the arrival of a leader's request, which may change the vote unseen."""
         message = step.cause.message if isinstance(step.cause, MessageArrival) else None
         request = message.request if isinstance(message, ElidedEntries) else message
         if isinstance(request, AppendEntries | InstallSnapshot) and request.term not in self._heard:
@@ -117,7 +117,7 @@ class StoredVote:
         return _lost("the vote", candidate_text(stored), candidate_text(vote), key="restart-vote")
 
     def may_have_changed(self, term: Term, old: NodeId, new: NodeId | None) -> bool:
-        """Whether its lines show a step in which a deviation may have made this change."""
+        """Whether a deviation may have changed the vote in ``term`` from ``old`` to ``new``."""
         # A vote that was cleared may be given again.
         if (term, old, new) in self._changes or (term, old, None) in self._changes:
             return True
@@ -141,7 +141,7 @@ class StoredLog:
     _least_term: Term = 0
     """The server's highest term since it started. It rejects the requests of earlier terms."""
     _offered: dict[tuple[Term, Chain], Chain] = field(default_factory=dict)
-    """By term and log's beginning: the most of a leader's log that the server may have taken."""
+    """The longest log that the server may have taken from a leader, by term and log beginning."""
     _replaced: dict[tuple[Term, Chain], Index] = field(default_factory=dict)
     """The last index that stayed when a step truncated or replaced a log, by term and log."""
     _led: dict[Term, tuple[Chain, ...]] = field(default_factory=dict)
@@ -157,7 +157,7 @@ class StoredLog:
     def store(
         self, context: StepContext, stored: ObservedFields, beliefs: Iterable[Belief]
     ) -> None:
-        """Add a write of a server that is in one of the states ``beliefs``."""
+        """Record a completed write, and find the logs that it may have stored."""
         if isinstance(stored.base, LogBase):
             self._base = stored.base
         if (end := last_index(stored)) is None:

@@ -16,6 +16,7 @@ from raft_ref import Index
 from raft_ref.types import Members
 
 _HIDDEN = UnmodelledEvent("a membership change that was proposed before the trace began")
+"""The cause of a step that applies a configuration whose entry the trace does not show."""
 
 
 @dataclass(slots=True)

@@ -35,9 +35,9 @@ class _ServerLines:
     applied: PlacedEvent | None = None
     proposed: PlacedEvent | None = None
     log: int = 0
-    """The last index in its last line."""
+    """The last log index in the server's previous line."""
     commands: int = 0
-    """The number of ``Replicate`` lines with which its lines end."""
+    """The number of consecutive ``Replicate`` lines at the end of the server's lines so far."""
 
     def add(self, place: Place, event: EtcdEvent) -> Iterator[PlacedEvent]:
         """Add the server's next event, and yield the events that are now complete."""
@@ -56,8 +56,8 @@ class _ServerLines:
             yield place, event
 
     def release_applied(self, following: EtcdEvent | None) -> Iterator[PlacedEvent]:
-        """The ``ApplyConfChange`` that waits. Only the ``following`` line shows whether the new
-        configuration is joint; without one, ``conf`` is left out."""
+        """Yield the buffered ``ApplyConfChange``, if any. Only the ``following`` line shows whether
+        the new configuration is joint; without that line, ``conf`` is left out."""
         if self.applied is not None:
             (place, event), self.applied = self.applied, None
             shown = following.conf if following and following.name != "InitState" else ()

@@ -76,8 +76,7 @@ class _Leadership:
     """The configuration entries of the leader of one term."""
 
     source: Term = 0
-    """The term of an earlier leader. At its election, this leader held a prefix of that one's
-    log."""
+    """The term of the earlier leader whose log this leader held a prefix of when it was elected."""
     last_inherited: Index = 0
     own: list[ConfigurationEntry] = field(default_factory=list)
 
@@ -86,7 +85,7 @@ class Configurations:
     """The configuration entries in the logs of all leaders."""
 
     def __init__(self, events: Iterable[PlacedEvent]) -> None:
-        """``events`` have explicit changes (`changes`), and are read several times."""
+        """``events`` come from `changes.with_explicit_changes`, and are read several times."""
         self.bootstrapped: dict[str, list[ConfigurationEntry]] = {}
         """Each server's entries at the start of a new cluster: one for each first voter."""
         self.has_past = False
@@ -109,8 +108,8 @@ class Configurations:
                 log[number].resolve([first[log[0]], *(each.members for each in log[:number])])
 
     def committed(self, event: EtcdEvent) -> list[ConfigurationEntry]:
-        """The entries that a server knows to be committed. The last leader up to its term has them
-        (Leader Completeness)."""
+        """The configuration entries that the server of ``event`` knows to be committed. They are
+        looked up in the log of the last leader up to its term (Leader Completeness)."""
         return self._log(event.state.term, event.state.commit)
 
     def appended(self, change: EtcdEvent) -> ConfigurationEntry:
@@ -148,7 +147,8 @@ def _first_starts(events: Iterable[PlacedEvent]) -> Iterator[PlacedEvent]:
 
 def _leaderships(events: Iterable[PlacedEvent]) -> dict[Term, _Leadership]:
     found = defaultdict[Term, _Leadership](_Leadership)
-    # By server: the last term in which it has acknowledged its whole log; and that as of its disk.
+    # `source` is the last term in which each server has acknowledged its whole log. `durable` is
+    # the value of `source` at the server's last write, to which a restart returns.
     source, durable = defaultdict[str, Term](int), defaultdict[str, Term](int)
     for place, event in events:
         term, message = event.state.term, event.msg

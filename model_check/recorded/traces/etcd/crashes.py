@@ -47,7 +47,7 @@ class _Batch(NamedTuple):
     after: _Stored
     sent: dict[Place, EtcdMessage]
     follows: Place
-    """The line of the ``Ready`` or the start before it."""
+    """The line of the previous ``Ready``, or of the start."""
     may_replace: bool
     """Whether the batch may replace entries of the log."""
 
@@ -116,7 +116,7 @@ class LostWrites:
         """The restarts after a batch that may be partly written. Maps each ``InitState`` line to
         the line up to which everything was written."""
         self.unsent: set[Place] = set()
-        """The messages of those batches that had to wait for a write that did not end."""
+        """The messages of torn batches that never left, because they waited for the write."""
         servers = defaultdict[str, _Batches](_Batches)
         crashes = [each for place, event in events for each in servers[event.nid].add(place, event)]
         if not crashes:
@@ -131,6 +131,7 @@ class LostWrites:
             self._add(crash)
 
     def _add(self, crash: _Crash) -> None:
+        """Record the batches before ``crash`` as torn or as void, by the state that it has left."""
         found, batches = crash.found, self._unconfirmed(crash.batches)
         starts = [first for first, each in enumerate(batches) if each.may_leave(found)]
         if not starts:

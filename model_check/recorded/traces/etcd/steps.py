@@ -77,10 +77,10 @@ class StepAssembler:
     """Whether more lines may belong to the last step."""
     is_starting: bool = False
     durable: int = 0
-    """The number of these that were durable at the last ``Ready``."""
+    """The number of `steps` that were durable at the last ``Ready``."""
     uses_pre_vote: bool = False
     last: EtcdEvent | None = None
-    """The event of its last line."""
+    """The event in the server's last line."""
 
     def add(self, place: Place, event: EtcdEvent) -> None:
         """Add the next line of the server."""
@@ -151,7 +151,7 @@ class StepAssembler:
         if event.name != "BecomeFollower" or not self.uses_pre_vote or last is None:
             return False
         brought = last.msg.term if last.msg and last.name.startswith("Receive") else 0
-        return last.state.term < event.state.term != brought
+        return last.state.term < event.state.term and event.state.term != brought
 
     def _is_spontaneous(self, event: EtcdEvent) -> bool:
         """Whether an event is caused by a timer or the application, in an open step.
@@ -179,7 +179,7 @@ class StepAssembler:
         self.is_open = True
 
     def take_steps(self, *, at_end: bool = False) -> Iterator[TraceStep]:
-        """Take out the steps that no later line can change: all, ``at_end`` of the trace."""
+        """Remove and yield the steps that no later line can change; all steps if ``at_end``."""
         count = len(self.steps) if at_end else max(self.durable - 1, 0)
         taken, self.steps[:count] = self.steps[:count], []
         self.durable -= count
@@ -190,7 +190,8 @@ class StepAssembler:
                 yield self.applied.completed(self._trace_step(draft), draft.lines)
 
     def _starting(self, draft: _EtcdStepDraft) -> Iterator[TraceStep]:
-        """A start. If the next step shows the state again, a step without a cause follows."""
+        """Yield a server's start, and a step for its state before the next event, if that is
+        shown."""
         *_, (place, event) = (each for each in draft.lines if each[1].name != "Ready")
         members = members_in(place, event) or Members(numbers_of(place, event.change.newconf))
         state = replace(_state_in(event), last_log_index=UNSET)

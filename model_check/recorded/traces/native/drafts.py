@@ -35,15 +35,7 @@ class StepDraft:
     @property
     def step(self) -> TraceStep:
         """The step with all its outputs."""
-        outputs: list[
-            MessageSent | EntryApplied | ClientRedirected | ReadEnded | SnapshotLoaded
-        ] = [
-            *self.sent,
-            *self.applied,
-            *self.redirected,
-            *self.answered,
-            *self.restored,
-        ]
+        outputs = self.sent, self.applied, self.redirected, self.answered, self.restored
         return replace(
             self.beginning,
             sent=tuple(self.sent),
@@ -51,5 +43,5 @@ class StepDraft:
             redirected=tuple(self.redirected),
             answered=tuple(self.answered),
             restored=tuple(self.restored),
-            last_line=max((each.place for each in outputs), default=None),
+            last_line=max((each.place for kind in outputs for each in kind), default=None),
         )

@@ -37,7 +37,7 @@ class OtherKinds:
             self._first = place, kind
 
     def add_answer(self, place: Place, kind: str, due: str) -> None:
-        """Add that a message of another kind answers a request whose reply has the kind ``due``."""
+        """Record a message of the unknown ``kind``, sent where a reply ``due`` was expected."""
         self._answers.setdefault(due, (place, kind))
 
     @property

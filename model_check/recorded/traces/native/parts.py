@@ -202,7 +202,7 @@ class Parts:
         return MessageArrival(message)
 
     def sent(self, place: Place, server: NodeId, line: SendLine, cause: Cause) -> list[MessageSent]:
-        """The message that leaves ``server`` in a step with this cause, unless it is to itself."""
+        """The message of a ``send`` line, as a list; empty if the server sends it to itself."""
         message, part = self.message(place, line.message), line.message
         if source_of(message) != server:
             raise TraceError(
@@ -300,7 +300,7 @@ class Parts:
         return self._members(place, part)
 
     def entry(self, place: Place, part: NamedEntry) -> Entry:
-        """An entry."""
+        """Convert a logged entry, replacing the names of its members by numbers."""
         members = self._configuration(place, part.members) if part.members else None
         return Entry(part.term, part.command, members)
 
@@ -310,7 +310,8 @@ class Parts:
     def _shown_base(
         self, place: Place, part: ObservedFieldsPart, *, is_start: bool
     ) -> LogBase | UnsetType:
-        """If the members can change, every log starts with a base that names them."""
+        """The log's base as the line shows it. If the members can change, the base at a start names
+        them, by default as the first line does."""
         first = self.initial if is_start else None
         if first is None and UNSET in (part.snapshot_index, part.snapshot_term):
             return UNSET

@@ -49,7 +49,9 @@ _decode_reply = msgspec.json.Decoder(PlainReply).decode
 _LINES = {kind.type: line for line, kind in EVENT_LINES.items()}
 _PROPOSAL, _READ, _EXPIRY = _LINES[ClientRequest], _LINES[ReadRequest], _LINES[LeaseExpired]
 _CHANGING = "commit_index", "log", "last_log_index", "last_log_term"
-_standing = attrgetter(*(it for it in ObservedFieldsPart.__struct_fields__ if it not in _CHANGING))
+_fixed_fields = attrgetter(
+    *(it for it in ObservedFieldsPart.__struct_fields__ if it not in _CHANGING)
+)
 """The fields of a state that no routine step changes."""
 
 
@@ -76,13 +78,13 @@ class PlainLines:
         requests: ReadRequests,
         store: Callable[[PlainSteps], None],
     ) -> None:
-        """``state`` is shown by the line of ``step``. ``store`` gets the complete steps."""
+        """``state`` is the state in the line of ``step``. ``store`` receives the finished steps."""
         assert isinstance(step.observed.log, LogChange)
         self.log_end = step.observed.log.start - 1 + len(step.observed.log.entries)
         observed = replace(step.observed, log=LogChange(1))
         self._previous = TraceStep(step.place, step.server, HeartbeatTimeout(), observed)
         self._server, self._rank, self._file = step.server, step.place.rank, step.place.file
-        self._standing, self._requests = _standing(state), requests
+        self._fixed_fields, self._requests = _fixed_fields(state), requests
         self._numbers, self._kinds, self._store = parts.numbers, parts.kinds.understood, store
         self._steps: list[PlainStep] = []
 
@@ -150,9 +152,10 @@ class PlainLines:
     def _change_in(
         self, state: ObservedFieldsPart
     ) -> tuple[int, int, list[PlainEntry], int | None, int | None] | None:
-        """The fields of a `PlainStep` from ``commit_index`` to ``last_log_term``."""
+        """Return the commit index, log start, entries, last index and last term for a `PlainStep`,
+        and advance `log_end`. Return None if the change of state is not plain."""
         log, commit = state.log, state.commit_index
-        if log is UNSET or commit is UNSET or _standing(state) != self._standing:
+        if log is UNSET or commit is UNSET or _fixed_fields(state) != self._fixed_fields:
             return None
         entries = _plain_entries(log.entries) if log.entries else []
         end = log.start - 1 + len(log.entries)

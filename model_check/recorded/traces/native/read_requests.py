@@ -51,7 +51,8 @@ class _Use(NamedTuple):
 
     number: ReadRequestId
     since: int
-    """At a follower: how many reads had begun before it. At a leader: the follower's number."""
+    """At a follower: how many reads had begun when the id got this number. At a leader: the
+    follower's own number for this use, or 0 if that is not known."""
 
 
 class _Copy(NamedTuple):
@@ -79,11 +80,11 @@ class ReadRequests:
         self._pending: dict[NodeId, dict[ReadId, int]] = defaultdict(dict)
         """Each server's pending reads, oldest first, each with ``_begun`` at its beginning."""
         self._last = Counter[tuple[NodeId, NodeId]]()
-        """The last number, for each pair of the numbering server and the asking server."""
+        """The last number given, by the server that numbers and the server that asks."""
         self._uses: SpillingDict[tuple[NodeId, NodeId, int | str], _Use] = SpillingDict()
         self._sent: SpillingDict[tuple[NodeId, NodeId, str], int] = SpillingDict()
         self._arrived: SpillingDict[tuple[NodeId, NodeId, str], _Use] = SpillingDict()
-        """For each reply, the last use for which it has arrived, and the number of such uses."""
+        """For each reply, the last use for which it has arrived; ``since`` counts those uses."""
         self._copies: list[_Copy] = []
 
     def cause(self, place: Place, server: NodeId, line: AnyStepLine) -> Cause:
@@ -98,12 +99,12 @@ class ReadRequests:
         return cause
 
     def begin(self, server: NodeId, read: ReadId) -> None:
-        """A read begins."""
+        """Record that a read begins at ``server``."""
         self._begun[server] += 1
         self._pending[server].setdefault(read, self._begun[server])
 
     def end(self, server: NodeId, read: ReadId) -> None:
-        """A read ends."""
+        """Record that ``server`` has answered a read, or given it up."""
         self._pending[server].pop(read, None)
 
     def sent(self, place: Place, server: NodeId, line: SendLine, cause: Cause) -> list[MessageSent]:
@@ -116,9 +117,8 @@ class ReadRequests:
         if isinstance(fields.index, UnsetType):
             number = self._asked(server, fields.id)
         else:
-            number = (
-                self._uses.get((server, peer, fields.id)) or self._new(server, peer, fields.id)
-            ).number
+            use = self._uses.get((server, peer, fields.id)) or self._new(server, peer, fields.id)
+            number = use.number
             self._sent[server, peer, digest] = (self._sent.get((server, peer, digest)) or 0) + 1
         return [MessageSent(place, _message(server, peer, fields, number), digest)]
 
@@ -150,6 +150,8 @@ class ReadRequests:
     def _fields(
         self, place: Place, part: ObservedMessagePart, server: NodeId, own: int | str
     ) -> _ReadFields | None:
+        """Decode a ReadIndex request or reply; None if ``part`` is neither. ``own`` is the address
+        in the message that must name ``server``."""
         is_reply = _is_reply(part.kind)
         if is_reply is None or part.source == part.destination:
             return None
@@ -172,10 +174,8 @@ class ReadRequests:
         """The number of a request that ``server`` sends with the id ``name``. A repeated id counts
         as a retry, unless reads are pending and all of them began after the id got its current
         number."""
-        use, oldest = (
-            self._uses.get((server, server, name)),
-            next(iter(self._pending[server].values()), 0),
-        )
+        use = self._uses.get((server, server, name))
+        oldest = next(iter(self._pending[server].values()), 0)
         if use is None or use.since < oldest:
             use = self._new(server, server, name, self._begun[server])
         return use.number

@@ -134,7 +134,7 @@ class _Reader:
     _requests: ReadRequests = field(init=False)
     _claims: dict[NodeId, Claims] = field(init=False)
     _unknown: UnmodelledEvent | None = field(init=False)
-    """The event of a line that cannot be read, if the trace uses features that are not known."""
+    """The event that stands for an unreadable line; None unless the trace has unknown features."""
     _steps: TraceSteps = field(default_factory=TraceSteps)
     """The steps to which no more lines can belong."""
     _last: dict[NodeId, StepDraft] = field(default_factory=dict)
@@ -222,9 +222,8 @@ class _Reader:
         if self.header.chronological and self._is_joined:
             notes.append('a file has the first line twice, so "chronological" was left out')
         features = frozenset(self.header.features).intersection(FEATURES)
-        if kind_name(ReadIndexReply) in kinds.understood and "follower_reads" in supported(
-            features | {"follower_reads"}
-        ):
+        has_read_replies = kind_name(ReadIndexReply) in kinds.understood
+        if has_read_replies and "follower_reads" in supported(features | {"follower_reads"}):
             features |= {"follower_reads"}
         return Trace(
             servers=frozenset(numbers[name] for name in self.header.servers),
@@ -368,11 +367,8 @@ class _Reader:
             case SendLine():
                 draft.sent += self._requests.sent(place, server, line, draft.beginning.cause)
             case ApplyLine():
-                entry = (
-                    UNSET
-                    if isinstance(line.entry, UnsetType)
-                    else self._parts.entry(place, line.entry)
-                )
+                shown = line.entry
+                entry = UNSET if isinstance(shown, UnsetType) else self._parts.entry(place, shown)
                 draft.applied.append(EntryApplied(place, line.index, entry))
             case RestoreLine():
                 draft.restored.append(SnapshotLoaded(place, line.index, line.term))

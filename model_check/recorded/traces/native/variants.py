@@ -40,8 +40,9 @@ def _names(*types: type[Struct]) -> frozenset[str]:
 _OWN = {kind: _names(kind) | {"event"} for kind in _TYPES.values()} | {
     Header: _names(Header) | {"unobserved"}
 }
-_INNER = _names(ObservedFieldsPart, ObservedMessagePart)
-_OF_LINES = _names(*_TYPES.values())
+"""The field names of each type of line, in lower case and without separators (`plain`)."""
+_NESTED_FIELDS = _names(ObservedFieldsPart, ObservedMessagePart)
+_LINE_FIELDS = _names(*_TYPES.values())
 _ANY_EVENT = "|".join(each.replace("_", "[-_]?") for each in _EVENTS)
 _HINT = re.compile(
     rf"""event\\*["']\s*:\s*\\*["'](?:{_ANY_EVENT})\\*["']|format\\*["']\s*:\s*\\*["']raft-ref"""
@@ -84,7 +85,7 @@ def _is_of_any_logger(name: str) -> bool:
 
 
 def _has_our_fields(value: object) -> bool:
-    return isinstance(value, dict) and not _INNER.isdisjoint(map(plain, value))
+    return isinstance(value, dict) and not _NESTED_FIELDS.isdisjoint(map(plain, value))
 
 
 @lru_cache(maxsize=1024)
@@ -98,9 +99,9 @@ class Variants:
 
     def __init__(self) -> None:
         self.ignored: dict[str, None] = {}
-        """The fields that it has left out."""
+        """The names of the fields that were dropped."""
         self._harmless: set[str] = set()
-        """The names among these that have no meaning in any line."""
+        """The dropped names that no type of line uses, which can be dropped from every line."""
         self.format = RecordFormat(self._decode, _is_record, _HINT, MAX_OPAQUE_NESTING)
 
     def _decode(self, text: bytes) -> AnyTraceLine:
@@ -112,14 +113,15 @@ class Variants:
         return line
 
     def header(self, record: Loose) -> dict[str, Any]:
-        """A first line as the format has it, as far as that is possible."""
-        result: dict[str, Any] = self._without_others(record, Header, is_wary=False)
+        """Return a trace's first line, normalised as far as possible."""
+        result: dict[str, Any] = self._without_logger_fields(record, Header, is_wary=False)
         with suppress(ValueError):  # the reader says what is wrong
             result = respelt(result, shape_of(Header))
         return result
 
     def line(self, record: Loose, *, is_wary: bool) -> bytes:
-        """A later line likewise. If ``is_wary``, fields of unknown features may be in it.
+        """Return a later line, normalised. If ``is_wary``, only well-known logger fields are
+        dropped, since other fields may belong to an unknown feature.
 
         Raises:
             UnknownWord: if its event or role is not known.
@@ -130,10 +132,10 @@ class Variants:
             return as_json(value)
         event = required_word(value[key], _EVENTS, "event")
         rest = {name: each for name, each in value.items() if name != key}
-        kept = self._without_others(Loose(rest, record.line), _TYPES[event], is_wary=is_wary)
+        kept = self._without_logger_fields(Loose(rest, record.line), _TYPES[event], is_wary=is_wary)
         return as_json({"event": event, **respelt(kept, shape_of(_TYPES[event]))})
 
-    def _without_others(
+    def _without_logger_fields(
         self, record: Loose, kind: type[Struct], *, is_wary: bool
     ) -> dict[str, Any]:
         value, own, kept = record.value, _OWN[kind], {}
@@ -141,13 +143,12 @@ class Variants:
         others = (each for each in value if plain(each) not in own)
         is_wary = is_wary or not (record.has_prefix or any(map(is_logger_field, others)))
         for name, each in value.items():
-            if (plain(name) in own and name[:1] != "@") or not _is_added(
-                name, each, own, is_wary=is_wary
-            ):
+            is_own = plain(name) in own and not name.startswith("@")
+            if is_own or not _is_added(name, each, own, is_wary=is_wary):
                 kept[name] = each
                 continue
             self.ignored[name] = None
-            if plain(name) not in _OF_LINES:
+            if plain(name) not in _LINE_FIELDS:
                 self._harmless.add(name)
         return kept
 
@@ -157,5 +158,5 @@ def _is_added(name: str, value: object, own: frozenset[str], *, is_wary: bool) -
     has_ours = _has_our_fields(value)
     if is_logger_field(name):
         return not has_ours or name != "message"
-    is_ours = plain(name) in _INNER or plain(name) in _OF_LINES or _is_like(name, own)
+    is_ours = plain(name) in _NESTED_FIELDS or plain(name) in _LINE_FIELDS or _is_like(name, own)
     return not (is_wary or is_ours or has_ours)

@@ -32,6 +32,7 @@ class RoutineCluster:
     _trunks: dict[NodeId, Trunk] = field(default_factory=dict)
     """The last trunk that each server was on."""
     _is_covered: dict[NodeId, bool] = field(default_factory=dict)
+    """The cached result of `_is_covered` for each server."""
 
     def take(self, server: NodeId, step: PlainStep) -> bool:
         """Try ``step`` on the fast path, and return whether it was accepted. The caller has checked
@@ -51,6 +52,7 @@ class RoutineCluster:
             traced.promise(followed.promised.full)
 
     def _follow(self, server: NodeId) -> RoutineServer | None:
+        """Put a server on the fast path; None if its state does not allow that."""
         traced = self.servers[server]
         if server not in self._is_covered:
             self._is_covered[server] = _is_covered(traced)

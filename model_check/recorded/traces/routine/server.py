@@ -61,7 +61,7 @@ def is_settled(server: NodeId, belief: Belief, members: Members) -> bool:
     """Whether a server may begin to take routine steps: no election, transfer or change that
     takes effect on apply is under way."""
     evidence, log = belief.evidence, belief.log
-    if belief.role not in ("leader", "follower") or not 1 <= belief.current_term >= log.last_term:
+    if belief.role not in ("leader", "follower") or belief.current_term < max(1, log.last_term):
         return False
     if belief.commit_index < max(belief.base, log.beginning.last_index):
         return False
@@ -83,7 +83,7 @@ def is_settled(server: NodeId, belief: Belief, members: Members) -> bool:
 
 
 class RoutineServer:
-    """The part of a belief that routine steps change, as numbers."""
+    """A server on the fast path. It keeps the changing part of its belief as plain numbers."""
 
     def __init__(
         self,
@@ -95,7 +95,7 @@ class RoutineServer:
         cluster: ClusterProperties,
     ) -> None:
         """``belief`` is settled, and its log is a prefix of ``trunk``."""
-        self._id, self._first, self._members = server, belief, members
+        self._id, self._initial, self._members = server, belief, members
         self.trunk, self._chains, self._cluster = trunk, chains, cluster
         evidence = belief.evidence
         self._leads, self._term = belief.role == "leader", belief.current_term
@@ -106,7 +106,7 @@ class RoutineServer:
         self._confirmed, self._claimed = evidence.confirmed_index, evidence.leader_commit
         self._highest_claimed, self._acknowledged = 0, -1
         self._heard: set[NodeId] = set()
-        """The servers whose messages it has taken."""
+        """The servers from which it has received messages on the fast path."""
         self._reads = evidence.reads and RoutineReads(
             server, members, evidence.reads, evidence.lease, leads=self._leads
         )
@@ -132,7 +132,7 @@ class RoutineServer:
         rounds = reads and reads.rounds_after(step, min(applied, commit))
         if rounds is None and (reads or step.answered):
             return False
-        if added and not self._may_append(added):
+        if added and not self._try_append(added):
             return False
         if step.applied and not self._may_apply(step):
             return False
@@ -149,10 +149,10 @@ class RoutineServer:
     # --- any server ---
 
     def _may_hear(self, source: NodeId) -> bool:
-        """Whether a server is a leader's peer, or the only leader that a follower knows."""
+        """Whether ``source`` is this leader's peer, or the only leader this follower knows."""
         if self._leads:
             return source in self._members.servers
-        return not self._heard and self._first.evidence.leaders <= {source}
+        return not self._heard and self._initial.evidence.leaders <= {source}
 
     def _added_in(self, step: PlainStep) -> list[PlainEntry] | None:
         """The new entries in a line that also repeats old entries; None unless the log grows."""
@@ -162,9 +162,9 @@ class RoutineServer:
         held = self.trunk.between(step.start - 1, self._last)
         return step.entries[len(held) :] if step.entries[: len(held)] == held else None
 
-    def _may_append(self, added: list[PlainEntry]) -> bool:
-        """Whether the trunk has these entries next, or can be given them without a violation of
-        Log Matching. They may stay there even if the step turns out not to be routine."""
+    def _try_append(self, added: list[PlainEntry]) -> bool:
+        """Extend the trunk by the entries that it lacks. Return False if ``added`` conflicts with
+        the trunk, or violates Log Matching. New entries stay even if the step is then refused."""
         trunk, last = self.trunk, self._last
         held = min(trunk.last - last, len(added))
         if held and added[:held] != trunk.between(last, last + held):
@@ -196,14 +196,14 @@ class RoutineServer:
     def _may_skip_to(self, index: Index) -> bool:
         """Whether its state machine may have the entries up to ``index`` from a snapshot, or from
         before a restart."""
-        evidence = self._first.evidence
+        evidence = self._initial.evidence
         if not self._applied:
             return index == self._base or index <= evidence.highest_applied
-        return self._applied < index == self._base > evidence.snapshot_at_start
+        return index == self._base and index > max(self._applied, evidence.snapshot_at_start)
 
-    def _may_commit(self, commit: Index) -> bool:
-        """Whether the entries up to ``commit`` are on record as committed, or can be put there
-        without a violation of a property. This is the last condition of a step."""
+    def _try_commit(self, commit: Index) -> bool:
+        """Record the entries up to ``commit`` as committed; return False if that may violate a
+        property. This changes shared state, so it must be a step's last condition."""
         trunk, term = self.trunk, self._term
         if commit == self._commit or (commit <= trunk.committed and trunk.committed_in <= term):
             return True
@@ -231,7 +231,7 @@ class RoutineServer:
         for sent in step.sent:
             if not self._may_request(sent, end, commit):
                 return False
-        if not self._may_commit(commit):
+        if not self._try_commit(commit):
             return False
         self._match = match
         if step.sent:
@@ -263,7 +263,7 @@ class RoutineServer:
             return False
         # MESSAGE-WELL-FORMED
         terms = [request.prev_log_term, *[each.term for each in entries], self._term]
-        return request.prev_log_term > 0 < first and terms == sorted(terms)
+        return first > 0 and request.prev_log_term > 0 and terms == sorted(terms)
 
     # --- a follower ---
 
@@ -288,14 +288,14 @@ class RoutineServer:
                 return False
             if reply.hint and (reply.success or (reply.hint.term or 0) > self._term):
                 return False
-        if not self._may_commit(commit):
+        if not self._try_commit(commit):
             return False
         self._confirmed, self._claimed = confirmed, claimed
         self._note(request, step.sent)
         return True
 
     def _holds_all(self, request: PlainRequest, added: int) -> bool:
-        """Whether the log has all of a request, and has grown by nothing else."""
+        """Whether the log has all entries of ``request``, and has grown by no others."""
         first, trunk = request.prev_log_index, self.trunk
         end = first + len(request.entries)
         if not end:
@@ -318,8 +318,8 @@ class RoutineServer:
 
     @property
     def belief(self) -> Belief:
-        """The state after the steps that it has taken."""
-        before = self._first.evidence
+        """The server's state after its steps on the fast path."""
+        before = self._initial.evidence
         has_applied = self._applied != before.last_applied
         applied = self._applied if has_applied else 0
         highest, effective = before.highest_commit, before.effective_index
@@ -343,4 +343,4 @@ class RoutineServer:
             effective_index=None if effective is None else max(effective, self._base, applied),
         )
         log = self.trunk.prefix(self._last)
-        return replace(self._first, log=log, commit_index=self._commit, evidence=evidence)
+        return replace(self._initial, log=log, commit_index=self._commit, evidence=evidence)

@@ -41,7 +41,7 @@ class Trunk:
         return [*map(_plain, self.prefix(until).between(after, until))]
 
     def grow(self, log: Chain, entry: PlainEntry | None) -> None:
-        """Become ``log``, which is longer by ``entry``."""
+        """Append ``entry``. ``log`` is the chain that ends with it."""
         self._chains.append(log)
         self._entries.append(entry)
         self.last += 1
