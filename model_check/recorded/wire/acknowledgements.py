@@ -20,6 +20,8 @@ from collections import defaultdict, deque
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
+from msgspec import Struct
+
 from model_check.recorded.wire.calls import (
     NO_TERM,
     EntryIndexTerm,
@@ -46,6 +48,21 @@ class RequiredEntry(NamedTuple):
     citations: tuple[Citation, ...]
     maybe_replaced_at: int = 0
     """The line of a request from an unknown log, which may have replaced the entry."""
+
+    @property
+    def since(self) -> int:
+        """The line from which the entry is required: that of the last citation."""
+        line, _ = self.citations[-1]
+        return line
+
+
+class _Acknowledgement(Struct, gc=False):
+    """The index and term of an acknowledged entry, and the lines of the request and the reply."""
+
+    index: int
+    term: int
+    request_line: int
+    reply_line: int
 
 
 class LogClaim(NamedTuple):
@@ -75,9 +92,8 @@ class TermActivity:
     """The line of the first delivery of a leader's request that may replace entries."""
     unknown_log_line: int = 0
     """The line of the first such delivery from a log that the tree does not have."""
-    acknowledged: dict[bool, tuple[int, int, int, int]] = field(default_factory=dict)
-    """The highest acknowledgement of a request with entries (True) and of a heartbeat (False): the
-    index, its term, the line of the request, and the line of the reply."""
+    acknowledged: dict[bool, _Acknowledgement] = field(default_factory=dict)
+    """The highest acknowledgement of a request with entries (True) and of a heartbeat (False)."""
     votes: dict[tuple[ServerLabel, int, int], LogClaim] = field(default_factory=dict)
     """The server's first vote for each candidate, lastLogIndex and lastLogTerm."""
     pre_votes: dict[tuple[int, int, int], LogClaim] = field(default_factory=dict)
@@ -236,7 +252,7 @@ class AcknowledgementChecks:
         if not reply.is_plain or end < request.end:
             return False
         if self._tree.is_of_leader(request) and self._check_previous(reply.call, reply.line):
-            acknowledged = end, term, request.line, reply.line
+            acknowledged = _Acknowledgement(end, term, request.line, reply.line)
             self._keep_highest(state, request.term, acknowledged, has_entries=bool(request.runs))
             if state.furthest is None or end > state.furthest.call.request.end:
                 state.furthest = reply
@@ -258,7 +274,7 @@ class AcknowledgementChecks:
         # The entry must be in the tree, unless it may predate the recording. An answer to a second
         # leader of the term is about another log, and is ignored.
         if (found or self._late_start) and (log is None or log.first.sender == ack.receiver):
-            acknowledged = ack.index, found[0] if found else NO_TERM, 0, ack.line
+            acknowledged = _Acknowledgement(ack.index, found[0] if found else NO_TERM, 0, ack.line)
             self._keep_highest(self.servers[ack.sender], ack.term, acknowledged, has_entries=True)
 
     def rejects(self, rejection: TappedRequest) -> None:
@@ -271,14 +287,8 @@ class AcknowledgementChecks:
         )
         if rejection.life in lowest and lowest[rejection.life].lacks <= lacks:
             return
-        asked = next(
-            (
-                request
-                for request in reversed(state.asked)
-                if (request.term, request.index) == named
-            ),
-            None,
-        )
+        matching = (each for each in reversed(state.asked) if (each.term, each.index) == named)
+        asked = next(matching, None)
         if asked and asked.index > self._origins.empty and self._tree.is_of_leader(asked):
             lowest[rejection.life] = state.claim(asked, rejection.line)._replace(lacks=lacks)
 
@@ -291,12 +301,14 @@ class AcknowledgementChecks:
         # Some followers accept every heartbeat unchecked, so their success acknowledges nothing.
         counts_heartbeats = is_final and self._checks_heartbeats and not self.unchecked_heartbeat
         activity, found = self.servers[server].terms[term], []
-        for has_entries, (index, last, asked, line) in activity.acknowledged.items():
-            request = asked, f"a request up to entry {index}"
-            ack = line, f"it acknowledges entry {index}"
+        for has_entries, best in activity.acknowledged.items():
+            request = best.request_line, f"a request up to entry {best.index}"
+            ack = best.reply_line, f"it acknowledges entry {best.index}"
             if has_entries or counts_heartbeats:
                 found.append(
-                    RequiredEntry((index, last), (request, ack), activity.unknown_log_line)
+                    RequiredEntry(
+                        (best.index, best.term), (request, ack), activity.unknown_log_line
+                    )
                 )
         progress = self._knowledge.progress.get((server, term))
         if progress and progress.own_copy:
@@ -310,13 +322,17 @@ class AcknowledgementChecks:
         return found
 
     def _keep_highest(
-        self, state: ServerActivity, term: int, new: tuple[int, int, int, int], *, has_entries: bool
+        self, state: ServerActivity, term: int, new: _Acknowledgement, *, has_entries: bool
     ) -> None:
         """Keep an acknowledgement if it is the highest of its term, or repeats the highest after a
-        restart. ``new[0]`` is its index, and ``new[3]`` the line of the reply."""
+        restart."""
         best = state.terms[term].acknowledged
         old = best.get(has_entries)
-        if old is None or new[0] > old[0] or (new[0] == old[0] and old[3] < state.started):
+        if (
+            old is None
+            or new.index > old.index
+            or (new.index == old.index and old.reply_line < state.started)
+        ):
             best[has_entries] = new
         if term > state.acknowledged_term:
             state.acknowledged_term = term
@@ -389,5 +405,10 @@ class AcknowledgementChecks:
         # and `told` is the highest commit index that the server has heard of.
         is_uncommitted = request.index > self._knowledge.known[request.receiver].told
         # For example, it had acknowledged index 7 before this call, and now rejects prevLogIndex=6.
-        if best and is_uncommitted and request.index <= best[0] and best[3] < reply.call.line:
-            self.refused_again = self.refused_again or (best[3], request.line, reply.line)
+        if (
+            best
+            and is_uncommitted
+            and request.index <= best.index
+            and best.reply_line < reply.call.line
+        ):
+            self.refused_again = self.refused_again or (best.reply_line, request.line, reply.line)

@@ -131,8 +131,7 @@ class AllChecks:
             self._commits.send(request)
         elif kind == "vote":
             if (request.sender, request.term) not in self._tally.campaigns:
-                # `shown[0]` is the highest term in the server's messages so far.
-                self._pre_votes.campaign(request, self._elections.terms[request.sender].shown[0])
+                self._pre_votes.campaign(request, self._elections.terms[request.sender].shown.term)
             self._elections.send(request)
             self._acks.vote(request.sender, request, request.line)
             self._snapshots.campaign(request)
@@ -212,7 +211,7 @@ class AllChecks:
             acknowledges = request.kind == "append" and self._acks.handled(reply)
             self._elections.handled(reply, acknowledges=acknowledges)
             if request.kind == "snapshot":
-                self._snapshots.handled(reply, self._elections.terms[request.receiver].shown[0])
+                self._snapshots.handled(reply, self._elections.terms[request.receiver].shown.term)
             if request.kind != "vote":
                 self.signs.handled(reply)
             elif reply.success:

@@ -171,10 +171,8 @@ def wire_causes(
     if not findings:
         return []
     first, *later = sorted(findings, key=_proved_at)
-    cause, worst = (
-        _finding_as_cause(first, source_locations),
-        min(findings, key=lambda finding: rank(finding.rule)),
-    )
+    cause = _finding_as_cause(first, source_locations)
+    worst = min(findings, key=lambda finding: rank(finding.rule))
     consequence = risk_of([first.rule])
     if worst is not first and worst.rule in SAFETY_VIOLATIONS:
         consequence = f"the same run then {SAFETY_VIOLATIONS[worst.rule]} (line {worst.line})"
@@ -223,5 +221,4 @@ def _finding_as_cause(finding: WireFinding, source_locations: Mapping[str, str])
 
 def _describe_step(record: QuotedRecord) -> str:
     who = quoted_what(record) if record.method else f"server {record.source}"
-    remark = record.remark
-    return f"{who}: {remark}"
+    return f"{who}: {record.remark}"

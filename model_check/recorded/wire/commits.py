@@ -97,15 +97,15 @@ class CommitChecks:
             self.knowledge.holds(ack)
             return True
         reached = known.matched_line, f"the furthest request that has reached server {ack.sender}"
+        if not known.matched_line:
+            reached = self._first_line(term), "its leader's first request"
         self._findings.add(
             "ACK-CONFIRMED",
             ack.line,
             f"server {ack.sender} acknowledges index {index}, but no request of term {term} that "
             "has reached it goes that far",
             (ack.line, f"it acknowledges index {index}"),
-            reached
-            if known.matched_line
-            else (self._first_line(term), "its leader's first request"),
+            reached,
             key="ack-index",
         )
         return False
@@ -132,7 +132,7 @@ class CommitChecks:
         # A server that is not committing by itself must stay within at least one bound. The method
         # `confirmed` also counts the requests that it is still handling.
         known, index = self._known[server], applied.index + self._origins.apply.least
-        if index > known.told and known.led >= terms.shown[0] > NO_TERM:
+        if index > known.told and known.led >= terms.shown.term > NO_TERM:
             # A sole voter may lead a later term, without any message.
             if server not in self._members.sole_voters or self._tree.term_at(known.led, index):
                 self._check_commit(server, known.led, index, line, "apply")
@@ -216,10 +216,8 @@ class CommitChecks:
         matches = self._progress[log.first.sender, term].matches if log else {}
         # Other voters could excuse a missing quorum: two of four suffice if an unsent entry removes
         # a third. Such an entry is no excuse for committing an entry of an earlier term.
-        is_own_term, lacks_quorum = (
-            bool(found and found[0] == term),
-            self._quorum_index(term, matches) < index,
-        )
+        is_own_term = bool(found and found[0] == term)
+        lacks_quorum = self._quorum_index(term, matches) < index
         reason = members.inconclusive_reason_in(
             term,
             lambda membership: (

@@ -64,15 +64,16 @@ def _conflicting_entry(
     index = min(commit.highest, last[0]) if last else commit.highest
     if (found := tree.term_at(term, index)) is None:
         return None
+    entry_term, shown_in = found
     committed = tree.term_at(commit.leader_term, index)
     # An entry of unknown term cannot be newer than the leader that committed it.
-    may_match = found[0] == committed[0] if committed else found[0] <= commit.leader_term
+    may_match = entry_term == committed[0] if committed else entry_term <= commit.leader_term
     if may_match:
         return None
-    run = tree.leaders[term].runs.get(found[0])
-    line = run.low_line if run and run.low == index else found[1]
-    evidence = line, f"its log has term {found[0]} at index {index}"
-    return _describe_entry(tree, commit, index), f"has term {found[0]} there", evidence
+    run = tree.leaders[term].runs.get(entry_term)
+    line = run.low_line if run and run.low == index else shown_in
+    evidence = line, f"its log has term {entry_term} at index {index}"
+    return _describe_entry(tree, commit, index), f"has term {entry_term} there", evidence
 
 
 def _short_log(

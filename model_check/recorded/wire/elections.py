@@ -43,14 +43,24 @@ _MAY_LOSE_VOTE = (
 )
 
 
+class TermSighting(NamedTuple):
+    """A server's term, and the line that shows it."""
+
+    term: int = NO_TERM
+    line: int = 0
+
+
+_NEVER = TermSighting()
+
+
 @dataclass(slots=True)
 class ShownTerms:
     """The highest terms that a server has shown, each with its line."""
 
-    shown: tuple[int, int] = (NO_TERM, 0)
-    durable: tuple[int, int] = (NO_TERM, 0)
+    shown: TermSighting = _NEVER
+    durable: TermSighting = _NEVER
     """The highest term that it must have stored. An asynchronous disk may lag behind `shown`."""
-    before_start: tuple[int, int] = (NO_TERM, 0)
+    before_start: TermSighting = _NEVER
     """The value of `durable` at its latest start. Its term must not fall below this."""
     started: int = 0
     has_async_disk: bool = False
@@ -61,20 +71,20 @@ class ShownTerms:
     timely: dict[tuple[ServerLabel, int, bool], int] = field(default_factory=dict)
     """The highest index of the one-way requests that arrived before it had shown a later term. The
     key is the sender, the term, and whether they ask for votes."""
-    stale: dict[tuple[ServerLabel, int, bool], tuple[TappedCall, tuple[int, int]]] = field(
+    stale: dict[tuple[ServerLabel, int, bool], tuple[TappedCall, TermSighting]] = field(
         default_factory=dict
     )
     """By the same key, the last request that arrived after the server had shown a later term, and
     that term."""
-    before_calls: dict[int, tuple[int, int]] = field(default_factory=dict)
+    before_calls: dict[int, TermSighting] = field(default_factory=dict)
     """The value of `shown` when each open call began, by the line of the call."""
 
     def show(self, term: int, line: int, *, needs_storage: bool) -> None:
         """Record a term in a message, which ``needs_storage`` if it must wait for the disk."""
-        if term > self.shown[0]:
-            self.shown = term, line
-        if term > self.durable[0] and (needs_storage or not self.has_async_disk):
-            self.durable = term, line
+        if term > self.shown.term:
+            self.shown = TermSighting(term, line)
+        if term > self.durable.term and (needs_storage or not self.has_async_disk):
+            self.durable = TermSighting(term, line)
 
 
 class CastVote(NamedTuple):
@@ -110,8 +120,7 @@ class ElectionChecks:
         self._leaders: set[tuple[ServerLabel, int]] = set()
 
     def started(self, start: TappedStart) -> None:
-        """Record the start of a server, which may have lost the terms and own votes not yet
-        stored."""
+        """Record the start of a server, which may have lost its unstored terms and own votes."""
         old = self.terms[start.server]
         durable = old.durable
         for key in {(start.server, term) for term in old.unstored} - self._leaders:
@@ -132,14 +141,10 @@ class ElectionChecks:
         vote for itself, and a leader's first request of a term needs an election."""
         server, term, line = request.sender, request.term, request.line
         terms = self.terms[server]
-        if term < terms.before_start[0]:
-            self._report_lost_term(
-                server,
-                terms.before_start,
-                (line, f"it sends in term {term}"),
-                key="earlier-term/request",
-            )
-        if term > terms.durable[0]:
+        if term < terms.before_start.term:
+            sends = line, f"it sends in term {term}"
+            self._report_lost_term(server, terms.before_start, sends, key="earlier-term/request")
+        if term > terms.durable.term:
             may_be_unstored = self._is_one_way and terms.has_async_disk and request.kind == "vote"
             if may_be_unstored:
                 terms.unstored.append(term)
@@ -156,21 +161,19 @@ class ElectionChecks:
         first = self.tally.campaigns.setdefault((server, term), request)
         if first.life != request.life:
             again = line, f"it begins term {term} again"
-            self._report_lost_term(server, (term, first.line), again, key="earlier-term/election")
+            self._report_lost_term(
+                server, TermSighting(term, first.line), again, key="earlier-term/election"
+            )
         if self._members.votes_for_itself(request):
             self._vote(server, term, CastVote(server, line, line))
 
     def pre_vote(self, request: TappedRequest) -> None:
-        """Check that a pre-vote request is not below the term stored before its sender's
-        restart."""
+        """Check that a pre-vote request is not below the term that its sender had stored."""
         server, term = request.sender, request.term
-        if term < (before := self.terms[server].before_start)[0]:
-            self._report_lost_term(
-                server,
-                before,
-                (request.line, f"it asks for pre-votes for term {term}"),
-                key="earlier-term/pre-vote",
-            )
+        before = self.terms[server].before_start
+        if term < before.term:
+            asks = request.line, f"it asks for pre-votes for term {term}"
+            self._report_lost_term(server, before, asks, key="earlier-term/pre-vote")
 
     def respond(self, response: TappedRequest, committed: int, *, acknowledges: bool) -> None:
         """Check a one-way response whose sender may know of commits up to ``committed``.
@@ -180,13 +183,9 @@ class ElectionChecks:
         """
         server, term, line = response.sender, response.term, response.line
         terms, is_grant = self.terms[server], response.kind == "grant"
-        if 0 < term < terms.before_start[0]:
-            self._report_lost_term(
-                server,
-                terms.before_start,
-                (line, f"it responds in term {term}"),
-                key="earlier-term/response",
-            )
+        if 0 < term < terms.before_start.term:
+            sends = line, f"it responds in term {term}"
+            self._report_lost_term(server, terms.before_start, sends, key="earlier-term/response")
         key = response.receiver, term, is_grant
         if (is_grant or acknowledges) and (stale := terms.stale.get(key)):
             timely = terms.timely.get(key)
@@ -195,7 +194,8 @@ class ElectionChecks:
             is_beyond = timely is None or (acknowledges and response.index > max(timely, committed))
             is_recorded = self._late_start is None or self._late_start.was_seen_below(server, term)
             if is_beyond and is_recorded:
-                self._report_stale_acceptance(stale[0], line, stale[1])
+                call, before = stale
+                self._report_stale_acceptance(call, line, before)
         terms.show(term, line, needs_storage=is_grant or acknowledges)
         if is_grant:
             asked = self.tally.campaigns.get((response.receiver, term))
@@ -208,14 +208,14 @@ class ElectionChecks:
         request, terms = call.request, self.terms[call.request.receiver]
         if self._is_one_way and request.kind != "heartbeat":
             key = request.sender, request.term, request.kind == "vote"
-            if request.term < terms.shown[0]:
+            if request.term < terms.shown.term:
                 terms.stale[key] = call, terms.shown
             else:
                 terms.timely[key] = max(terms.timely.get(key, NO_TERM), request.end)
         terms.before_calls[call.line] = terms.shown
         if len(terms.before_calls) > MOST_OPEN_CALLS:
             del terms.before_calls[next(iter(terms.before_calls))]
-        return call.request.term < terms.shown[0]
+        return call.request.term < terms.shown.term
 
     def handled(self, reply: TappedReply, *, acknowledges: bool) -> None:
         """Check the reply of a running server. If it grants a vote or ``acknowledges`` entries, the
@@ -226,11 +226,11 @@ class ElectionChecks:
         before = terms.before_calls.pop(reply.call.line, None)
         is_grant = reply.success and request.kind == "vote"
         if is_grant or acknowledges:
-            if before and term < before[0]:
+            if before and term < before.term:
                 self._report_stale_acceptance(reply.call, reply.line, before)
-            if term > terms.durable[0]:
+            if term > terms.durable.term:
                 terms.show(term, reply.line, needs_storage=True)
-        if reply.term > terms.durable[0]:
+        if reply.term > terms.durable.term:
             terms.show(reply.term, reply.line, needs_storage=False)
         if is_grant:
             self._vote(server, term, CastVote(request.sender, reply.line, request.line))
@@ -240,8 +240,7 @@ class ElectionChecks:
             self.tally.refusals[request.sender, term][server] = reply.line
 
     def _vote(self, server: ServerLabel, term: int, vote: CastVote) -> None:
-        """Record a vote, and report it if the server has voted for another candidate in that
-        term."""
+        """Record a vote, and report it if the server has voted differently in that term."""
         votes, started = self._votes[server, term], self.terms[server].started
         if (same := votes.get(vote.candidate)) is not None:
             # A vote that is repeated after a restart shows that the restart has not lost it.
@@ -298,36 +297,34 @@ class ElectionChecks:
         )
 
     def _report_lost_term(
-        self, server: ServerLabel, shown: tuple[int, int], *now: tuple[int, str], key: str
+        self, server: ServerLabel, shown: TermSighting, *now: tuple[int, str], key: str
     ) -> None:
-        """Report a restart that lost the term ``shown``. ``now`` cites what the server does after
-        it."""
+        """Report a restart that lost the term ``shown``. ``now`` cites the later actions."""
+        line, action = now[0]
         self._findings.add(
             "RESTART-TERM",
-            now[0][0],
-            f"server {server} was in term {shown[0]} before its restart, and now {now[0][1]}",
-            (shown[1], f"it is in term {shown[0]}"),
+            line,
+            f"server {server} was in term {shown.term} before its restart, and now {action}",
+            (shown.line, f"it is in term {shown.term}"),
             (self.terms[server].started, "it restarts"),
             *now,
             key=key,
         )
 
-    def _report_stale_acceptance(
-        self, call: TappedCall, line: int, before: tuple[int, int]
-    ) -> None:
+    def _report_stale_acceptance(self, call: TappedCall, line: int, before: TermSighting) -> None:
         """Report a server that accepts a request below the term that it has shown ``before``."""
         request = call.request
         server = request.receiver
         asked = request.line, f"a request of term {request.term}"
         accepts = line, f"it accepts a request of term {request.term}"
-        if before[1] < self.terms[server].started:
+        if before.line < self.terms[server].started:
             self._report_lost_term(server, before, accepts, asked, key="earlier-term/acceptance")
             return
         self._findings.add(
             "VOTE-GRANT-TERM" if request.kind == "vote" else "FOLLOWER-CURRENT-TERM",
             line,
-            f"server {server} has shown term {before[0]}, and then {accepts[1]}",
-            (before[1], f"it is in term {before[0]}"),
+            f"server {server} has shown term {before.term}, and then {accepts[1]}",
+            (before.line, f"it is in term {before.term}"),
             asked,
             (call.line, "the request arrives after that"),
             accepts,

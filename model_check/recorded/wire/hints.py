@@ -116,8 +116,8 @@ class StallSigns:
     def _replication_hints(self) -> Iterator[WireHint]:
         """Yield hints on a slow log repair, on a follower that never catches up, and on a last
         leader without an entry of its own term."""
-        if self._refusals and (worst := self._refusals.most_common(1)[0])[1] >= MIN_REPEATS:
-            (server, term), count = worst
+        if max(self._refusals.values(), default=0) >= MIN_REPEATS:
+            [((server, term), count)] = self._refusals.most_common(1)
             mean = self._refusals.total() / len(self._refusals)
             yield WireHint(
                 kind="many-rejections",

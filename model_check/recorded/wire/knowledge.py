@@ -94,12 +94,8 @@ class ClusterKnowledge:
         members: Membership,
         late_start: LateStart | None,
     ) -> None:
-        self._origins, self._tree, self._members, self._late_start = (
-            wire.origins,
-            tree,
-            members,
-            late_start,
-        )
+        self._origins, self._tree = wire.origins, tree
+        self._members, self._late_start = members, late_start
         self._is_one_way, start = wire.messages.is_one_way, wire.start_index
         self.known: dict[ServerLabel, CommitKnowledge] = defaultdict(
             lambda: CommitKnowledge(start, start, start)
@@ -152,8 +148,7 @@ class ClusterKnowledge:
             self._accept(known, known.open_calls.pop(next(iter(known.open_calls))))
 
     def handled(self, reply: TappedReply) -> None:
-        """Close a call. After a success or a snapshot, the logs match up to the end of the
-        request."""
+        """Close a call. After a success or a snapshot, the logs match up to the request's end."""
         known = self.known[reply.call.request.receiver]
         request = known.open_calls.pop(reply.call.line, None)
         if request and (reply.success or request.kind == "snapshot"):
@@ -191,15 +186,13 @@ class ClusterKnowledge:
         return max(self._highest_match(known, term), known.told, known.justified, self.known_to_all)
 
     def holds(self, ack: TappedRequest) -> None:
-        """Record that the sender of a one-way acknowledgement matches its leader up to that
-        index."""
+        """Record that a one-way acknowledgement's sender matches its leader up to that index."""
         known, term, index = self.known[ack.sender], ack.term, ack.index
         known.matched[term] = max(known.matched.get(term, NO_TERM), index)
         known.confirmed = max(known.confirmed, min(index, known.heard.get(term, NO_TERM)))
 
     def arrives(self, response: TappedRequest, line: int) -> None:
-        """Record the commit index and the match index that a one-way response brings its
-        receiver."""
+        """Record the commit index and match index that a one-way response brings its receiver."""
         if response.commit:
             self._learn(self.known[response.receiver], response.commit)
         if response.kind == "ack":
@@ -209,8 +202,7 @@ class ClusterKnowledge:
             )
 
     def confirmed(self, known: CommitKnowledge) -> int:
-        """Return the highest index that a server may apply, counting its own commits and open
-        calls."""
+        """Return the highest index that a server may apply, counting its commits and open calls."""
         ends = [
             min(known.heard[request.term], self.reach(request))
             for request in known.open_calls.values()
@@ -229,8 +221,7 @@ class ClusterKnowledge:
         }
 
     def _highest_match(self, known: CommitKnowledge, term: int) -> int:
-        """Return how far a server's log may match the leader of ``term``, counting its open
-        calls."""
+        """Return how far a server's log may match the leader of ``term``, counting open calls."""
         ends = [
             self.reach(request) for request in known.open_calls.values() if request.term == term
         ]
@@ -258,8 +249,7 @@ class ClusterKnowledge:
                 self._justify(known, term, match if held == ANY_INDEX else held, matches)
 
     def _justify(self, known: CommitKnowledge, term: int, index: int, matches: Matches) -> None:
-        """Allow the leader of ``term`` to commit ``index``, which a quorum holds, subject to
-        §5.4.2."""
+        """Let the leader of ``term`` commit ``index``, which a quorum holds, subject to §5.4.2."""
         found = self._tree.term_at(term, index)
         if found and found[0] != term:  # an old entry is safe only if all voters hold it
             index = min(index, self._members.quorum_index(term, matches, ALL))
@@ -277,8 +267,7 @@ class ClusterKnowledge:
         known.told, known.confirmed = max(known.told, index), max(known.confirmed, index)
 
     def _accept(self, known: CommitKnowledge, request: TappedRequest) -> None:
-        """Treat a request as accepted: it confirms the entries that are both matched and
-        committed."""
+        """Treat a request as accepted, which confirms the matched entries that are committed."""
         end, term = self.reach(request), request.term
         matched, heard = known.matched.get(term, NO_TERM), known.heard[term]
         if end > matched:

@@ -87,8 +87,8 @@ class LateStart:
         self._carried[term] = max(carried, request.end)
 
     def acknowledges(self, term: int, index: int) -> None:
-        """Raise `index` if a follower acknowledges entries that such a leader was not seen
-        sending."""
+        """Raise `index` if a follower acknowledges entries that a leader from before the start was
+        not seen sending."""
         is_open = term not in self._steady and self.may_be_led_before_start(term)
         if is_open and index > self._carried.get(term, NO_TERM):
             self.index = max(self.index, index)
@@ -140,7 +140,9 @@ class LateStart:
         log, found = self._tree.leaders.get(leader_term), self._tree.term_at(leader_term, index)
         is_beyond = log and log.last_term == leader_term and index > log.runs[leader_term].high
         # Find the entry's term. Every entry after one of the leader's own term has that term, too.
-        term = found[0] if found else leader_term if is_beyond else NO_TERM
+        term = leader_term if is_beyond else NO_TERM
+        if found:
+            term, _ = found
         if not self.may_be_led_before_start(term):
             return False
         if term in self._tree.leaders:

@@ -118,8 +118,7 @@ class EntryTree:
         return False
 
     def term_at(self, leader_term: int, index: int) -> tuple[int, int] | None:
-        """Return the term of a leader's entry, and a line that shows it; None if it is not
-        known."""
+        """Return (term, line that shows it) for a leader's entry; None if it is not known."""
         log = self.leaders.get(leader_term)
         if log and (run := log.runs.get(log.last_term)) and run.low <= index <= run.high:
             return log.last_term, run.high_line
@@ -152,8 +151,7 @@ class EntryTree:
         return (NO_TERM, NO_TERM) if term == NO_TERM or is_whole else None
 
     def _run_ends(self, leader_term: int) -> Iterator[tuple[int, int, int]]:
-        """Yield the last known index, the term and a line for each run of a leader's log, last
-        first."""
+        """Yield (last known index, term, line) for each run of a leader's log, the last first."""
         log = self.leaders.get(leader_term)
         if log is None or not log.runs:
             return
@@ -217,8 +215,9 @@ class EntryTree:
         # A request's `runs` are not runs of terms: they are ranges of the serial numbers (item
         # numbers) under which the recording stores entries.
         for run in request.runs:
-            previous_term = self._add_items(log, request, index + 1 - run[0], run, previous_term)
-            index += run[1] - run[0] + 1
+            low, high = run
+            previous_term = self._add_items(log, request, index + 1 - low, run, previous_term)
+            index += high - low + 1
 
     def _add_items(
         self,
@@ -291,10 +290,9 @@ class EntryTree:
         )
 
     def _begin_run(self, term: int, new: RunStart) -> None:
-        """Record the first entry of a term, and report if another request has it begin
-        differently."""
+        """Record a term's first entry, and report if another request contradicts it."""
         start = self._starts.setdefault(term, new)
-        if start[:2] != new[:2]:
+        if (start.first, start.parent) != (new.first, new.parent):
             self._report_mismatch(
                 start.line,
                 new.line,

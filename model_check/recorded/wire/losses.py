@@ -10,8 +10,7 @@ what it accepted in one term precedes its votes in later terms. An acknowledgeme
 entry that it must have. A request of a newer leader lowers that to the prefix which the two logs
 are known to share, since the rest may rightly be overwritten.
 
-A ``position`` is an entry's index and term. A *citation* is a line of the recording with a remark;
-``citations[-1][0]`` is the line from which an entry is required.
+A ``position`` is an entry's index and term. A *citation* is a line of the recording with a remark.
 """
 
 from __future__ import annotations
@@ -166,7 +165,7 @@ class LossChecks:
         if not self._is_behind(request, index, term):
             return
         stale = self._findings.violations.get("FOLLOWER-CURRENT-TERM")
-        if stale and claim.line < stale.line <= required.citations[-1][0]:
+        if stale and claim.line < stale.line <= required.since:
             # The server accepted the entry from a stale leader after this claim: nothing was lost.
             return
         ends = f"a log that ends with entry {request.index} of term {request.index_term}"
@@ -224,7 +223,7 @@ class LossChecks:
         """
         if self._is_withheld(server, required, claim):
             return
-        request, since, index = claim.request, required.citations[-1][0], required.position[0]
+        request, since, index = claim.request, required.since, required.position[0]
         restart, snapshot = _restart_between(required, claim), claim.snapshot
         signs: list[Citation | None] = [restart]
         late = (
@@ -260,7 +259,7 @@ def _highest(entries: Iterable[RequiredEntry]) -> list[RequiredEntry]:
 
 def _restart_between(required: RequiredEntry, claim: LogClaim) -> Citation | None:
     """Return a citation of the server's restart between an acknowledgement and a claim, if any."""
-    return (claim.started, "it restarts") if claim.started > required.citations[-1][0] else None
+    return (claim.started, "it restarts") if claim.started > required.since else None
 
 
 def _must_hold(server: ServerLabel, required: RequiredEntry, request: TappedRequest) -> str:

@@ -364,9 +364,9 @@ class Membership:
         return [config for config in found if config.since <= request.index + shift] or found[:1]
 
     def _has_unsent_tail(self, request: TappedRequest | None) -> bool:
-        """Return whether a candidate's log may go on after the last entry of some term that was
-        sent. For example, it has lastLogIndex=8 of term 2, but requests carried term 2 only up to
-        index 7."""
+        """Return whether a candidate's log may have entries that no recorded request has carried.
+        For example, it has lastLogIndex=8 of term 2, but requests carried term 2 only up to index
+        7."""
         is_unknown, start = request is None, self._wire.start_index
         while request and request.index > start:
             if request.index > self._tree.carried[request.index_term].highest:

@@ -81,12 +81,8 @@ class WireRecording:
         self.roster = roster = WireRoster()
         self.servers, self.owners = roster.lives, roster.owners
         self.messages = messages = MessageReader(corrections, roster, self.notes)
-        self.shapes, self.origin_evidence, self.entries = (
-            messages.shapes,
-            messages.origin_evidence,
-            messages.entries,
-        )
-        self.counts = messages.counts
+        self.shapes, self.origin_evidence = messages.shapes, messages.origin_evidence
+        self.entries, self.counts = messages.entries, messages.counts
         self._events: PackedList[TappedEvent] = PackedList(TappedEvent)
         self._leader_requests: PackedList[TappedRequest] = PackedList(TappedRequest)
         self._requests_after_crash: PackedList[TappedRequest] = PackedList(TappedRequest)
@@ -110,11 +106,8 @@ class WireRecording:
     @property
     def start_index(self) -> int:
         """The last entry that is known to have been committed before the wire."""
-        cluster, first, empty = (
-            self.roster.cluster,
-            self.origin_evidence.first_append,
-            self.origins.empty,
-        )
+        cluster, empty = self.roster.cluster, self.origins.empty
+        first = self.origin_evidence.first_append
         if cluster and cluster.bootstrap is not None:
             return max(cluster.bootstrap, empty)
         if self.origin_evidence.is_new_cluster or not first:
@@ -291,10 +284,8 @@ class WireRecording:
             self._leader_requests.recent.append(request)
 
     def _deliver(self, line: int, record: DeliverRecord) -> None:
-        request, server = (
-            self._requests[record.id >> BLOCK_BITS].get(record.id),
-            self.owners[record.life],
-        )
+        request = self._requests[record.id >> BLOCK_BITS].get(record.id)
+        server = self.owners[record.life]
         if request is None:
             raise MalformedWire(line, f"request {record.id} has not been sent", _IN_ORDER)
         block = self._calls[record.call >> BLOCK_BITS]

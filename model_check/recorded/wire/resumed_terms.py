@@ -82,7 +82,8 @@ class ResumedTermChecks:
             cited = earlier, (restart.line, "it restarts as a follower"), resumes
             self._findings.add("ELECT-CANDIDATE", request.line, does, *cited, key="resumed-term")
         elif may_have_sent and not restart.keeps_role:
-            advice = '; say in its line "up" if it "keeps_role"' * (restart.keeps_role is None)
+            is_undeclared = restart.keeps_role is None
+            advice = '; say in its line "up" if it "keeps_role"' if is_undeclared else ""
             self._findings.withhold(
                 "resumed-term",
                 f"in line {request.line}, {does}. That is safe only if it stores its entries "

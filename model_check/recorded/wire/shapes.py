@@ -113,7 +113,7 @@ class ShapeTable:
     def __init__(self, corrections: FieldCorrections) -> None:
         self._corrections, self.ignored = corrections, corrections.ignore
         self._known: dict[tuple[object, ...], ValueShape] = {}
-        self._earlier = _UNCORRECTED if corrections == FieldCorrections() else {}
+        self._shared = _UNCORRECTED if corrections == FieldCorrections() else {}
         self.reading: dict[tuple[str, str], dict[str, str]] = {}
         """By method and kind of value, the field of each role."""
         self.unread_lists: dict[str, None] = {}
@@ -131,8 +131,8 @@ class ShapeTable:
     def unquoted(
         self, method: str, kind: str, value: dict[str, Any]
     ) -> tuple[ValueShape, dict[str, Any]]:
-        """The shape of a value and the value, with numbers in place of quoted numbers if the wire
-        `is_quoted`. The first value that is understood only in this way makes it so."""
+        """Return a value's shape, and the value with quoted numbers converted if the wire
+        `is_quoted`. The first value that is understood only after conversion sets `is_quoted`."""
         plain_value = without_quotes(value)
         if not self.is_quoted:
             trial = ShapeTable(self._corrections)
@@ -148,7 +148,7 @@ class ShapeTable:
             self.reading.setdefault((method, kind), {}).update(names)
 
     def _expect_quotes(self) -> None:
-        self.is_quoted, self._known, self._earlier = True, {}, {}
+        self.is_quoted, self._known, self._shared = True, {}, {}
 
     def require_one_mode(self, method: str, shape: ValueShape, value: Mapping[str, Any]) -> None:
         """Require that fields such as ``Phase`` are the same in a vote request as in its method's
@@ -166,18 +166,18 @@ class ShapeTable:
     def _add(
         self, key: tuple[object, ...], method: str, kind: str, value: Mapping[str, Any]
     ) -> ValueShape:
-        for shapes in (self._known, self._earlier):
+        for shapes in (self._known, self._shared):
             if len(shapes) > _MOST_SHAPES:
                 shapes.clear()
         whole = key
-        # `_earlier` is shared between recordings, so it must also tell apart the fields of nested
+        # `_shared` is shared between recordings, so it must also tell apart the fields of nested
         # objects.
         if dict in key:
             whole = (*key, *((path, type(content)) for path, content in leaf_fields(value)))
-        found = self._earlier.get(whole)
+        found = self._shared.get(whole)
         if found is None:
             found = self._assign_roles(kind, value) if kind else self._request_shape(method, value)
-        self._known[key] = self._earlier[whole] = found
+        self._known[key] = self._shared[whole] = found
         if not found.problem and len(self.reading) < _MOST_SHAPES:
             self.note(method, found.kind, found.names)
             self.unread_lists |= dict.fromkeys(found.unread_lists)
@@ -287,8 +287,7 @@ def without_quotes(value: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _assume_zeros(shape: ValueShape, unassigned: Mapping[FieldPath, Any]) -> None:
-    """Read missing numbers as 0, unless a number without a role may be one under an unknown
-    name."""
+    """Read omitted numbers as 0, unless an unrecognised number may be the omitted field."""
     others = (
         plain(path[-1]) for path, content in unassigned.items() if type(content) in (int, float)
     )

@@ -82,8 +82,9 @@ class SnapshotReplies:
             self._keep(AnsweredSnapshot(end, request.term, cited, True, start))
 
     def expected(self, server: ServerLabel, term: int) -> tuple[AnsweredSnapshot, ...]:
-        """Return the snapshots that precede a message which the server sends now, and has built in
-        ``term`` or later. An asynchronous disk may lose a snapshot in a crash."""
+        """Return the snapshots that the server had answered before it built a message of ``term``
+        or later that it sends now. Snapshots that an asynchronous disk may have lost are left
+        out."""
         return tuple(
             snapshot
             for snapshot in self._highest[server].values()

@@ -50,7 +50,8 @@ class _PackedBlocks:
         found = None if self._packed is None else self._packed.get(number)
         if found is None:
             return None
-        return pickle.loads(found[1]) if found[0] else self._decode(found[1])  # noqa: S301 - our own
+        is_pickled, data = found
+        return pickle.loads(data) if is_pickled else self._decode(data)  # noqa: S301 - our own
 
 
 class PackedTable(dict[int, dict[int, ValueT]]):

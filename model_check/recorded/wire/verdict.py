@@ -64,10 +64,8 @@ def check_recording(wire: WireRecording) -> WireVerdict:
         proved = SELF_CONTAINED
         if wire.shapes.may_have_pre_votes:
             proved = SELF_CONTAINED - _DOUBLE_VOTE_RULES
-        violations, withheld = (
-            [violation for violation in violations if violation.rule in proved],
-            [],
-        )
+        violations = [violation for violation in violations if violation.rule in proved]
+        withheld = []
     if wire.gap:
         line, why = wire.gap
         gap = f"from line {line} on, messages may be missing"
