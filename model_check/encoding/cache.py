@@ -10,10 +10,10 @@ _V = TypeVar("_V")
 
 
 class BoundedCache(Generic[_K, _V]):
-    """Values by key, up to a total size. When it is full, it begins again.
+    """A mapping whose total size is at most ``most``. When it is full, it is cleared.
 
     Runs repeat their beginnings, so most replies, states and messages have been translated before.
-    `functools.lru_cache` does not serve: their parts cannot be hashed, and have any size.
+    `functools.lru_cache` does not fit: it limits the count, not the size, and hashes its arguments.
     """
 
     def __init__(self, most: int) -> None:

@@ -25,7 +25,7 @@ class EntryRun(EntryPart, frozen=True, kw_only=True):
 
 
 def entry_in(part: EntryPart) -> Entry:
-    """The entry in ``part``."""
+    """Decode an entry. Equal entries share one object."""
     return _entry(part.term, part.command, part.members)
 
 
@@ -52,7 +52,7 @@ def entries_in(runs: Sequence[EntryRun]) -> tuple[Entry, ...]:
 
 
 _RUNS: BoundedCache[tuple[int, str], list[Entry]] = BoundedCache(most=1 << 16)
-"""The longest run so far, by its term and its first command."""
+"""The entries of the longest `EntryRun` expanded so far, by its term and its first command."""
 
 
 def _expanded(run: EntryRun) -> list[Entry]:

@@ -56,19 +56,19 @@ def subtype(
 
 
 def event_type(base: type[_S], name: str, kind: EventKind, values: Format) -> type[_S]:
-    """The subclass of ``base`` for events of this kind, in a format that writes such ``values``."""
+    """Define the subclass of ``base`` for one kind of event. ``values`` encodes its argument."""
     shapes = [kind.argument.shape] if kind.argument else []
     fields = [(kind.argument_name, values.type_of(shape)) for shape in shapes]
     return subtype(base, name, kind.name, kind.summary, fields)
 
 
 def union_of(*types: type) -> Any:
-    """The type of the values of any of ``types``."""
-    return Union[types]  # noqa: UP007 - they are known only here
+    """Return the union of ``types``, which are generated at run time."""
+    return Union[types]  # noqa: UP007 - generated at run time
 
 
 class EventTypes(Generic[_S]):
-    """The types by which a format with numbered servers writes events, one for each kind."""
+    """A `msgspec` type for each kind of event, for a format that refers to servers by number."""
 
     def __init__(self, base: type[_S], suffix: str) -> None:
         self.types: Mapping[str, type[_S]] = {
@@ -79,7 +79,7 @@ class EventTypes(Generic[_S]):
         self._kinds = {made: EVENT_KINDS[name] for name, made in self.types.items()}
 
     def part(self, event: EnvironmentEvent, **others: object) -> _S:
-        """``event`` as JSON data; ``others`` are the fields of the base class."""
+        """Encode ``event``. ``others`` are the fields of the base class."""
         kind = kind_of(event)
         if kind.argument is not None:
             value = kind.argument_of(event)
@@ -88,7 +88,7 @@ class EventTypes(Generic[_S]):
         return self.types[kind.name](**others)
 
     def event(self, part: _S) -> EnvironmentEvent:
-        """The event in ``part``."""
+        """Decode the event in ``part``."""
         kind = self._kinds[type(part)]
         value = getattr(part, kind.argument_name, None)
         return kind.event_with(members_in(value) if isinstance(value, ConfigurationPart) else value)

@@ -81,7 +81,7 @@ PULL_KINDS: Mapping[str, type[Message]] = {
     f"raft.{message_type.__name__}": message_type for message_type in PULL_TYPES
 }
 ADAPTER_TYPES: Mapping[str, type[Message]] = {**MESSAGE_TYPES, **PULL_KINDS}
-"""The messages of an adapter that the rules can read, by kind. Traces have those of the core."""
+"""The types of the messages that the rules can read from an adapter, by kind."""
 KNOWN_KINDS = frozenset({*ADAPTER_TYPES, RELAYED_READ, TERMLESS_HEARTBEAT})
 """The kinds whose fields the adapter protocol prescribes."""
 
@@ -113,7 +113,7 @@ ADAPTER_FIELDS: Mapping[str, type[Struct]] = {
 
 
 class _WithMeaning:
-    """Room for the result of `understood`, which is no field, and lives as long as its message."""
+    """A slot in which `understood` caches its result, outside the fields of the dataclass."""
 
     __slots__ = ("meaning",)
     meaning: Message | None
@@ -171,7 +171,7 @@ def message_in(part: MessagePart) -> AdapterMessage:
     # Normalised, so that equal fields are equal texts, however the adapter writes its JSON.
     text = msgspec.json.format(_encoded(part.fields), indent=-1).decode()
     message = AdapterMessage(part.source, part.destination, part.kind, text, part.payload)
-    try:
+    try:  # decode only to validate the fields
         if understood(message) is None:
             relayed_read(message)
     except AdapterProtocolError as error:
@@ -186,7 +186,7 @@ def message_in(part: MessagePart) -> AdapterMessage:
 
 
 def understood(message: AdapterMessage) -> Message | None:
-    """``message`` as a message of the core; None if its kind is unknown.
+    """Return ``message`` decoded as a message of the core; None if its kind is unknown.
 
     Raises:
         AdapterProtocolError: if its kind is known, and it does not have the fields of that kind.

@@ -20,13 +20,15 @@ NumberRanges: TypeAlias = tuple[Natural | _Pair, ...]
 
 _T = TypeVar("_T")
 _FEW = 32
+"""The most numbers that are stored as a `frozenset` rather than as a `BitSet`."""
 
 
 @dataclass(frozen=True, slots=True)
 class BitSet(Set[int]):
-    """Many small numbers. A `frozenset` of a few thousand takes 100 KiB, in each state of a run.
+    """A set of small numbers, stored as the bits of an integer.
 
-    It equals only another `BitSet`; `numbers_in` gives equal sets the same type.
+    Each state of a run may hold thousands of numbers, which take 100 KiB as a `frozenset`. A
+    `BitSet` equals only another `BitSet`, so `numbers_in` gives equal sets the same type.
     """
 
     bits: int

@@ -42,23 +42,22 @@ class Format:
     member: type[Struct]
     """The base class of objects that are members of a sum type."""
     known: Mapping[type, type[Struct]] = field(default_factory=dict)
-    """Objects that are declared by hand, by the type of their values."""
+    """The `msgspec` types that are written by hand, by the type of the core that they encode."""
     null_may_be_missing: bool = False
     server: Any = Annotated[int, Meta(ge=1, le=MOST)]
     """The type of the name of a server."""
     _made: dict[type, type[Struct]] = field(default_factory=dict)
 
     def part(self, value_type: type) -> type[Struct]:
-        """The type of the objects that represent values of this type."""
+        """Return the `msgspec` type that encodes values of ``value_type``."""
         return self._part(value_type, self.record)
 
     def union(self, members: tuple[type, ...]) -> Any:
-        """The type of the objects that represent values of a sum type."""
-        return Union[tuple(self._part(member, self.member) for member in members)]  # noqa: UP007 - they are known only here
+        """Return the union of the `msgspec` types that encode the ``members`` of a sum type."""
+        return Union[tuple(self._part(member, self.member) for member in members)]  # noqa: UP007 - generated at run time
 
     def message_fields(self, kind: type, without: tuple[str, ...] = ()) -> type[Struct]:
-        """The type of an object with the fields of a message, without its source and
-        destination, and ``without`` these."""
+        """Return the type for a message's fields, except its addresses and ``without``."""
         article = "an" if kind.__name__[0] in "AEIOU" else "a"
         return self._defined(
             f"{kind.__name__}Fields",
@@ -72,7 +71,7 @@ class Format:
         )
 
     def type_of(self, shape: Shape) -> Any:
-        """The type of the JSON of values of this shape."""
+        """Return the type annotation for the JSON of values of this shape."""
         match shape:
             case Scalar(scalar_type, kind, least):
                 if kind is Kind.SERVER:
@@ -83,10 +82,10 @@ class Format:
             case Nullable(item):
                 return Union[self.type_of(item), None]  # noqa: UP007 - likewise
             case Array(item) | SetOf(item):
-                return list[self.type_of(item)]  # type: ignore[misc] # it is known only here
+                return list[self.type_of(item)]  # type: ignore[misc] # generated at run time
             case MapOf(_, _, value):  # by server, its number as a string
                 key = Annotated[str, Meta(pattern="^[1-9][0-9]*$")]
-                return dict[key, self.type_of(value)]  # type: ignore[misc] # it is known only here
+                return dict[key, self.type_of(value)]  # type: ignore[misc] # generated at run time
             case Record(value_type):
                 return self.part(value_type)
             case Sum(members):
@@ -130,7 +129,7 @@ class Format:
 
 
 def value_of(value_type: type, part: Struct, **others: object) -> Any:
-    """The value that a part represents; ``others`` are fields that the part does not have."""
+    """Decode ``part`` into a ``value_type``. ``others`` add or override fields."""
     for name, json_name, convert in _conversions(value_type):
         if name not in others and (data := getattr(part, json_name, UNSET)) is not UNSET:
             others[name] = data if convert is None else convert(data)

@@ -36,7 +36,7 @@ class UnknownWord(ValueError):
 
 
 def word_among(text: str, words: Collection[str]) -> str | None:
-    """The word that ``text`` spells.
+    """The word among ``words`` that ``text`` stands for in another spelling; None if none does.
 
     >>> [word_among(each, ["pre_candidate"]) for each in ("StatePreCandidate", "PRE-CANDIDATE")]
     ['pre_candidate', 'pre_candidate']
@@ -66,17 +66,17 @@ def kind_spelt(text: str) -> str | None:
     if found is None:
         return None
     request = next((kind for group, kind in _KINDS.items() if found[group]), "AppendEntries")
-    return request + "Reply" * bool(found["reply"])
+    return f"{request}Reply" if found["reply"] else request
 
 
 @cache
 def shape_of(annotation: Any) -> inspect.Type:
-    """A type, for `respelt`."""
+    """Return the description of a type that `respelt` takes as ``shape``."""
     return inspect.type_info(annotation)
 
 
 def respelt(value: Any, shape: inspect.Type, name: str = "") -> Any:
-    """JSON data with the names of fields, the words and the types of numbers that ``shape`` has.
+    """Return ``value`` with its field names, enumerated words and scalars fitted to ``shape``.
 
     Raises:
         UnknownWord: if the value of the field ``name``, or of one within it, is no valid word.
@@ -125,7 +125,7 @@ def _respelt_member(value: Any, union: inspect.UnionType, name: str) -> Any:
 def _respelt_scalar(value: Any, shape: inspect.Type) -> Any:
     match shape, value:
         case inspect.IntType() | inspect.LiteralType(), str() if _NUMBER.fullmatch(value):
-            return int(value)  # as the JSON of protocol buffers has numbers of 64 bits
+            return int(value)  # the JSON of protocol buffers quotes 64-bit numbers
         case inspect.IntType() | inspect.LiteralType(), float() if value.is_integer():
             return int(value)
         case inspect.StrType(), int() if not isinstance(value, bool):

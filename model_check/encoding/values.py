@@ -61,5 +61,5 @@ def members_in(part: ConfigurationPart) -> Members:
 
 
 def optional_members(part: ConfigurationPart | UnsetType | None) -> Members | None:
-    """The members of a field that may be missing."""
+    """Decode an optional configuration; None if it is missing."""
     return members_in(part) if isinstance(part, ConfigurationPart) else None

@@ -137,10 +137,11 @@ class LabCheckout:
 
         is_exact = any(file.find(r"CommandIndex\s*!=.*lastApplied.*\+\s*1") for file in harness)
         has_order = any("out of order" in file.text for file in harness)
+        order: Literal["", "gaps"] = "gaps" if has_order else ""
         return HarnessDemands(
             has_snapshots=uses("Snapshot"),
             asks_to_install=uses("CondInstallSnapshot"),
-            order="exact" if is_exact else "gaps" if has_order else "",
+            order="exact" if is_exact else order,
         )
 
     def tests(self, name: str) -> list[str]:
@@ -151,9 +152,9 @@ class LabCheckout:
         """
         pattern = r"^func\s+(Test\w*)\s*\(\s*\w+\s+\*testing\.T\s*\)"
         files = (file for file in self.files(self.raft) if file.is_test)
-        known = [found[1] for test in files for found in test.find_all(pattern)]
+        known = [found[1] for file in files for found in file.find_all(pattern)]
         try:
-            chosen = [name] if name in known else [file for file in known if re.search(name, file)]
+            chosen = [name] if name in known else [test for test in known if re.search(name, test)]
         except re.error:
             chosen = []
         if not chosen:
@@ -166,7 +167,7 @@ class LabCheckout:
 
         ``main/NAME.go`` counts if it imports the Raft, and the harness has the string ``"NAME"``.
         """
-        harness = "".join(path.text for path in self.files(self.raft) if self.is_harness(path))
+        harness = "".join(file.text for file in self.files(self.raft) if self.is_harness(file))
         paths = sorted((self.raft.parent / "main").glob("*.go"))
         files = (GoFile.read(path) for path in paths if f'"{path.stem}"' in harness)
         return [

@@ -129,8 +129,7 @@ def _open_requests(path: Path, handler: str) -> list[str]:
 
 
 def _failure_in_output(run: EndedRun, solution: Collection[str]) -> LabFailure:
-    """Return the failure that the output shows: a hang, a panic, a failed test, or an early
-    exit."""
+    """Return the failure in the output: a hang, a panic, a failed test, or an early exit."""
     output = run.output()
     if found := _HOOK_ERROR.search(output):
         # "Service" here is the RPC library's word for an object with handlers.

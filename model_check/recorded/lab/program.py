@@ -164,8 +164,7 @@ class _ModuleCopy:
         return None
 
     def _compile(self, flags: list[str]) -> None:
-        """Compile the servers that the harness starts as processes, if any, and then the
-        program."""
+        """Compile any servers that the harness starts as processes, and then the program."""
         flags += ["-ldflags=-s -w"]
         if not (self._root / "vendor").exists():
             flags.append("-mod=mod")
@@ -223,8 +222,7 @@ class _ModuleCopy:
         )
 
     def _annotation_stubs(self, tester: list[GoFile]) -> Iterator[str]:
-        """Yield the lines of a Go file with an empty stub for each ``Annotate...`` of the
-        tester."""
+        """Yield the lines of a Go file that stubs each of the tester's ``Annotate`` functions."""
         yield f"package {next(file.package for file in tester if file.find(PERSISTER))}"
         pattern = r"^func\s+(Annotate\w*)\s*\([^)]*\)\s*\{"
         for name in sorted({found[1] for file in tester for found in file.find_all(pattern)}):

@@ -262,9 +262,8 @@ class LabRuns:
 
     def _add_to_totals(self, run: CheckedLabRun) -> None:
         self._reached.update(event_counts(run.wire))
-        if self._fullest_reading is None or len(run.wire.reading) > len(
-            self._fullest_reading.reading
-        ):
+        fullest = self._fullest_reading
+        if fullest is None or len(run.wire.reading) > len(fullest.reading):
             self._fullest_reading = run.wire
         for kind, sentence in _NOTES.items():
             self._notes += map(sentence.format, run.ended.notes.get(kind, ()))
@@ -365,10 +364,10 @@ def _inconclusive_reason_of(ended: EndedRun) -> InconclusiveReason | None:
 
 
 def _source_places(recording: Path, wire: WireVerdict) -> Iterator[tuple[str, str]]:
-    """Yield the number of each quoted line of a recording, with a text like ``sent at
-    raft.go:9``."""
+    """Yield each quoted line's number, with a text such as ``sent at raft.go:9``."""
     wanted = {message.line for finding in wire.findings for message in finding.messages}
     with recording.open(encoding="utf-8", errors="replace") as file:
         for number, line in enumerate(islice(file, max(wanted, default=0)), start=1):
-            if number in wanted and (location := (record := json.loads(line)).get("at")):
+            record = json.loads(line) if number in wanted else {}
+            if location := record.get("at"):
                 yield str(number), f"{'sent' if record['e'] == 'send' else 'handled'} at {location}"

@@ -72,8 +72,7 @@ class LinKvClients:
         """The last value whose write was acknowledged, for each key."""
         self.writes_done, self.last_success = 0, 0.0
         self.errors: Counter[str] = Counter()
-        """The number of errors by code and text, apart from a missing key and a failed
-        comparison."""
+        """The number of errors by code and text, except missing keys and failed comparisons."""
         self.oddities: dict[str, str] = {}
         """The first example of each kind of malformed answer."""
 
@@ -91,24 +90,21 @@ class LinKvClients:
             return None
         client = self._idle.pop() if self._idle else next(self._names)
         self._last_id[client] += 1
-        body = (self._random_read() if is_read else self._random_update()) | {
-            "msg_id": self._last_id[client]
-        }
+        body = self._random_read() if is_read else self._random_update()
+        body["msg_id"] = self._last_id[client]
         call = self._calls[client, body["msg_id"]] = _ClientCall(client, node, body, now)
         self._waiting.append(call)
         return {"src": client, "dest": node, "body": body}
 
     def _random_read(self) -> dict[str, Any]:
-        """Return a read: mostly of the two newest keys, sometimes of any key or of a missing
-        key."""
+        """Return a read, mostly of the two newest keys, sometimes of any key or a missing key."""
         keys, chance = list(self._latest), self._random.random()
         if not keys or chance < 0.05:
             return {"type": "read", "key": _UNWRITTEN}
         return {"type": "read", "key": self._random.choice(keys[-2:] if chance < 0.85 else keys)}
 
     def _random_update(self) -> dict[str, Any]:
-        """Return a write or a cas. Most cas expect the last acknowledged value, and so can
-        succeed."""
+        """Return a write or a cas. Most cas expect the last acknowledged value, and can succeed."""
         key, value = divmod(self._writes, WRITES_PER_KEY)
         key, chance = _FIRST_KEY + key, self._random.random()
         self._writes += 1
@@ -210,8 +206,7 @@ class LinKvClients:
         return any(call.body["type"] == "read" and call.result is not None for call in calls)
 
     def refused_but_read(self) -> str:
-        """Return a hint if a write got a definite error, yet its value was read; else an empty
-        text."""
+        """Return a hint if a write got a definite error, yet its value was read; else ""."""
         calls = self._calls.values()
         read = {(call.body["key"], call.result) for call in calls if call.body["type"] == "read"}
         for call in calls:

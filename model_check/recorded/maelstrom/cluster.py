@@ -82,7 +82,8 @@ class MaelstromCluster:
             body = {"type": "init", "msg_id": 1, "node_id": name, "node_ids": names}
             self._send_directly(_INIT_CLIENT, {"src": _INIT_CLIENT, "dest": name, "body": body})
         self._run_until(AwaitedEvent(seconds, lambda: not self._uninitialised), on_tick)
-        for name in self._uninitialised[:1]:
+        if self._uninitialised:
+            name = self._uninitialised[0]
             reason = (
                 f"{name} has not answered init with init_ok in {seconds:g} s; end each message "
                 "with a line feed and flush standard output, or raise --init-timeout"
@@ -104,7 +105,7 @@ class MaelstromCluster:
                 return
 
     def _run_until(self, awaited: AwaitedEvent, on_tick: Callable[[], None]) -> None:
-        """Move messages and issue requests until the event occurs, its time is up, or the log is
+        """Move messages and issue requests until ``awaited`` occurs or expires, or the log is
         full."""
         nodes, network = self._nodes, self.network
         while not awaited.has_come() and (now := nodes.now()) < awaited.until:
@@ -122,8 +123,7 @@ class MaelstromCluster:
                 self._route(node, message)
 
     def _issue_request(self, now: float) -> None:
-        """Send a client request to a random node, the leader, or the node that the fault
-        favours."""
+        """Send a client request to a random node, the leader, or the fault's favourite."""
         self._next_request = now + self._random.expovariate(self._rate)
         if self.steering.is_paused:
             return

@@ -52,17 +52,16 @@ class RunConventions:
         """Each method's senders, each with the term if its message was a notice, else None."""
         self._first_term: int | None = None
         self._term_positions: set[int] | None = None
-        """The places in an entry that is an array at which its term may be."""
+        """For entries that are arrays: the positions at which the term may be."""
 
     def add(self, meaning: MessageMeaning, sender: str) -> None:
         """Record the evidence in one message."""
         if meaning.is_reply:
             kind = "append" if meaning.kind in LEADER_REQUESTS else meaning.kind
+            name = meaning.fields.get("type")
             if meaning.success is not None:
                 self._flagged.add(kind)
-            elif (
-                isinstance(name := meaning.fields.get("type"), str) and meaning.kind != "heartbeat"
-            ):
+            elif isinstance(name, str) and meaning.kind != "heartbeat":
                 self._replies[kind].add(name)
             return
         self._requests[meaning.kind].add(meaning.method)
@@ -97,16 +96,13 @@ class RunConventions:
                 self._term_positions = positions if known is None else known & positions
 
     def omitted_zeros(self) -> dict[str, dict[str, int]]:
-        """Return, by method, the fields that its encoder leaves out when they are 0, as Go's
-        may."""
-        return {
-            method: zeros
-            for method, counts in self._numbers.items()
-            if method not in self._has_zero
-            if (
-                zeros := {name: 0 for name, count in counts.items() if count < self._counts[method]}
-            )
-        }
+        """Return, by method, the fields that are left out when they are 0, as Go's encoder may."""
+        omitted = {}
+        for method, counts in self._numbers.items():
+            zeros = {name: 0 for name, count in counts.items() if count < self._counts[method]}
+            if zeros and method not in self._has_zero:
+                omitted[method] = zeros
+        return omitted
 
     def corrections(self, given: FieldCorrections, unnamed_votes: set[str]) -> FieldCorrections:
         """Return the user's ``given`` corrections, extended by the inferred ones. ``unnamed_votes``
@@ -128,14 +124,14 @@ class RunConventions:
         return replace(given, methods=methods, fields=fields)
 
     def _inferred_fields(self) -> Iterator[tuple[str, str, str]]:
-        """Yield the kind of value, the role and the field, for an entry's term and a reply's
-        success."""
+        """Yield (kind of value, role, field) for an entry's term and for a reply's success."""
         if self._term_positions and len(self._term_positions) == 1:
             yield "entry", "term", str(*self._term_positions)
         for kind in ("vote", "append"):
             types = self._replies[kind] if kind not in self._flagged else set()
             refusals = {name for name in types if _has_word(name, NO)}
-            if len(others := types - refusals) == 1 and (refusals or _has_word(min(others), YES)):
+            others = types - refusals
+            if len(others) == 1 and (refusals or _has_word(min(others), YES)):
                 yield f"{kind} reply", "success", f"type={others.pop()}"
 
 

@@ -76,7 +76,8 @@ class NodeNetwork:
         self._observe(flight, now)
         delay = AT_ONCE if flight.source == flight.target else self.fate(flight)
         self.counts["sent"] += 1
-        busy = max(self._busy_until.get(link := (flight.source, flight.target), now), now)
+        link = flight.source, flight.target
+        busy = max(self._busy_until.get(link, now), now)
         if delay == LOST or busy > now + _MAX_BACKLOG_SECONDS:
             self.counts["lost"] += 1
             self.counts["overflow"] += delay != LOST

@@ -105,8 +105,7 @@ def _meaning_of(
     dialect: NodeDialect,
     zeros: Mapping[str, dict[str, int]] | None = None,
 ) -> MessageMeaning | None:
-    """Return the meaning of a Raft message between nodes, with omitted ``zeros`` restored; else
-    None."""
+    """Return the meaning of a Raft message, with omitted ``zeros`` restored; else None."""
     if line.message is None or line.by not in names or line.message["dest"] not in names:
         return None
     meaning = dialect.classify(line.message["body"])
@@ -122,12 +121,11 @@ class _DeliveredRequest:
     number: int
     meaning: MessageMeaning
     call: int | None
-    """The number of the call that its delivery began; None once a reply has been recorded for
-    it."""
+    """The number of the call that the delivery began; None once a reply is recorded."""
     since: float
     """The running time of its receiver at the delivery."""
     may_be_answered: bool = False
-    """Whether a reply has come that may have been its own."""
+    """Whether some uncertain reply may have answered this request."""
 
 
 @dataclass(slots=True)
@@ -155,12 +153,8 @@ class ReplyPairing:
         *,
         trusts_only_ids: bool,
     ) -> None:
-        self._names, self.dialect, self._zeros, self._trusts_only_ids = (
-            names,
-            dialect,
-            zeros,
-            trusts_only_ids,
-        )
+        self._names, self.dialect = names, dialect
+        self._zeros, self._trusts_only_ids = zeros, trusts_only_ids
         self._lives = {name: life for life, name in enumerate(names, 1)}
         self._links: dict[tuple[str, str], _RequestsOfLink] = defaultdict(_RequestsOfLink)
         self._requests: dict[int, tuple[str, str, MessageMeaning]] = {}
@@ -206,11 +200,8 @@ class ReplyPairing:
                 type(item) in (dict, list) for item in value
             )
             fields[name] = (yield from self._number_entries(value)) if is_entries else value
-        self._requests[line.id] = (
-            line.by,
-            target,
-            meaning._replace(fields={"id": fields.get("msg_id")}),
-        )
+        only_id = meaning._replace(fields={"id": fields.get("msg_id")})
+        self._requests[line.id] = line.by, target, only_id
         life = self._lives[line.by]
         yield SendRecord(
             t=line.t, id=line.id, life=life, to=target, method=meaning.method, v=fields
@@ -225,12 +216,9 @@ class ReplyPairing:
             known = len(self._items)
             number = self._items.setdefault(msgspec.json.encode(entry), known)
             if number == known:
-                is_array = isinstance(entry, list)
-                value = (
-                    {str(position): part for position, part in enumerate(entry)}
-                    if is_array
-                    else entry
-                )
+                value = entry
+                if isinstance(entry, list):
+                    value = {str(position): part for position, part in enumerate(entry)}
                 yield ItemRecord(n=number, v=value)
             if runs and runs[-1][1] == number - 1:
                 runs[-1][1] = number
@@ -291,10 +279,8 @@ class ReplyPairing:
         """Return the requests that a reply without an id may answer, and whether that is certain.
         Ambiguous requests are closed once as many replies have come as there are such requests."""
         if sum(request.may_be_answered for request in link.open) <= link.uncertain_replies:
-            link.open, link.uncertain_replies = (
-                [request for request in link.open if not request.may_be_answered],
-                0,
-            )
+            link.open = [request for request in link.open if not request.may_be_answered]
+            link.uncertain_replies = 0
         found = [] if self._trusts_only_ids else _answerable(reply, link.open)
         if not found:
             found = _answerable(reply, link.furthest.values())
@@ -306,10 +292,8 @@ class ReplyPairing:
             link.uncertain_replies += 1
         furthest = {}
         for request in sorted(found, key=lambda request: request.meaning.end):
-            request.may_be_answered, furthest[request.meaning.kind, request.meaning.term] = (
-                True,
-                request,
-            )
+            request.may_be_answered = True
+            furthest[request.meaning.kind, request.meaning.term] = request
         return list(furthest.values()), False
 
 

@@ -35,8 +35,7 @@ _CHUNK = 1 << 16
 
 @dataclass(slots=True)
 class _NodeProcess:
-    """A node's process, the input that its pipe has not yet taken, and its unfinished output
-    line."""
+    """A node's process, with its pending input and its unfinished line of output."""
 
     name: str
     process: subprocess.Popen[bytes]

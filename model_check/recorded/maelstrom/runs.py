@@ -44,12 +44,8 @@ from model_check.recorded.wire.text import wire_headline
 from model_check.recorded.wire.verdict import SELF_CONTAINED
 from raft_ref.files.text import listed
 
-_MESSAGES, _WIRE, _FIELDS, _HISTORY = (
-    "messages.ndjson",
-    "wire.ndjson",
-    "fields.toml",
-    "history.ndjson",
-)
+_MESSAGES, _WIRE = "messages.ndjson", "wire.ndjson"
+_FIELDS, _HISTORY = "fields.toml", "history.ndjson"
 _SEARCH_SECONDS = 60.0
 """The time limit of the linearizability check of one run."""
 LEAST_RUNS, MOST_RUNS = 3, 6
@@ -143,8 +139,7 @@ class _NodesRun:
 
     @property
     def is_worth_repeating(self) -> bool:
-        """Whether another run makes sense: a write has succeeded, and the command was not
-        stopped."""
+        """Whether another run makes sense: a write has succeeded, and the check was not stopped."""
         cluster = self._cluster
         is_working = cluster is not None and cluster.clients.writes_done > 0
         return is_working and self._deadline.ended is None
@@ -152,8 +147,7 @@ class _NodesRun:
     def run_and_check(
         self, faults: FaultOrder | None
     ) -> tuple[MaelstromRunPart, JudgedHistory | None, InconclusiveKind | None]:
-        """Run the cluster. Return its report, its checked history, and why it is inconclusive, if
-        it is."""
+        """Run the cluster. Return its report, its checked history, and any `InconclusiveKind`."""
         directory = self._directory
         directory.mkdir(parents=True, exist_ok=True)
         for name in (_WIRE, _FIELDS, _HISTORY):
@@ -209,8 +203,7 @@ class _NodesRun:
     def _with_results(
         self, run: MaelstromRunPart, cluster: MaelstromCluster, history: JudgedHistory | None
     ) -> MaelstromRunPart:
-        """Write and check the wire, and return ``run`` with both checks' results and the
-        statistics."""
+        """Write and check the wire, and return ``run`` with both verdicts and the statistics."""
         directory, clients = self._directory, cluster.clients
         given, path, fields = self._options.corrections, directory / _WIRE, directory / _FIELDS
         corrections, notes, why_incomplete = write_wire(

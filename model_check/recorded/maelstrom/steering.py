@@ -24,14 +24,14 @@ REACTION_SECONDS = 0.3
 
 
 class AwaitedEvent(NamedTuple):
-    """An event to wait for: the fault resumes when ``has_come`` is true, or at the time
-    ``until``."""
+    """An event to wait for. The fault resumes when ``has_come`` is true, or at ``until``."""
 
     until: float
     has_come: Callable[[], object]
 
 
 _Steered: TypeAlias = Generator[AwaitedEvent, None, bool]
+"""A fault or a wait: it yields the events to wait for, and returns whether it reached its goal."""
 
 
 class FaultSteering:
@@ -84,8 +84,7 @@ class FaultSteering:
 
     @property
     def _election_wait(self) -> float:
-        """The seconds to wait for an election: at least three times what the first took to
-        begin."""
+        """The seconds to wait for an election: at least three times the delay before the first."""
         first = self._network.first_campaign
         if first is None:
             return MIN_ELECTION_WAIT
@@ -97,8 +96,7 @@ class FaultSteering:
         self.is_paused, self.favourite, self.healed = False, None, self._now()
 
     def _wait(self, has_come: Callable[[], object], seconds: float | None = None) -> _Steered:
-        """Wait for a condition, by default as long as for an election. Return whether it became
-        true."""
+        """Wait for a condition, by default as long as for an election; return whether it holds."""
         if seconds is None:  # messages that are not understood will never show the event
             seconds = self._election_wait if self._network.leader else MIN_ELECTION_WAIT / 2
         yield AwaitedEvent(min(self._now() + seconds, self._end), has_come)
@@ -247,8 +245,7 @@ class FaultSteering:
         return has_rivals
 
     def unreliable_links(self, leader: str) -> _Steered:
-        """Reorder and lose messages at random. One link of the leader may also fail in one
-        direction."""
+        """Reorder and lose messages at random. A link of the leader may also fail one way."""
         random, loss = self._random, self._random.choice([0, 0.1, 0.3])
         broken = random.sample([leader, random.choice(self._names)], 2)
 

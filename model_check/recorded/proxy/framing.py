@@ -100,8 +100,7 @@ def message_stream() -> BodyFormat:
 
 
 def msgappv2_stream() -> BodyFormat:
-    """Parse the stream for entries, whose frames are whole messages or continue the message
-    before."""
+    """Parse the stream for entries. A frame is a whole message, or continues the last message."""
     before: RaftMessage | None = None
     while True:
         kind = yield 1

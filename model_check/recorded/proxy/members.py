@@ -63,14 +63,13 @@ class ProxiedMember:
         return f"http://{Address(host, self.proxy.port)}"
 
     def listens_on(self, address: Address) -> bool:
-        """Return whether a connection to ``address`` would loop back to this member's port of the
-        proxy."""
+        """Whether a connection to ``address`` would loop back to this member's proxy port."""
         is_local = address.is_loopback or address.is_any
         is_wide = self.proxy.is_any or (address.is_any and self.proxy.is_loopback)
         return address == self.proxy or (address.port == self.proxy.port and is_local and is_wide)
 
     def is_at(self, url: str) -> bool:
-        """Whether a peer URL leads to its port of the proxy. For a host name, the port decides."""
+        """Whether a URL leads to this member's proxy port. For a host name, the port decides."""
         try:
             parts = urlsplit(url)
             is_port = parts.port == self.proxy.port

@@ -114,8 +114,7 @@ class ConnectionTap:
                     self._response_parser, data = None, parser.trailing_data[0]
 
     def _begin_request(self, head: h11.Request) -> _Carrier | None:
-        """Queue a request until its response comes, and return its body's parser if it posts a
-        message."""
+        """Queue a request until its response comes. Return the carrier of a posted message."""
         request = _Request(head.method, head.target.partition(b"?")[0], dict(head.headers))
         if not head.target.startswith(b"/") or len(self._unanswered) >= _MOST_UNANSWERED:
             raise Undecodable("a connection has requests that etcd does not send")

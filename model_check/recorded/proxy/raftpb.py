@@ -91,8 +91,7 @@ class RaftMessage(NamedTuple):
 
 
 def decode_message(data: bytes) -> RaftMessage | None:
-    """Decode a message. Return None for a stream's keep-alive, a heartbeat from nobody to
-    nobody."""
+    """Decode a message; None for a keep-alive, which is a heartbeat without addresses."""
     fields = _ProtobufFields(data)
     kind, to = fields.name(1, _MESSAGE_TYPES, "message"), MemberId(fields.number(2))
     if kind == "MsgHeartbeat" and not to and not fields.number(3):
@@ -125,12 +124,8 @@ def decode_entry(data: bytes) -> RaftEntry:
         return entry
     change = _ProtobufFields(entry.data)
     if kind == "EntryConfChange":
-        parts = (
-            change.name(2, _CHANGE_TYPES, "change"),
-            MemberId(change.number(3)),
-            change.string(4),
-        )
-        return entry._replace(changes=(RaftConfChange(*parts),))
+        change_type, node = change.name(2, _CHANGE_TYPES, "change"), MemberId(change.number(3))
+        return entry._replace(changes=(RaftConfChange(change_type, node, change.string(4)),))
     changes = tuple(
         RaftConfChange(single.name(1, _CHANGE_TYPES, "change"), MemberId(single.number(2)))
         for single in map(_ProtobufFields, change.strings(2))
@@ -139,8 +134,7 @@ def decode_entry(data: bytes) -> RaftEntry:
 
 
 def in_range(number: int) -> int:
-    """Return a term or an index unchanged; raise `Undecodable` if it is too large for a
-    recording."""
+    """Return a term or an index; raise `Undecodable` if it is too large for a recording."""
     if number > MOST:
         raise Undecodable("a term or an index is above 2^53 - 1")
     return number

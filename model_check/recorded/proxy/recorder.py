@@ -94,10 +94,8 @@ class EtcdRecorder:
             source = self._running_server(transit.sender, sender)
             target = self._running_server(transit.receiver, receiver)
             number = self.counts.messages = self.counts.messages + 1
-            method, value = (
-                transit.message.type,
-                self._message_fields(transit.sender, transit.message),
-            )
+            method = transit.message.type
+            value = self._message_fields(transit.sender, transit.message)
             self._file.write(
                 SendRecord(
                     id=number, life=source.life, to=target.name, method=method, v=value, t=self._now
@@ -142,8 +140,8 @@ class EtcdRecorder:
             return True
 
     def _write_cluster(self, first: FirstMembers, message: RaftMessage) -> None:
-        """Write the first voters, and whether the cluster is new. A new cluster of three has not
-        run before, and its first ``message`` asks for a vote with a log of three entries of term
+        """Write the first voters, and whether the cluster is new. For example, a new cluster of
+        three has never run, and its first ``message`` asks for a vote with three entries of term
         1."""
         self._first = first
         names = {
@@ -225,8 +223,7 @@ class EtcdRecorder:
         return {**value, "Type": entry.type, "Changes": changes, "Joint": entry.enters_joint}
 
     def _change_fields(self, change: RaftConfChange) -> dict[str, str]:
-        """Return the fields of a membership change. Record a gap if it moves a member off the
-        proxy."""
+        """Return a membership change's fields. Record a gap if a member leaves the proxy."""
         if change.type == "UpdateNode" and not member_at(self._members, _peer_urls(change)):
             self.gap(f"member {change.node:x} gets a peer URL that is not the proxy's")
         return {"Change": change.type, "Node": self._label(change.node)}

@@ -157,7 +157,8 @@ class _Connection:
             target.close()
             back.close()
         finally:
-            if process := self._caller if is_caller else self._callee:
+            process = self._caller if is_caller else self._callee
+            if process:
                 process.connections -= 1
 
     async def _record(self, data: bytes, *, is_caller: bool) -> None:

@@ -71,7 +71,7 @@ class _Kind(NamedTuple):
 
 @dataclass
 class PairedTest:
-    """The test of whether the changed build shows something over ``margin`` times as often."""
+    """Tests whether the changed build shows a kind over ``margin`` times as often as the base."""
 
     margin: int
     pairs: int = 0
@@ -98,15 +98,15 @@ class _KindRecord:
 
     seeds: list[int] = field(default_factory=list)
     is_known: bool = True
-    """Whether all its findings fit known bugs."""
+    """Whether every finding of this kind fits a known bug."""
     is_limit: bool = False
-    """Whether it is a limit of availability, which is no violation unless the test finds it new."""
+    """Whether the kind is a limit of availability, which counts only if it is new."""
     is_judged: bool = False
     why_new: str = ""
     is_absent: bool = False
-    """Whether it was called new because the base had never shown it."""
+    """Whether the kind was called new because the base had never shown it."""
     lead: int = 0
-    """Its findings beyond `MARGIN` in the pairs that were run until the base first showed it."""
+    """The changed build's findings beyond `MARGIN`, in the pairs before the base showed any."""
 
 
 class FrequencyComparison:
@@ -141,7 +141,8 @@ class FrequencyComparison:
         for found in findings:
             record = self._kinds[self._kind_of(found)]
             # Count a seed once, even if its run has several findings of this kind.
-            record.seeds += [seed] * (seed not in record.seeds[-1:])
+            if seed not in record.seeds[-1:]:
+                record.seeds.append(seed)
             record.is_limit = found in limits
             record.is_known &= record.is_limit or any(
                 accepts(bug, found, self._unusual) for bug in self._base.known
@@ -161,9 +162,11 @@ class FrequencyComparison:
         for kind, record in self._kinds.items():
             if record.is_limit or self._is_undecided(kind, record):
                 continue
-            other: OldEvidence = "similar run" if self._in_base(kind, self._of_base) else "presumed"
+            other: OldEvidence = (
+                "similar run" if self._base_hits(kind, self._of_base) else "presumed"
+            )
             for seed in record.seeds if record.is_judged and not record.why_new else ():
-                old[kind.violation, "same run" if self._in_base(kind, [seed]) else other] += 1
+                old[kind.violation, "same run" if self._base_hits(kind, [seed]) else other] += 1
         return old
 
     @property
@@ -177,7 +180,7 @@ class FrequencyComparison:
         ]
 
     def _is_undecided(self, kind: _Kind, record: _KindRecord) -> bool:
-        is_settled = record.why_new or self._in_base(kind, self._of_base)
+        is_settled = record.why_new or self._base_hits(kind, self._of_base)
         return record.is_judged and not is_settled and not self._has_judged_base_run(record)
 
     def _has_judged_base_run(self, record: _KindRecord) -> bool:
@@ -200,7 +203,7 @@ class FrequencyComparison:
             self._judge(kind, record, sample)
         for kind, record in self._kinds.items():
             # The base may have shown this kind after all, in the runs that tested another kind.
-            if record.is_absent and self._in_base(kind, self._of_base):
+            if record.is_absent and self._base_hits(kind, self._of_base):
                 self._judge(kind, record, sample)
 
     def _judge(self, kind: _Kind, record: _KindRecord, sample: Sequence[int]) -> None:
@@ -208,11 +211,11 @@ class FrequencyComparison:
         never shown it, or shows it far less often in that test or on the seeds in ``sample``."""
         record.why_new, record.is_absent = "", False
         for seed in record.seeds[:OWN_SEEDS]:
-            if not self._in_base(kind, self._of_base):
+            if not self._base_hits(kind, self._of_base):
                 self._run_base([seed])
         pairs = PAIRS_AT_ONCE * len(record.seeds)
-        if not self._in_base(kind, self._of_base):
-            test = self._tested(
+        if not self._base_hits(kind, self._of_base):
+            test = self._run_test(
                 kind, record, PairedTest(1), pairs if record.is_known else MOST_PAIRS
             )
             record.lead = max(0, test.changed - MARGIN * max(1, test.base))
@@ -220,16 +223,18 @@ class FrequencyComparison:
             if not test.base and (test.evidence >= SIGNIFICANT or needs_no_test):
                 record.why_new, record.is_absent = self._describe(kind, test), True
         # Scale the base's sample up to all runs. A sample without the kind counts as half a hit.
-        expected = SAMPLED * (self._in_base(kind, sample) or 0.5)
+        expected = SAMPLED * (self._base_hits(kind, sample) or 0.5)
         is_suspect = record.lead > 0 or len(record.seeds) > MARGIN * expected
-        if is_suspect and self._in_base(kind, self._of_base):
+        if is_suspect and self._base_hits(kind, self._of_base):
             pairs += PAIRS_PER_HIT * record.lead
-            test = self._tested(kind, record, PairedTest(MARGIN), pairs)
+            test = self._run_test(kind, record, PairedTest(MARGIN), pairs)
             record.why_new = self._describe(kind, test) if test.evidence >= SIGNIFICANT else ""
         record.is_judged = True
 
-    def _tested(self, kind: _Kind, record: _KindRecord, test: PairedTest, pairs: int) -> PairedTest:
-        """Return ``test`` after ``pairs`` pairs of runs, and more while the kind recurs."""
+    def _run_test(
+        self, kind: _Kind, record: _KindRecord, test: PairedTest, pairs: int
+    ) -> PairedTest:
+        """Add ``pairs`` pairs of runs to ``test``, more while the kind recurs, and return it."""
         settings = cycle(record.seeds)
         while test.pairs < min(MOST_PAIRS, pairs + PAIRS_PER_HIT * test.lead):
             seeds = [
@@ -253,7 +258,7 @@ class FrequencyComparison:
         )
         if test.evidence < SIGNIFICANT:
             return f"{counts}. That is too rare for a test, but the base has passed the same seed"
-        if self._in_base(kind, self._of_base):
+        if self._base_hits(kind, self._of_base):
             how = f"over {MARGIN} times as often (p < {1 / SIGNIFICANT})"
             return f"{counts}: {how}. This run may show either cause"
         return f"{counts} (p < {1 / SIGNIFICANT})"
@@ -272,6 +277,6 @@ class FrequencyComparison:
         fitting = kind, (kind.violation, False)
         return any(self._kind_of(found) in fitting for found in findings or ())
 
-    def _in_base(self, kind: _Kind, seeds: Iterable[int]) -> int:
+    def _base_hits(self, kind: _Kind, seeds: Iterable[int]) -> int:
         """Return the number of the base's runs with these seeds that show ``kind``."""
         return sum(self._has(kind, self._of_base.get(seed)) for seed in seeds)

@@ -141,8 +141,7 @@ class FindingTally:
 
     @property
     def has_new_finding(self) -> bool:
-        """Whether some finding is not in the baseline, or more frequent than the baseline
-        allows."""
+        """Whether some finding is not in the baseline, or is more frequent than it allows."""
         return bool(self._kinds) or any(self._too_frequent())
 
     @property
@@ -179,7 +178,7 @@ class FindingTally:
                 candidate.discard()
 
     def keep_only(self, is_wanted: Callable[[Signature], object]) -> None:
-        """Forget the other kinds of findings, before they are grouped with the wanted ones."""
+        """Drop the unwanted kinds of findings, so that they are not grouped with wanted kinds."""
         self._kinds = {kind: group for kind, group in self._kinds.items() if is_wanted(kind)}
 
     def groups(self) -> list[FindingGroup]:
@@ -205,7 +204,8 @@ class FindingTally:
         }
 
     def _too_frequent(self) -> Iterator[FindingGroup]:
-        """Yield the accepted findings above their entry's rate, unless another allows more."""
+        """Yield the accepted findings that exceed their entry's rate, unless a wider entry allows a
+        higher rate."""
         runs = self.run_counts.total()
         for index, group in self._accepted.items():
             entry = self._baseline[index]

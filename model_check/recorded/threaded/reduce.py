@@ -61,15 +61,15 @@ def simpler_examples(
         except RefusedSettings:
             continue
         if len(run.changed_options) < len(values) and (simpler := _shown_by(run, group)):
-            yield (group := simpler)
+            group = simpler
+            yield group
         else:
             run.discard()
 
 
 def _shown_by(run: HarnessRun, group: FindingGroup) -> FindingGroup | None:
-    """Return ``group`` with ``run`` as its example, if the run has the same finding with no milder
-    a consequence (a lower ``severity`` is worse). A further unusual condition may mean another
-    bug."""
+    """Return ``group`` with ``run`` as its example, or None. The run must have the same finding, at
+    least as severe, and without a further unusual condition, which may mean another bug."""
     wanted = group.finding.signature
     for finding in run.findings:
         other, found = replace(group, run=run, finding=finding), finding.signature

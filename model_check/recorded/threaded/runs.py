@@ -165,7 +165,7 @@ def _corrupts(finding: RunFinding) -> bool:
 def _time_order(finding: RunFinding) -> tuple[int, ...]:
     """Return the key that sorts findings by line, and within a line by how likely they came first.
 
-    A false request leads, then come the wire's findings by severity, then the others as noted.
+    The order is `_FALSE_REQUESTS`, the wire's other findings by severity, and then the rest.
     """
     severity = rank(finding.rule) if finding.judge == "wire" else sys.maxsize
     return finding.line, finding.rule not in _FALSE_REQUESTS, severity
@@ -174,9 +174,9 @@ def _time_order(finding: RunFinding) -> tuple[int, ...]:
 def _may_be_consequence(later: RunFinding, unusual: frozenset[str], *, of: RunFinding) -> bool:
     """Return whether ``later`` can count as a consequence of the finding ``of``.
 
-    The harness or a client must have observed it. A stall has no consequence but itself. And an
-    unusual condition between the two, such as a torn write, may be the real cause. A broken promise
-    has a cause of its own, and so has a symptom.
+    The harness or a client must have observed ``later``, and it must be neither a broken promise
+    nor a symptom, which have causes of their own. ``of`` must not be a stall. No unusual condition,
+    such as a torn write, may lie between the two, since that may be the real cause.
     """
     further = later.signature.needs - of.signature.needs
     is_seen = (

@@ -40,7 +40,7 @@ RUNS = {"quick": 500, "standard": 4_000, "deep": 40_000}
 REDUCING_RUNS = 100, 50, 25, 6
 """The most runs for reducing the settings of the first cause, the second, and so on."""
 REDUCING_RUNS_IF_KNOWN = 2
-"""The same at ``quick`` for a known bug, unless it is the first cause, which is shown in full."""
+"""The most runs for reducing a known bug at ``--depth quick``, unless it is reduced first."""
 DIRECTED = 1 << 62
 """The seeds above this one give *directed* runs, each of which aims at one kind of fault."""
 _DIRECTED_ONE_IN = 3
@@ -67,8 +67,8 @@ class ThreadedSearch:
     base: ThreadedBase | None = None
     """The build whose findings do not count."""
     wanted: Baseline = ()
-    """If not empty, only the findings that these entries accept count. After another race, a
-    finding must fit an entry exactly."""
+    """If not empty, only the findings that these entries accept count. A finding with an unusual
+    condition that an entry does not name must be covered by that entry (`Signature.covers`)."""
     known: Baseline = ()
     """The signatures of the target's known bugs, whose settings are reduced last."""
 
@@ -143,7 +143,7 @@ def search_runs(
                     _note_limits(run, limits)
                     if run.inconclusive_reason:
                         unjudged.append(f"with seed {run.seed}, {run.inconclusive_reason}")
-                    if _counts_as_last(run, search, tally, comparison):
+                    if _add_run(run, search, tally, comparison):
                         break
                 else:
                     if comparison:
@@ -202,13 +202,13 @@ def _note_limits(run: HarnessRun, limits: dict[str, tuple[AvailabilityLimit, Har
             limits[limit.name] = limit, run
 
 
-def _counts_as_last(
+def _add_run(
     run: HarnessRun,
     search: ThreadedSearch,
     tally: FindingTally,
     comparison: FrequencyComparison | None,
 ) -> bool:
-    """Count the findings of ``run``, and return whether the search stops there."""
+    """Add the findings of ``run`` to the tally and the comparison. Return whether to stop."""
 
     def is_among(entries: Baseline, found: Signature) -> bool:
         return any(accepts(entry, found, search.unusual) for entry in entries)
@@ -318,8 +318,7 @@ def findings_of_seed(
 
 
 def _with_kept_files(groups: Sequence[FindingGroup], directory: Path | None) -> list[FindingGroup]:
-    """Copy the files of each group's example to ``directory``, and return groups that name the
-    copies."""
+    """Copy each example's files to ``directory``, and return groups that name the copies."""
     if not groups:
         return []
     directory = keep_directory(directory, "raft-ref-findings-")

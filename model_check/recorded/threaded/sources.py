@@ -98,8 +98,8 @@ class RunFinding:
         return self.signature.violates
 
     def signature_without(self, functions: Container[str]) -> Signature:
-        """Return the signature. If its key ends in one of these functions, the nearest caller
-        that is none of them takes its place."""
+        """Return the signature. If its key ends in the name of one of ``functions``, replace that
+        name by the nearest caller that is not among them."""
         place = re.fullmatch(r"(.*(?:/| in ))([\w#]+)", self.signature.key)
         if not (place and self.stack and self.stack[0] in functions):
             return self.signature

@@ -185,7 +185,8 @@ def _state_after(before: NodeState, noted: _NotedServerStep) -> NodeState:
         return before
     log = before.log
     if change := noted.log:
-        log = Log(log.entries[: change.kept] + change.added, *change[:3])
+        snapshot = change.snapshot_index, change.snapshot_term, change.snapshot_members
+        log = Log(log.entries[: change.kept] + change.added, *snapshot)
     persistent = PersistentState(state.term, None if state.vote < 0 else state.vote, log)
     return NodeState(persistent, BARE_ROLES[state.role], state.commit_index)
 
