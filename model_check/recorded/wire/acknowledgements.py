@@ -1,17 +1,21 @@
 """Collects from a recording what each server acknowledges, and what it later reveals of its log.
 
-An acknowledgement makes an entry *required*: the server must keep it (§5.3, §5.4.1). A vote, a
-pre-vote request or a rejection is a *claim* about how far its log goes. The module `losses`
-compares the two at the end: a server that acknowledges entry 7, and then asks for votes with
-lastLogIndex=5, has lost entries, unless a newer leader may have replaced them.
+`AcknowledgementChecks` is called for each delivery, reply and vote, and has two jobs.
 
-One rule is checked here, FOLLOWER-PREV-MATCH. Each delivery records which entries were *offered* to
-its receiver. A follower breaks the rule if, say, it accepts entries after entry 6 of term 2,
-although it was offered that term only up to index 4.
+It collects the input of `losses`, by server and term. An acknowledgement makes an entry *required*:
+the server must keep it (§5.3, §5.4.1). A vote, a pre-vote request or a rejection is a *claim* about
+how far its log goes. For example, a server that acknowledges entry 7, and then asks for votes with
+lastLogIndex=5, has lost entries, unless a newer leader may have replaced them. Only the highest
+acknowledgements of a term are kept, and `required_entries` returns them.
 
-A leader's request has the entries ``runs``, which follow ``index`` and reach up to ``end``. A
-request is from an *unknown log* if the tree has no log of its sender for that term. A line number
-of 0 means that there is no such line in the recording.
+It also checks FOLLOWER-PREV-MATCH. `deliver` records which entries were *offered* to the receiver,
+and `_check_previous` looks there for the previous entry of an accepted request. A follower breaks
+the rule if, say, it accepts entries after entry 6 of term 2, although it was offered that term only
+up to index 4.
+
+A leader's request has the entries ``runs``, which follow ``index`` and reach up to ``end``. It is
+from an *unknown log* if the tree has no log of its sender for that term, as for a second leader of
+the term. A line number of 0 means that there is no such line in the recording.
 """
 
 from __future__ import annotations

@@ -1,8 +1,11 @@
 """Builds the short answer that ``raft-ref wire`` prints by default.
 
-An answer has a headline, the violated rules with their evidence, the caveats, advice, and a command
-that repeats the check. A caveat is a label and a text, followed by ever briefer wordings for when
-space is short. ``lab`` and ``maelstrom`` share some of this code.
+`wire_answer` returns a headline, the violated rules with their evidence, the caveats, advice, and a
+command that repeats the check. ``lab`` and ``maelstrom`` share some of this code.
+
+A *caveat* is a row of the full report that qualifies the verdict. It is a tuple of a label, the
+text, and briefer wordings for when space is short, as in ``("not judged", "a.jsonl: REASON",
+"a.jsonl (malformed)", "a file is malformed")``.
 """
 
 from __future__ import annotations

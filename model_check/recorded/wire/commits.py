@@ -1,20 +1,21 @@
 """Checks that no server commits, applies or acknowledges more than its messages justify.
 
-`ClusterKnowledge` computes the most that each server can know from the messages that have reached
-it (§5.3, §5.4). This module reports a server that goes beyond that bound. For example, a leader of
-three servers sends leaderCommit=5, although no follower has acknowledged more than index 4 to it:
-COMMIT-QUORUM.
+`CommitChecks` has three entry points: `send` for a leader's request, `acknowledges` for a one-way
+acknowledgement, and `apply`. Each compares the index with bounds that `ClusterKnowledge` computes
+from the messages that have reached the server (§5.3, §5.4). For example, a leader of three servers
+sends leaderCommit=5, although no follower has acknowledged more than index 4 to it: COMMIT-QUORUM.
+The bounds are:
 
-A server has three bounds. ``told`` is the highest commit index that it has heard of. ``confirmed``
-is the highest index at which it can know its own entry to be committed. ``justified`` is the
-highest index that acknowledgements have allowed it to commit as leader. Any server may also know of
-commits up to ``known_to_all``, which rises only if the cluster uses ReadIndex requests.
+- ``told``: the highest commit index that the server has heard of.
+- ``confirmed``: the highest index at which it can know its own entry to be committed.
+- ``justified``: the highest index that acknowledgements have allowed it to commit as leader.
+- ``known_to_all``: the highest index that any server may have learnt from a ReadIndex request.
 
-A commit needs a ``share`` of the voters: a majority, or half if they never change. The tree's
-``term_at`` returns an entry's term and a line that shows it.
+An index beyond its bounds is reported unless `_lacks_evidence`: the acknowledgements may predate
+the recording, or the voters are uncertain.
 
-Nothing is reported if the missing evidence may predate the recording (`LateStart`), or if the
-voters are uncertain (`Membership`). Fields may number entries differently; adding
+A commit needs a ``share`` of the voters: a majority, or half if they never change. ``found`` is an
+entry's term and a line that shows it. Fields may number entries differently; adding
 ``origins.FIELD.least`` converts an index to the lowest prevLogIndex that it can mean.
 """
 

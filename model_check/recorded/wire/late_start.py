@@ -5,9 +5,13 @@ recording. For example, the first line is a heartbeat of term 3 with prevLogInde
 term 3, and the acknowledgements of entries up to 40, are then not required. But once a server has
 been seen in term 3, all that it does in term 4 must be in the recording.
 
-"The start" always means the start of the recording. Three facts are tracked: the lowest term in
-which each server was seen, the `index` up to which entries may be older than the start, and how
-much each follower can have acknowledged before the start.
+"The start" always means the start of the recording. `LateStart` tracks three facts:
+
+- The lowest term in which each server was seen. `was_seen_below` queries it.
+- The `index` up to which entries may be older than the start. It rises when a leader from before
+  the start refers to entries that it was not seen sending. `may_predate_recording` queries it.
+- How much each follower can have acknowledged before the start. The leader's first request after a
+  reply bounds that. `unrecorded_matches` queries it.
 """
 
 from __future__ import annotations

@@ -1,13 +1,21 @@
 """Reconstructs the leaders' logs from recorded messages, and reports contradictions.
 
-A request *shows* part of its leader's log: prevLogIndex=4, prevLogTerm=1 and one entry of term 3
-show term 1 at index 4, and that term 3 begins at index 5. The entries of one term form a contiguous
-*run* with one parent entry, so all logs together form a tree. If another request has term 3 begin
-at index 6, Log Matching is violated. Two leaders of one term, and a leader that changes its log,
-are also reported here.
+Each AppendEntries shows a piece of its leader's log. For example, prevLogIndex=4, prevLogTerm=1 and
+one entry of term 3 show term 1 at index 4, and that term 3 begins at index 5. `EntryTree` reads all
+such pieces on construction, and keeps three things:
 
-A leader's log only grows, so the order of its requests does not matter. The tree is built from the
-whole recording, and the other checks then query it. Where it has a gap, nothing is concluded.
+- For each leader, the range of indexes at which it has shown each term (`ShownRun`). The ranges
+  must not overlap, and their terms must rise with the index: see `_contradicts`.
+- For each term, its first index and the term before it (`RunStart`). These links join all logs into
+  one tree. If another request has term 3 begin at index 6, Log Matching is violated.
+- For each index and term, the command. A different command also violates Log Matching.
+
+Two leaders of one term are reported too. The other checks then query the tree, mainly by `term_at`
+and `shared`, which walk a log backwards along the links. Where the tree has a gap, nothing is
+concluded. A leader's log only grows, so the order of its requests does not matter.
+
+Here a *run* is the entries of one term. ``request.runs`` is unrelated: it lists a request's entries
+as ranges of *item numbers*, under which the recording stores them.
 """
 
 from __future__ import annotations
@@ -70,6 +78,7 @@ class EntryTree:
     def __init__(self, wire: WireRecording, findings: WireFindings) -> None:
         self._wire, self._origins, self._findings = wire, wire.origins, findings
         self.leaders: dict[int, ShownLog] = {}
+        """The log of each leader, by the term that it leads."""
         self.changes: dict[EntryIndexTerm, tuple[MemberChange, int]] = {}
         """The entries that change the members, each with its first line."""
         self.carried: dict[int, CarriedIndexes] = defaultdict(CarriedIndexes)
@@ -77,14 +86,17 @@ class EntryTree:
         self._inconsistent_leaders: set[tuple[int, int]] = set()
         """The terms and lives of crashed leaders whose last requests contradict the tree."""
         self._starts: dict[int, RunStart] = {}
+        """The first entry of each term, once a request has carried that entry."""
         self._lowest: dict[int, tuple[int, int]] = {}
-        """For each term, the lowest index at which any leader has shown that term, and the line."""
+        """For each term, the lowest index at which any leader has shown that term, and the line.
+        Unlike in `_starts`, the term may begin earlier."""
         self._commands: PackedTable[_Commands] = PackedTable(_Commands)
         """The commands that were sent for each index."""
         self._checked: dict[tuple[int, int], tuple[int, int]] = {}
         """The range of item numbers already checked, by the leader's term and the offset from item
         number to log index. It saves time, since leaders send the same entries many times."""
         self._index_offset: int | None = None
+        """The index that entries state for themselves, minus the index computed here."""
         for request in wire.leader_requests():
             try:
                 self._add(request)
@@ -151,7 +163,11 @@ class EntryTree:
         return (NO_TERM, NO_TERM) if term == NO_TERM or is_whole else None
 
     def _run_ends(self, leader_term: int) -> Iterator[tuple[int, int, int]]:
-        """Yield (last known index, term, line) for each run of a leader's log, the last first."""
+        """Yield (last known index, term, line) for each run of a leader's log, the last first.
+
+        A run ends just before the start of the next. If that start is unknown, the walk jumps over
+        the gap, to the next lower term that this leader has shown.
+        """
         log = self.leaders.get(leader_term)
         if log is None or not log.runs:
             return
@@ -212,8 +228,7 @@ class EntryTree:
             self._show(log, request, index, previous_term)
         if request.runs and self._wire.has_dropped_placeholder:
             self._require_new_entry(request)
-        # A request's `runs` are not runs of terms: they are ranges of the serial numbers (item
-        # numbers) under which the recording stores entries.
+        # For example, items 20 to 22 after prevLogIndex=4 are at indexes 5 to 7: the offset is -15.
         for run in request.runs:
             low, high = run
             previous_term = self._add_items(log, request, index + 1 - low, run, previous_term)

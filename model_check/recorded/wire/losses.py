@@ -5,12 +5,15 @@ lastLogIndex=5. It has lost entries: RESTART-LOG. If it instead votes for such a
 VOTE-UP-TO-DATE. `AcknowledgementChecks` has collected both sides: the *required* entries, and the
 *claims*, which are the votes, pre-vote requests and rejections that reveal a server's log.
 
-Messages may leave late, so each server is followed in the order of its terms, not of the lines:
-what it accepted in one term precedes its votes in later terms. An acknowledgement raises the last
-entry that it must have. A request of a newer leader lowers that to the prefix which the two logs
-are known to share, since the rest may rightly be overwritten.
+Messages may leave late, so `LossChecks.check_server` follows a server in the order of its terms,
+not of the lines. It carries along the last entry that the server must hold, and compares each claim
+with it. An acknowledgement raises that entry. A request of a newer leader lowers it to the prefix
+which the two logs share, since the rest may rightly be overwritten: after acknowledging entries of
+the terms 1 1 2, and hearing from a leader with 1 1 3, only entry 2 is required.
 
-A ``position`` is an entry's index and term. A *citation* is a line of the recording with a remark.
+No message shows the loss itself, so `_report_loss` picks the rule by the likeliest cause: a
+snapshot, a restart or a truncation. A ``position`` is an entry's index and term. A *citation* is a
+line of the recording with a remark.
 """
 
 from __future__ import annotations
@@ -49,6 +52,7 @@ class LossChecks:
         self._origins, self._tree, self._findings = origins, tree, findings
         self._acks = acks
         self._losses = WireFindings()
+        """The losses found so far. `finish` copies only the earliest to `_findings`."""
 
     def finish(self) -> None:
         """Check all servers. Only the first loss is reported, since its rule is a best guess."""

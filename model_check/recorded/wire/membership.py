@@ -1,18 +1,20 @@
 """Works out whose votes and acknowledgements count, at each point of a leader's log (§6).
 
-The checks of recorded elections and commits ask this module whether some servers are a quorum. A
-configuration takes effect *on append*, as in the paper, or *on apply*, as in etcd. Messages show
-neither moment. So a quorum of any configuration is accepted which the server can have used, and
-which is safe to use.
+On construction, `Membership` finds the first voters, which are declared or inferred. It replays the
+changes in each leader's log on them, which gives a list of configurations for each term. The checks
+of elections then call `elects`, and those of commits `quorum_index`. Before they report a missing
+quorum, they ask `inconclusive_reason_in` whether the voters are in doubt.
 
-For example, entry 5 adds d to the voters a, b and c. On append, entry 6 needs three of the four. On
-apply, a and b suffice, since the leader may not have applied entry 5 yet; `replaced_voters` checks
-whether it has. If the voters cannot be determined, a missing quorum makes the verdict inconclusive,
-and is no violation.
+A configuration takes effect *on append*, as in the paper, or *on apply*, as in etcd. Messages show
+neither moment, so any safe configuration that the server can have used is accepted. For example,
+entry 5 adds d to the voters a, b and c. On append, entry 6 needs three of the four. On apply, a and
+b suffice, since the leader may not have applied entry 5 yet; `replaced_voters` checks whether it
+has. On append, a server may also count by an *unsent* change, which no message shows.
 
 A change either lists all ``voters``, or has ``steps`` that each give one server a new status.
 ``incoming`` are a configuration's voters, and ``outgoing`` the old voters of a joint one.
-``matches`` are match indexes by server.
+``matches`` are match indexes by server. A ``share`` is the part of the voters that makes a quorum:
+`HALF` or `MAJORITY`.
 """
 
 from __future__ import annotations
@@ -62,6 +64,7 @@ class Membership:
         is_etcd = has_steps or wire.messages.is_one_way
         self.is_on_apply = cluster.changes == "on_apply" if cluster.changes else is_etcd
         self._may_change = bool(entries or cluster.changes or is_etcd)
+        """Whether the implementation may support changes, even if the wire shows none."""
         self._may_have_unsent_change = self._may_change and not self.is_on_apply
         """Whether a leader may already count by a change that no message has shown."""
         is_plain = not (self._may_change or wire.roster.has_non_voters)
@@ -73,6 +76,7 @@ class Membership:
         self._changes = sorted(
             [*entries, *self._changes_in_snapshots()], key=lambda shown: shown.index_term
         )
+        """The changes in all leaders' entries and snapshots, in the order of their indexes."""
         campaigns = sorted(wire.messages.campaigns.values(), key=lambda request: -request.line)
         self._first_holders = {request.index_term: request.sender for request in campaigns}
         """By term, the first candidate whose log ends in that term. If the term's leader sent

@@ -1,18 +1,22 @@
 """Infers where an implementation's terms and indexes begin, from its recorded messages.
 
-The origin of an index field is 0 in the paper, and -1 if the first entry has index 0. Some logs
-also begin with a *placeholder*, a dummy entry whose term is below any real term. The checks convert
-all indexes to the numbering of ``prevLogIndex``.
+The *origin* of an index field is its value for an empty log: 0 in the paper, and -1 if the first
+entry has index 0. Some logs also begin with a *placeholder*, a dummy entry whose term is below any
+real term. So origins are expected between -1 and 1.
 
-Each field has its own origin. For example, the first AppendEntries has prevLogIndex=-1 and
-leaderCommit=0. Then leaderCommit may count entries, or may be an index that merely starts at 0. The
-messages cannot tell which, so its shift is -1 or 0, and each check takes the value that is best for
-the server.
+`OriginEvidence` sees each request, and `OriginEvidence.origins` then decides. In a new cluster, the
+first RequestVote shows the origin of lastLogIndex, the request with the first entry that of
+prevLogIndex, and the lowest leaderCommit its own. If the recording misses the cluster's beginning,
+the paper's numbering is assumed. The same evidence tells which of the two cases holds.
 
-`OriginEvidence` sees each request, and `OriginEvidence.origins` then decides. Origins are expected
-between -1 and 1, which is why the code compares indexes with 1. ``1 << 62`` stands for infinity.
+The result is a *shift* for each field: the number to add to convert it to the numbering of
+prevLogIndex. For example, the first AppendEntries has prevLogIndex=-1 and leaderCommit=0. Then
+leaderCommit may count entries, or may be an index that merely starts at 0. So its shift is -1 or 0,
+and each check takes the value that is best for the server.
+
 A request's ``index`` and ``index_term`` are its prevLogIndex and prevLogTerm, or in a RequestVote
 its lastLogIndex and lastLogTerm. Its ``runs`` are its entries, which go up to the index ``end``.
+``1 << 62`` stands for infinity.
 """
 
 from __future__ import annotations
@@ -93,7 +97,9 @@ class OriginEvidence:
         self._before_first_entry: int | None = None
         """The index before the first real entry of the log, if each placeholder takes an index."""
         self._placeholders, self._placeholder_term = 0, 1
+        """The number of placeholders sent before that entry; the lowest term of any placeholder."""
         self._first_command: Any = None
+        """That entry's command. The index at which it is applied shows the origin of applying."""
         self._first_real = 1 << 62
         """1 once a request has prevLogIndex=1 with a real term, so that no placeholder is there."""
         self._lowest_commit: int | None = None

@@ -1,20 +1,21 @@
 """Checks on recorded messages that a server which asks for pre-votes starts an election only once a
 quorum has granted them (dissertation §9.6).
 
-For example, one of three servers asks for pre-votes for term 5, receives two refusals, and still
-sends RequestVote for term 5: PREVOTE-QUORUM. A leadership transfer is exempt, and so is a server
-that has not asked for pre-votes since its last start.
+`PreVoteChecks` collects each server's requests and answers in one *round* for each term. At the
+server's first RequestVote of a term, `campaign` adds ever weaker grants until they make a quorum:
 
-A grant is *stale* if it arrived before a restart, or is for an earlier term. As in etcd, a grant
-for term 4 may still count if it arrives after the server has asked for term 5; that is only noted.
-Messages do not show timeouts, so a grant from an earlier attempt at the same term can only make the
-verdict inconclusive.
+- Current grants for that term: the election is correct.
+- Late grants, such as one for term 4 that arrives after the server has asked for term 5. etcd
+  counts these, so there is only a note.
+- Grants from an earlier attempt at the same term: inconclusive, since messages show no timeouts.
+
+Without a quorum even then, the rule PREVOTE-QUORUM is broken. A leadership transfer is exempt, and
+so is a server that has not asked for pre-votes since its last start. After a late start, grants may
+be missing, so a lack of them is only inconclusive.
 
 A server in term 4 asks for pre-votes with term 5, or in some implementations with term 4. The check
 accepts both until a quorum of grants shows the first convention. Recordings in etcd's format are
 known to use the first.
-
-After a late start, grants may be missing, so a lack of them is only inconclusive.
 """
 
 from __future__ import annotations
@@ -51,8 +52,11 @@ class _PreVoteRound:
         self.answered_repeat = max(self.answered_repeat, self.repeats.get(voter, 0))
 
     def current_grants(self) -> set[ServerLabel]:
-        """Return the voters that have granted, except those that were asked again since then, in an
-        attempt that some voter has answered."""
+        """Return the voters whose grants belong to the latest attempt.
+
+        For example, b grants, and the server then asks b and c again. The grant of b counts until
+        one of them answers the new request.
+        """
         return {
             voter
             for voter, line in self.grants.items()

@@ -1,11 +1,15 @@
 """Parses a wire into the events that the checks replay.
 
-This first pass validates the records, links the ``send``, ``deliver``, ``handled`` and ``return``
-of each call, and translates the implementation's fields into those of Figure 2. It checks no rule
-of Raft. Everything that grows with the recording is kept in collections that spill to a file;
-``table[number >> BLOCK_BITS]`` is the block of such a table that has ``number``.
+`WireRecording` makes this first pass on construction, with one method for each type of record. It
+validates the records, links the ``send``, ``deliver``, ``handled`` and ``return`` of each call by
+their numbers, and has `MessageReader` translate the implementation's fields into those of Figure 2.
+It checks no rule of Raft. The checks then read `events` and `leader_requests`.
 
-A *placeholder* is the dummy entry with which some logs begin; see `origins`.
+Some requests begin with a *placeholder*, the dummy entry at the start of a log. It can be
+recognised only once the whole wire is read, so the accessors drop it as they return a request.
+
+Everything that grows with the recording is kept in collections that spill to a file; ``table[number
+>> BLOCK_BITS]`` is the block of such a table that has ``number``.
 """
 
 from __future__ import annotations
@@ -87,6 +91,7 @@ class WireRecording:
         self._leader_requests: PackedList[TappedRequest] = PackedList(TappedRequest)
         self._requests_after_crash: PackedList[TappedRequest] = PackedList(TappedRequest)
         self._last_shown: object = None
+        """The contents of the last request of a leader, by which a repeat is recognised."""
         self.unread: dict[str, str] = {}
         """By kind of value, the reason why the first unreadable value was not understood."""
         self.gap: tuple[int, str] | None = None
@@ -98,6 +103,7 @@ class WireRecording:
         # False stands for a message that is left out.
         self._requests: PackedTable[TappedRequest | Literal[False]] = PackedTable(_REQUESTS)
         self._calls: PackedTable[_CallState] = PackedTable(_CALLS)
+        """By number, each call: a `TappedCall` until it is handled, and then its outcome."""
         self._read(records)
         self.origins = self.origin_evidence.origins(corrections.origins)
         self.has_dropped_placeholder = False

@@ -1,10 +1,17 @@
 """Recognises which field of a recorded Raft message has which meaning, from the names and types.
 
-A *value* is a request, a reply, a log entry or an applied command. A *shape* maps roles to fields,
-and is computed once for all values with the same field names and types. The user's corrections come
-first, and then the patterns of `names`. An ambiguous value is `NotUnderstood`, since a wrong guess
-could cause a false positive. Fields without a role are classified too, since they may restrict an
-acknowledgement or mark a pre-vote. A `plain` name is in lower case, without separators.
+A *value* is a request, a reply, a log entry or an applied command. Its *shape* maps roles to
+fields, such as ``prev_log_index`` to ``PrevIdx``. `ShapeTable.shape` computes it once for all
+values with the same field names and types, and `ValueShape.read` extracts the contents.
+
+The fields that the user has named get their roles first. Each other role takes a remaining field of
+the right type whose `plain` name (lower case, no separators) fits its patterns in `names`: a
+top-level field, else a nested one, else a misspelt one. If two fields fit, or a required role has
+none, reading raises `NotUnderstood`, since a wrong guess could cause a false positive.
+
+The leftover fields are classified too, since they may change the meaning. For example, LastIndex=5
+in a successful reply may acknowledge only part of the request, and an unknown flag in a RequestVote
+may make it a pre-vote.
 """
 
 from __future__ import annotations
@@ -63,9 +70,9 @@ class ValueShape:
     flags: list[tuple[str, bool]] = field(default_factory=list)
     """A reply's flags without a role, each with its value in an unrestricted acknowledgement."""
     numbers: list[str] = field(default_factory=list)
-    """The other fields of a reply that may say how much of the log its server holds."""
+    """A reply's numbers without a role that may show its server to hold more than was sent."""
     limits: list[tuple[str, bool]] = field(default_factory=list)
-    """The other fields that may limit an acknowledgement, each with whether it may be a count."""
+    """Those that may show it to accept less than was sent, each with whether it may be a count."""
     modes: list[str] = field(default_factory=list)
     """The other fields of a vote request that may tell a pre-vote from a vote."""
     must_be_empty: list[str] = field(default_factory=list)
@@ -73,7 +80,9 @@ class ValueShape:
     membership_fields: list[str] = field(default_factory=list)
     """Fields that may be a configuration, or mark a change of one."""
     unread_lists: list[str] = field(default_factory=list)
+    """A request's lists without a role that cannot be its entries, and so are skipped."""
     problem: str = ""
+    """The reason why such values cannot be read; empty if they can."""
     keys: tuple[Any, ...] = ()
     """The fields in `READ_ORDER`, as a fast path; empty if any is nested or needs a check."""
 
@@ -120,6 +129,7 @@ class ShapeTable:
         self.may_have_pre_votes = False
         """Whether some of the requests that were read as votes may be pre-votes."""
         self._modes: dict[str, dict[str, object]] = {}
+        """By method, the values of the `ValueShape.modes` in its first vote request."""
         self.is_quoted = False
         """Whether the wire has the JSON of Protocol Buffers: quoted numbers, and omitted zeros."""
 
