@@ -1,11 +1,20 @@
-"""The named findings in the releases of a target, and the stored schedules that reproduce them.
+"""The known bugs of a target's releases, and the matching that gives a finding a bug's name.
 
-Each library's folder declares them in ``findings/known.toml``, with one ``[[bug]]`` table for each
-`KnownBug`. A schedule is a text file with the steps of one run. ``raft-ref conform replay NAME
---library LIBRARY`` plays the file ``findings/NAME.txt``. A project names its own such file.
+`known_bugs_of` reads one ``[[bug]]`` table for each `KnownBug` from the library's
+``findings/known.toml``, or from the file that a project names. Beside it, ``NAME.txt`` is the bug's
+*schedule*: the steps of one run, which ``raft-ref conform replay NAME`` plays.
 
-A finding is recognized by its signatures: each is a violation with the conditions of its run
-(``needs``), such as a restart. An entry of a bug matches if the run has at least its conditions.
+`matching_bugs` is the entry point for naming. A bug lists *entries*: signatures, each a violation
+with the conditions (``needs``) that its run must have met, such as a restart. An entry fits a
+finding *exactly* if the violation is the same, and the run has met at least those conditions.
+
+Two kinds of bugs also explain other violations than those that they list:
+
+- A *race*, in a library with threads, can show as almost any violation. It is recognized by an
+  *unusual* condition: a rare event that the race needs, and that the library's harness notes. A run
+  may meet several of these, so `without_chance_races` tries to single one out.
+- A bug that corrupts state makes correct code fail later. `without_consequences` then looks at the
+  rules that were broken up to that bug's step, and not at the later failure.
 """
 
 from __future__ import annotations
@@ -138,9 +147,10 @@ def matching_bugs(
 ) -> list[KnownBug]:
     """Return the ``bugs`` that explain all ``findings``; nothing if a finding stays unexplained.
 
-    A finding is a signature with the settings of its run. Of several entries that fit, the
-    narrowest counts. An entry with an ``unusual`` condition, the rare event behind a race, also
-    fits other violations after that event, unless they are more severe or follow a second race.
+    A finding is a signature with the settings of its run. An entry with an ``unusual`` condition
+    also fits other violations after that event, unless they are more severe, or the run has met the
+    conditions of two races. Of several entries that fit, an exact fit wins, then the entry with the
+    most conditions, and then the bug with the most settings.
     """
     matches = {}
     for found, settings in findings:
@@ -183,10 +193,14 @@ def without_chance_races(
 ) -> Signature:
     """Return ``found`` without the conditions of the ``races`` that preceded it only by chance.
 
-    One race is taken for the cause if, among the findings ``seen`` in all runs of the build, it
-    precedes this violation wherever any of these races does, and some finding fits one of its
-    entries exactly. The exact fit alone is not enough: a torn vote is frequent, and seldom has a
-    consequence. If no race is singled out, ``found`` is returned unchanged.
+    ``seen`` has the findings of all runs of the build. Say that ``found`` follows the races A and
+    B. A is taken for the cause, and B's condition is dropped, if both of these hold:
+
+    - Each finding of the same kind that follows A or B follows A, but not each follows B.
+    - Some finding fits an entry of A exactly, which shows that the build has this bug.
+
+    The second test alone would blame a race that is frequent but seldom has a consequence. If no
+    single race is left, ``found`` is returned unchanged.
     """
     met = found.needs & unusual
     alike = (other.needs for other in seen if kind_of(other) == kind_of(found))

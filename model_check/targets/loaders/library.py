@@ -1,4 +1,10 @@
-"""Loads a release or a checkout of a library whose adapter is shipped."""
+"""Loads a release or a checkout of a library whose adapter is shipped.
+
+`load_library` fills in a `Target` from the library's manifest. Nothing is built until a method asks
+`library_command`, which builds each version once in a session. The base of ``--against`` is another
+build of the same library. If the user has copied the adapter and the copy does not fit the base,
+the base gets the shipped adapter.
+"""
 
 from __future__ import annotations
 

@@ -1,7 +1,8 @@
 """Takes runs on a library's adapter, and records the blocks of code that each step executes.
 
-The `probes` write to a shared file, which is cleared before each step and read after it. Comparing
-a finding's run with passing steps then shows where the bug may be.
+A step's *spectrum* is the set of those blocks. Each probe sets one byte in a shared file, which is
+cleared before each step and read after it. `run_spectra` repeats the run of a finding, and
+`passing_spectra` takes random runs for comparison.
 """
 
 from __future__ import annotations
@@ -105,7 +106,8 @@ class _PassingSearch(GuidedSearch[AdapterMessage]):
         self.harmless: list[StepSpectrum] = []
 
     def take_runs(self, steps: int) -> None:
-        """Take ``steps`` steps, but stop once crashes and hangs have cost `PASSING_STEPS`."""
+        """Take ``steps`` steps. Stop early once the cost of crashes and hangs, which ``waste``
+        counts in steps, exceeds `PASSING_STEPS`."""
         for _ in self._runs(steps):
             if self._probed.waste > PASSING_STEPS:
                 return

@@ -1,4 +1,10 @@
-"""Finds the frames of the protocol code in the stack that a program prints at a crash."""
+"""Finds the frames of the protocol code in the stack that a program prints at a crash.
+
+There is an entry point for each kind of build: `library_stack`, `project_stack`, and
+`stack_without_sources` for a jar. Each splits the output into stacks (goroutines, exceptions or
+backtraces), and maps the frames to source files. The result is the first stack with frames in the
+*protocol code*, the part of the target that implements Raft, as the filter ``has`` defines it.
+"""
 
 from __future__ import annotations
 
@@ -22,12 +28,14 @@ _FRAMES = {
     r"\((?P<path>\w+\.java):(?P<line>\d+)",
     "python": r'File "(?P<path>.+)", line (?P<line>\d+), in (?P<symbol>.+)',
 }
+"""The pattern of one frame, by language."""
 _NEXT_STACK = {
     "go": "^goroutine ",
     "rust": "^ +0:(?= )",
     "java": r"^(?!\s|Caused by)",
     "python": "^Traceback ",
 }
+"""The pattern at which another stack begins, by language."""
 
 
 def library_file(table: ProbeTable, path: str) -> str:
@@ -74,7 +82,11 @@ def project_stack(
 
 
 def _file_of(frame: re.Match[str], table: ProbeTable) -> str:
-    """Return the source file of a ``frame``, or ``""``."""
+    """Return the source file of a ``frame``, or ``""``.
+
+    A candidate has the same file name, and the frame's function at the frame's line. The candidate
+    whose folders agree best with the end of the printed path wins.
+    """
     path = Path(frame.groupdict().get("package", "").replace(".", "/"), frame["path"])
     names = re.findall(r"\w+", frame["symbol"])
     files = []

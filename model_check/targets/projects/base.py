@@ -1,7 +1,11 @@
-"""Builds a project as it was before a change, with its own adapter or else with the work tree's.
+"""Builds the *base* of ``--against``: a project as it was before a change.
 
-A base that runs the current Raft would hide every new bug. So its adapter is also tried without the
-base's sources, and refused if it starts all the same. *Today* means the user's work tree.
+`choose_project_base` collects the files of a revision or of another directory. If these declare no
+adapter, the adapter's files are *lent* from *today*, the user's work tree. `built_base` then builds
+them in a copy.
+
+A base that runs today's Raft would hide every new bug. So `built_base` also tries copies from which
+the base's sources are removed, and refuses the base if its adapter starts all the same.
 """
 
 from __future__ import annotations
@@ -72,6 +76,7 @@ def choose_project_base(text: str, project: Project) -> ProjectBase:
         lent = lent_files(project, today, tree)
         tree |= {name: today[name] for name in lent}
     changed = {*tree.items()} ^ {*today.items()}
+    # A binary file that only today has is taken for an output of the build.
     is_unchanged = all(file.is_binary and name not in tree for name, file in changed)
     return ProjectBase(
         found.name, own or project, tree, frozenset(lent), is_unchanged, omissions.note
@@ -149,6 +154,7 @@ def built_base(
         return copy, ignored
 
     project = base.project
+    # First test: with only scripts and manifests, and no build, the adapter must not start.
     scripts = {name for name, file in base.tree.items() if _is_script(name, file)}
     unbuilt = replace(project, table=structs.replace(project.table, build=None))
     if starts_with(unbuilt, scripts, {}):
@@ -166,6 +172,8 @@ def built_base(
         hint = lent and "; if the adapter needs more of today's files, list all as adapter_files"
         hint = hint or "; if it needs a file that Git ignores, let the build make that file"
         raise error if isinstance(error, WriteDenied) else TargetError(f"{error}{hint}") from None
+    # Second test, if the copy uses any of today's files: a build with the adapter's files, but
+    # without the base's other sources, must not give an adapter that starts.
     shared = listed([*ignored.names, *_siblings(base)], 6)
     adapter = base.lent or adapter_files(project, base.tree)
     if (lent or shared) and starts_with(project, scripts | adapter, ignored.files):

@@ -1,4 +1,12 @@
-"""Sets Cargo up for the copy of a project, so that it compiles as little as possible."""
+"""Sets Cargo up for the copy of a project, so that it compiles as little as possible.
+
+A `CargoCopy` does three things for `model_check.targets.projects.copies`. It redirects output
+folders that the user has configured, so that the copy never writes to them (`environment`). It
+makes the project's own crates compile incrementally, and names the outputs to keep between builds
+(`configure`, `intermediates`). And it reuses what the user's own build has compiled (`files`,
+`copy_dependencies`). A *profile's folder* is one such as ``target/release``, and the *kit* is
+raft-ref's crate for writing adapters.
+"""
 
 from __future__ import annotations
 
@@ -82,6 +90,8 @@ class CargoCopy:
             for file in files:
                 with suppress(OSError):
                     settings.append((file.parents[1], _setting(file.read_bytes(), "build", key)))
+            # As in Cargo, a variable wins over the files, and a nearer file over a farther one.
+            # Each setting comes with the folder to which its path is relative.
             folder, path = next((setting for setting in settings if setting[1]), (root, ""))
             path = path.replace("{cargo-cache-home}", str(home))
             is_fixed = os.path.isabs(path) or not folder.is_relative_to(root)

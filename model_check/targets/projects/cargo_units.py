@@ -4,6 +4,10 @@ A *unit* is Cargo's word for one compilation, or one run of a build script. Carg
 own crates by modification times, which cannot be compared between two trees. So a unit is copied
 only if both builds read its sources from the same place, such as Cargo's downloads. Cargo still
 checks each fingerprint, and compiles what does not fit. An unknown layout has no units to copy.
+
+`copy_dependencies` is the entry point. In ``.fingerprint/``, Cargo keeps a JSON *record* for each
+unit, which lists the fingerprints of the units that it needs. `_shared_units` follows these lists
+from the adapter's program, and keeps each unit that `_is_movable` and needs only such units.
 """
 
 from __future__ import annotations
@@ -78,6 +82,7 @@ def _shared_units(profile: Path, packages: Collection[str], project: Path) -> Un
     """Return the units that the programs of some ``packages`` need, and that depend on nothing in
     the directory ``project``."""
     folders = profile, profile.parent.parent / profile.name  # with --target, for build scripts
+    # The file without ".json" holds the fingerprint in hex. "deps" has it as a number.
     records = {
         record.with_suffix("").read_text("utf-8"): record
         for folder in folders
@@ -128,6 +133,7 @@ def _is_movable(unit: Path, outputs: list[Path], project: Path, *, has_inputs: b
         return False
     if printed.exists():  # a run of a build script, whose paths of outputs Cargo corrects
         return has_inputs and all(map(is_neutral, os.fsdecode(printed.read_bytes()).splitlines()))
+    # The .d files of rustc have a line "PATH:" for each source of the unit.
     rules = "".join(os.fsdecode(path.read_bytes()) for path in outputs if path.suffix == ".d")
     sources = re.findall(r"(?m)^([^#\n].*):$", rules.replace("\\ ", " "))
     # The code may keep the value of a variable such as OUT_DIR, unless it includes a file by that.

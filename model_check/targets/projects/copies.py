@@ -1,7 +1,13 @@
 """Builds a project from other files than the user's, in a copy that stays in the cache.
 
-If the files are the same next time, the build finds its outputs there. Otherwise it begins clean,
-but for Cargo's intermediate files. The build of a copy is confined to it.
+`built_copy` writes the files with their paths redirected to the copy, and runs the project's build,
+which is confined to the copy. A `_Stamp` of the previous build decides how much is reused:
+
+- If no file differs, all outputs stay.
+- If only the text of Rust sources differs, Cargo's intermediate files stay, and the unchanged files
+  keep their modification times.
+- If another file differs, the intermediate files stay, but all sources are written anew.
+- If a vendored crate differs, Cargo's intermediate files go too.
 """
 
 from __future__ import annotations

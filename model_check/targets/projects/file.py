@@ -1,4 +1,9 @@
-"""Reads the table ``[conform]`` of a project file; see ``docs/reference/project-file.md``."""
+"""Finds, reads and validates a project file, ``raft-ref.toml``.
+
+`find_project` searches upwards from a directory, and `read_project` checks the table ``[conform]``
+key by key, so that an error can name its line. The resulting `Project` turns the table into the
+command that starts the adapter. ``docs/reference/project-file.md`` describes the keys.
+"""
 
 from __future__ import annotations
 
@@ -31,6 +36,7 @@ _NEEDS = {
     "protocol_code": "adapter",
     "source": "library",
 }
+"""For each key that means nothing alone: the key that it needs."""
 _EXAMPLES = {
     "build": '"make adapter"',
     "adapter": '"./adapter --flag"',
@@ -86,6 +92,7 @@ class Project:
     environment: tuple[tuple[str, str], ...] = ()
     """The variables that its commands get, beyond the user's."""
     copy_root: Path | None = None
+    """The root of the copy in the cache; None for the user's own project."""
     launcher: tuple[str, ...] = ()
     """The words before the adapter's command that confine it."""
 

@@ -2,6 +2,11 @@
 
 These are the files that the project lists under ``exclude``. If the repository is too large to
 copy, they are also the files that the build is least likely to need.
+
+`Omissions.kept` chooses these. It splits the tree into *parts*, each a small folder or a single
+file, and drops parts until the rest fits: data before code, those that the project does not mention
+before those that it does, and large before small. Manifests, build scripts and the code in the
+project file's folder are never dropped for their size.
 """
 
 from __future__ import annotations
@@ -28,7 +33,7 @@ _SOURCE = re.compile(r"\.(?:py|go|rs|java|kt|scala|[ch](?:c|pp|xx)?|[eh]rl|exs?|
 _CRATE_ROOTS = "lib.rs", "main.rs"
 """Cargo refuses a workspace in which a member lacks these."""
 _PARTS = 16
-"""A folder is left out whole only if it has at most this fraction of the limit."""
+"""A folder is left out whole only if its size is at most the limit divided by this number."""
 
 
 def is_build_file(name: str) -> bool:

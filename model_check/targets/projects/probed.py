@@ -1,7 +1,9 @@
 """Gives a user's own adapter probes, without changing the user's files.
 
-In Go, Rust and Java, the project's own ``build`` compiles a copy with probes. A Python adapter runs
-in place with a trace function, and so needs no project file.
+`probed_project` guesses the language, inserts a numbered probe into each block of the handwritten
+Go, Rust or Java sources, and compiles a copy with the project's own ``build``. It then starts the
+adapter once: if no probe is hit, the command does not start the program that was built. A Python
+adapter runs in place with a trace function, and so needs no project file (`probed_script`).
 
 As in Go's own coverage, a block counts as run once it is entered. Rust's macros and ``const``
 functions, and the body of a Java ``if`` without braces, are not counted. Rust code behind a
@@ -251,6 +253,7 @@ def _traced(adapter: Adapter, root: Path, known: Mapping[str, str], scratch: Pat
     if not (folders := {path.parent for path in tracer.loaded_files()}):
         raise TargetError(f"the adapter does not load raft-ref's probes: {remedy}")
     names = {(root / name).resolve(): name for name in known}
+    # An installed copy of a source is recognized by its file name and its text.
     by_text = {(Path(name).name, text): name for name, text in known.items() if text}
     for folder in filter(_may_be_the_users, folders):
         for path in filter(Path.is_file, {*folder.glob("*.py")} - names.keys()):

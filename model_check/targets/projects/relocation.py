@@ -3,6 +3,11 @@
 A base that used the current Raft would show every new bug too, and the check would pass. References
 are absolute paths in files, commands and variables, symbolic links, and installed Python packages.
 Relative paths to other checkouts become absolute, since the copy is not beside them.
+
+`Relocation.text` replaces the path of the original in one text; `tree`, `command` and `environment`
+apply it to files, commands and variables. For a project in ``/src/raft``, ``-I/src/raft/include``
+becomes ``-ICOPY/include``, a sibling checkout ``../util`` becomes ``/src/util``, and the virtual
+environment ``/src/raft/.venv`` stays.
 """
 
 from __future__ import annotations
@@ -45,6 +50,7 @@ class Relocation:
 
     @cached_property
     def _paths(self) -> re.Pattern[str]:
+        """Matches each spelling of the original directory. The group is the path below it."""
         spellings, home = [str(self.original)], Path(os.path.expanduser("~"))
         if home in self.original.parents:
             below = self.original.relative_to(home)
@@ -83,6 +89,7 @@ class Relocation:
         return file._replace(content=os.fsencode(self.text(text)))
 
     def _anchored(self, text: str, directory: Path, file: str = "") -> str:
+        """Return ``text`` with its relative paths to other checkouts made absolute."""
         paths = sibling_paths(text, self.original, directory, file)
         return _UPWARD_PATH.sub(lambda found: paths.get(found[0], found[0]), text)
 

@@ -2,6 +2,10 @@
 
 The adapter is a workspace of its own. Cargo could not load a workspace whose member depends on the
 kit before raft-ref has written the kit.
+
+`on_kit` finds the crate that most likely has the Raft, and writes a manifest that depends on it and
+on the *kit*, raft-ref's crate for adapters. The user's ``[patch]`` tables and ``Cargo.lock`` are
+copied, so that the library builds as it does in the user's workspace.
 """
 
 from __future__ import annotations
@@ -55,6 +59,7 @@ def on_kit(layout: Layout) -> Scaffold:
     root = next((path for path, it in above.items() if it.workspace), nearest)
     top = above.get(root, _Manifest())
     _refuse_membership(folder, root, top.workspace or _Workspace())
+    # `root` is the folder of the user's workspace, and `home` that of the crate with the Raft.
     home, manifest = _raft_crate(nearest, above.get(nearest, top)) or (folder, _Manifest())
     scaffold = Scaffold(
         files={folder / file: render(f"rust/{file}") for file in ("adapter.rs", "example.rs")},
