@@ -5,6 +5,10 @@ in which that cause violates a property, crashes a server (`Totality`) or stops 
 (`Progress`). The result of that search is the cause's `Consequence`. It orders the causes in a
 report, and decides with ``--fail-on`` whether the command fails.
 
+The tables below give each violation its words, and their order is the ranking. A consequence is
+*lesser* if its run shows less than the property suggests, such as a second leader in a term whose
+first leader reached no server. If nobody could have seen it, it ranks after all other consequences.
+
 A broken promise violates one of three properties, by its consequence: `SAFETY_PROMISE`,
 `PROGRESS_PROMISE` or `MINOR_PROMISE`.
 """
@@ -174,6 +178,7 @@ class Consequence:
         """The kind of the worst consequence."""
         # If no rule is broken, a leader that nobody saw is no consequence; see `OF_LEADERS`.
         unseen = dict(self.lesser).keys() & (() if self.rules else OF_LEADERS)
+        # This also holds if nothing is violated.
         if unseen.issuperset(self.violated):
             return "none" if self.stopped_by is None else "unknown"
         kinds: dict[str, ConsequenceKind] = {

@@ -129,6 +129,8 @@ def _of_read(steps: Sequence[MonitoredStep]) -> LesserConsequence | None:
     if (disk := disk_of(last.after)) is None or not disk.writes:
         applied = max(applied, last.after.log.snapshot_index)
     for answer in answers:
+        # The client sees the state up to `reflected`. The read is stale if a command above that was
+        # committed before the request. `early` has the uncommitted entries that it sees.
         reflected = max(answer.index, applied)
         is_stale = any(reflected < index <= due.get(answer.id, 0) for index in written)
         early = last.after.log.between(committed, answer.index) if answer.index > committed else ()
@@ -157,6 +159,8 @@ def _of_election(steps: Sequence[MonitoredStep]) -> LesserConsequence | None:
 def _of_completeness(steps: Sequence[MonitoredStep]) -> LesserConsequence | None:
     """Return `UNWRITTEN_LEADER` if Leader Completeness holds except for leaders that a crash has
     undone without a trace; otherwise None."""
+    # `led` has each leadership as a server and a term. `lost` has those whose server crashed before
+    # it had written that term.
     led, lost = set[tuple[NodeId, Term]](), set[tuple[NodeId, Term]]()
     for step in steps:
         if disk := disk_at_crash(step):
@@ -168,6 +172,7 @@ def _of_completeness(steps: Sequence[MonitoredStep]) -> LesserConsequence | None
     undone = {(node, term) for node, term in lost if not _has_visible_leader(steps, term)}
     if not undone:
         return None
+    # Check the property again, as if the undone leaders had never been elected.
     completeness = LeaderCompleteness()
     history = completeness.initial()
     for step in steps:

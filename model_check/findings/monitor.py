@@ -1,9 +1,12 @@
 """Tells accepted and old violations from new violations while a run goes on.
 
-A search asks this monitor about each violation, and continues the run if the user's baseline lists
-its `Signature`, or if the base shows it too.
+A violation is *accepted* if the user's baseline covers its `Signature`, and *old* if the *base*,
+the build before a change, shows it too. In either case the search continues the run.
 
-Each kind of violation has an ``of_`` method that returns its signature.
+The caller passes each step to `BaselineMonitor.add`. At a violation, an ``of_`` method returns the
+signature, and an ``accepts`` method says whether the run may go on. The monitor remembers each
+*breach* (a broken rule), since a property that is violated later is judged by the breaches that can
+explain it. For example, two leaders are accepted after an accepted double vote.
 """
 
 from __future__ import annotations

@@ -1,13 +1,16 @@
 """The signature of a violation, by which the same bug is recognized in another run.
 
-`model_check.findings` describes its parts. Each *entry* of a baseline is a signature.
+A signature has the violated rule or property (`TOTALITY` for a crash, `PROGRESS` for a stall), a
+key for the way in which it is violated, the conditions that the run had met, and the kind of the
+step. Each *entry* of a baseline is a signature, too, and `Signature.covers` matches it: an entry
+that needs ``restart`` covers the same violation after a restart and a snapshot, but not after a
+snapshot alone.
 
 `Signature.generalized` makes an entry from one finding. An entry that is too narrow reports the
 same bug again on another seed, and an entry that is too wide hides a new bug. So it compares the
 finding with the other violations that searches have seen, and first chooses the conditions to keep,
 and then the fields of the step. The `unusual` conditions are those that few bugs need, and the
-`essential` conditions are those that tell bugs apart. `TOTALITY` names a crash, and `PROGRESS` a
-stall.
+`essential` conditions are those that tell bugs apart.
 """
 
 from __future__ import annotations
@@ -95,7 +98,11 @@ class Signature:
 
     @property
     def _wider_keys(self) -> list[str]:
-        """The other keys by which an entry covers this violation."""
+        """The other keys by which an entry covers this violation.
+
+        A stall with the key ``goal/symptom`` is also covered by ``goal``, by ``symptom``, and by
+        the same forms with its `other_symptom`.
+        """
         if self.ends_process:
             return [EXIT_KEY]
         if len(self._stall_keys) != 2:
@@ -198,6 +205,8 @@ class Signature:
         For example, if each violation is at a leader, but on five kinds of events, the result names
         the role and no event. The more samples there are, the more fields are trusted.
         """
+        # The fields that the entry may restrict. A field is left open if the violations show more
+        # values for it than this.
         max_values = {"role": MOST_VALUES, "event": MOST_VALUES}
         # Violations that differ only in library-specific events count as one sample: they may come
         # from extensions of one run, each of which draws other such events.
