@@ -39,6 +39,7 @@ _OF_AGE = {
     "initial_term": Option(least=1, help="The term in which all servers begin."),
     "initial_index": Option(least=0, help="All servers begin with a snapshot up to this index."),
 }
+"""The options for a cluster that begins at a high term or index, as if it had run for long."""
 OPTIONS = {
     **{name: options_of(Bounds)[name] for name in _OF_BOUNDS},
     **{name: options_of(Setup)[name] for name in _OF_NETWORK},
@@ -170,7 +171,12 @@ class RunAddress:
         return self.run[: self.at]
 
     def then(self, *moves: Move) -> RunAddress:
-        """Return the address after ``moves`` from this position. The old run becomes a branch."""
+        """Return the address after ``moves`` from this position. The old run becomes a branch.
+
+        If the run or a branch already continues with ``moves``, it is followed instead. For
+        example, in the run ``a.b.c`` at 1, ``b`` only moves to 2, while ``x`` gives the run ``a.x``
+        with the branch ``a.b.c``.
+        """
         made = (*self.made, *moves)
         runs = dict.fromkeys((self.run, *self.branches))
         run = next((each for each in runs if each[: len(made)] == made), made)

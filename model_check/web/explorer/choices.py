@@ -1,6 +1,9 @@
-"""The possible and the impossible next events at a server, and their effects.
+"""Lists what can happen next at a server, as `Choice`s that a page shows as buttons.
 
-A button changes at most two voters at once, and a configuration has at most one learner.
+`events_at` gives the timers, client requests and other local events. `messages_for` gives the
+messages to the server, and `arrival_of` the choice for one of them. Each event is tried on the
+server's state without advancing the run. Comparing the states before and after gives the effects in
+words, such as "votes for S2", and `reasons` explains a refusal.
 """
 
 from __future__ import annotations
@@ -75,6 +78,7 @@ _NO_STEP = {
     "recording": "This was not recorded.",
     "rules": "The rules allow no step here, within the scope.",
 }
+"""By the kind of subject: why a server has no step for an event."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,7 +91,7 @@ class Choice:
     reason: RefusalReason | None = None
     """Why the server refuses the event or does less than expected, or why it cannot happen."""
     fates: tuple[Move, ...] = ()
-    """The other things that the network may do with the message."""
+    """For a message: the moves that duplicate or lose it, where the network allows them."""
 
 
 def events_at(position: LivePosition, server: NodeId) -> Iterator[Choice]:
@@ -188,6 +192,7 @@ def arrival_of(position: LivePosition, sent: SentRecord) -> Choice:
 
 
 def _choice(position: LivePosition, server: NodeId, event: Any, label: str, move: Move) -> Choice:
+    """Try ``event``, and describe each step that the server may take, or say why there is none."""
     state = position.servers[server - 1]
     outcomes = outcomes_of(position.system.node, server, state, event)
     if not outcomes:

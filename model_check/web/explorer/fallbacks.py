@@ -1,4 +1,9 @@
-"""Enables the allowed deviations (*fallbacks*, `spec.monitor.fallbacks`) that a run needs."""
+"""Enables the allowed deviations (*fallbacks*, `spec.monitor.fallbacks`) that a run needs.
+
+`as_needed_for` takes the run under the subject's profile. For each violation, it tries the run
+again with fallbacks added, and keeps those under which the violation is gone. It repeats this until
+the profile no longer changes.
+"""
 
 from __future__ import annotations
 

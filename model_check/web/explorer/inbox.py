@@ -57,7 +57,10 @@ def inbox_of(position: LivePosition, server: NodeId, *, whole: bool, folds: bool
 
 
 def has_effect(position: LivePosition, message: AnyMessage, *, is_reply: bool = False) -> bool:
-    """Return whether the arrival of ``message`` may change a server now; True if unknown."""
+    """Return whether the arrival of ``message`` may change a server now; True if unknown.
+
+    It looks one reply ahead, and no further; ``is_reply`` marks that second call.
+    """
     node = position.system.node
     server, event = node.arrival(message)
     state = position.servers[server - 1]

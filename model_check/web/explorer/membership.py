@@ -51,7 +51,7 @@ def reason_of_members(
     after: NodeState,
     outputs: Sequence[Output],
 ) -> RefusalReason | None:
-    """Return why a step does no more, if the reason is the configuration; see `reasons`."""
+    """Why a server refuses a change, starts no election or steps down, if its members say why."""
     for each in outputs:
         if isinstance(each, ChangeRefused) and each.reason in _REFUSALS:
             text, rule = _REFUSALS[each.reason]

@@ -1,4 +1,10 @@
-"""Computes everything that the templates show for the page at an address."""
+"""Computes everything that the templates show for the page at an address.
+
+`RunPage` takes the moves of the address, which gives a *position* (the cluster's state) after each.
+A trace brings its positions with it, and offers no moves. The page shows one position, ``here``,
+and marks how it differs from another, ``compared``: the previous one, unless the address pins one.
+The templates call its methods for the servers' buttons, the list of actions and the drawings.
+"""
 
 from __future__ import annotations
 
@@ -43,6 +49,7 @@ class ServerColumn:
     events: tuple[Choice, ...]
     inbox: Arrivals
     evidence: tuple[str, ...]
+    """The rule monitor's variables for this server, in words, such as the votes granted to it."""
 
 
 class CheckStatus(NamedTuple):
@@ -55,7 +62,11 @@ class CheckStatus(NamedTuple):
 
 
 def statuses(positions: Sequence[LivePosition]) -> Iterator[CheckStatus]:
-    """Each property and each rule at the last of ``positions``."""
+    """The status of each property and each rule at the last of ``positions``.
+
+    It is ``violated`` if any action so far has violated it; ``unknown`` if it cannot be checked, as
+    when it needs a hidden field; ``untested`` if the run has not exercised it yet; else ``holds``.
+    """
     here, checker = positions[-1], positions[-1].subject.checker
     properties = properties_of(checker.features)
     alarms = {alarm.name: alarm for each in reversed(positions) for alarm in each.alarms}

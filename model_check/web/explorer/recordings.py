@@ -1,7 +1,10 @@
-"""Findings in other implementations, as runs that can be shown without the implementation.
+"""Stores a finding in another implementation, so that it can be shown without that implementation.
 
-A recording holds a schedule, and what the servers did in each step. It holds no verdict: rules and
-properties are checked when it is shown. A finding that was made in a trace is kept as that trace.
+`record` writes a schedule, and the server's state and outputs after each step, as JSON.
+`read_recording` turns that into servers that look their steps up in a table, by server, state and
+event; any other step is impossible. A recording holds no verdict: rules and properties are checked
+when it is shown. A finding that was made in a trace is kept as that trace.
+
 ``python -m tests.regenerate findings`` writes the recordings in ``findings/``.
 """
 

@@ -1,7 +1,12 @@
-"""A run: moves that are taken one by one, each checked against all properties and rules.
+"""Takes the moves of a run one by one, and checks each against all properties and rules.
 
-A position never changes, and the position after a move is cached. So a page costs one new step,
-however long its run is, and branches share their beginning. A run goes on after a violation.
+A *position* is the cluster after some moves. `take` gives all positions of a run by calling `after`
+for each move. That turns the move into an action of the model, lets the system take it and check
+the properties, and lets a monitor check the rules. Each violation becomes a `RunAlarm` on the new
+position, and the run goes on.
+
+A position never changes, and `after` is cached. So a page costs one new step, however long its run
+is, and branches share their beginning.
 """
 
 from __future__ import annotations
@@ -93,7 +98,9 @@ class LivePosition(RunPosition):
     monitor: RunMonitor
     actions: tuple[SubjectAction, ...] = ()
     messages: tuple[SentRecord, ...] = ()
+    """Every message sent so far. A move such as ``deliver-3`` names one by its number."""
     reached: frozenset[str] = frozenset()
+    """The milestones reached so far. They tell which rules the run has exercised."""
     violated: frozenset[str] = frozenset()
 
 

@@ -1,6 +1,8 @@
 """Converts a schedule into a run that the explorer can step through.
 
-A text schedule only describes its messages, so it must be played first.
+A JSON schedule lists exact actions. A text schedule only describes its messages, so `on_adapter`
+plays it once, without checks, and keeps the actions that were taken. `on_core` does the same
+through the core's own adapter, and converts the messages back into the core's.
 """
 
 from __future__ import annotations

@@ -1,4 +1,10 @@
-"""Searches from a position of a run for the nearest step that reaches a given goal."""
+"""Searches from a position of a run for the nearest step that reaches a given goal.
+
+A goal is a violation of a property, or a milestone, such as the election of a leader. `nearest`
+runs the model checker with the position as its initial state, in bounds just beyond it, for at most
+`MOST_SECONDS`. To find a milestone, it checks the property "this is never reached": the
+counterexample is the way there.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""The code that the servers run: the core, a mutant, all rules but one, or an implementation."""
+"""Builds the *subject* of the explorer: the code that its servers run, and the checks on them.
+
+`core_subject` gives the reference core or a mutant. `subject_without` gives *most general* servers,
+which may take any step that the rules allow, with one rule left out. `implementation_subject` gives
+another Raft, live behind an adapter (`adapter_subject`) or played from a recording. Each returns an
+`ExploredSubject`, so that the other modules step all of them in the same way.
+"""
 
 from __future__ import annotations
 
@@ -34,6 +40,7 @@ from spec.property_forms import Property
 AnySystem: TypeAlias = System[Any, Any, Any, Any, Any, Memory]
 """Servers whose states are `NodeState`s. Their events and messages are ours, or an adapter's."""
 ServersKind: TypeAlias = Literal["core", "mutant", "rules", "adapter", "recording"]
+"""``rules`` stands for the most general servers of `subject_without`."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -44,9 +51,13 @@ class ExploredSubject:
     name: str
     setup: Setup
     system: Callable[[Bounds, Iterable[Property]], AnySystem]
-    """The servers within some bounds, with properties to check."""
+    """Builds a system of these servers, within given bounds and checking given properties. A search
+    asks for tighter bounds; a run that goes on after a violation asks for fewer properties.
+    """
     properties: tuple[Property, ...]
+    """The conditions on the whole cluster that can be checked on these servers."""
     checker: RuleChecker
+    """Checks the rules, which are conditions on one step of one server."""
     adapter_setup: AdapterSetup | None = None
     """The adapter, for another implementation."""
     fallbacks: Fallbacks = ()
@@ -73,7 +84,11 @@ def core_subject(setup: Setup) -> ExploredSubject:
 
 @lru_cache(maxsize=8)
 def subject_without(rule: str) -> ExploredSubject:
-    """Most general servers that need not obey ``rule``, in the scope that shows its purpose."""
+    """Most general servers that obey every rule but ``rule``, to show why it is needed.
+
+    Their *scope* (the number of servers, terms and entries, and the features) is that of the search
+    in `NECESSITY` for this rule. It is fixed: the bounds here only restate it for the explorer.
+    """
     scope = NECESSITY[rule].searches[0]
     servers = most_general_system(scope, (), [each for each in GUARDS if each.id != rule])
     bounds = replace(
@@ -106,6 +121,7 @@ def subject_without(rule: str) -> ExploredSubject:
 
 
 def _checking(system: AnySystem, bounds: Bounds, properties: Iterable[Property]) -> AnySystem:
+    """``system`` with its monitor replaced by one for ``properties``."""
     return System(system.node, system.network, monitor_of(bounds, properties))
 
 
@@ -116,7 +132,10 @@ def implementation_subject(
     hidden: frozenset[str],
     node: Callable[[Bounds], Node[Any, Any, Any, Any]],
 ) -> ExploredSubject:
-    """Return the subject for another implementation, whose ``hidden`` fields are not observable."""
+    """Return the subject for another implementation, whose ``hidden`` fields are not observable.
+
+    ``node`` builds its servers for given bounds. Properties that need a hidden field are left out.
+    """
     properties = properties_of(setup.features)
     judged, _ = judgeable((each for each in properties if each.name not in JUDGED_AS_RULES), hidden)
     return ExploredSubject(
@@ -140,7 +159,7 @@ def adapter_subject(setup: AdapterSetup, learner: Learner) -> ExploredSubject:
 
 
 class _AskedNode(LearntNode):
-    """Servers behind an adapter, of which every failure is shown."""
+    """Servers behind an adapter. If a server fails in a step, that failure is the outcome."""
 
     def __init__(self, learner: Learner, bounds: Bounds) -> None:
         super().__init__(learner, bounds)

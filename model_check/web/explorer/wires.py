@@ -1,7 +1,9 @@
 """Converts a wire, a recording of messages, into a run that the explorer can step through.
 
-A wire has no states. The role, term and vote of a server are those that its messages have last
-shown, and its log is not shown. The verdict is that of ``raft-ref wire``.
+`wire_run` makes an action of each line, and merges neighbours that are one step of a server, such
+as a request's arrival and its reply. A wire has no states, so they are inferred from the messages:
+a server that asks for votes in term 3 is shown as a candidate of term 3. Logs are not shown. The
+verdict is that of ``raft-ref wire``; each finding is marked at the action that holds its line.
 """
 
 from __future__ import annotations
@@ -99,6 +101,8 @@ def wire_run(wire: WireRecording, verdict: WireVerdict) -> TracedRun:
 
 
 class _WireActions:
+    """Turns lines into actions, and tracks the role, term and vote that each server has shown."""
+
     def __init__(self, wire: WireRecording, numbers: dict[ServerLabel, int]) -> None:
         self._wire, self._numbers = wire, numbers
         self._states = dict.fromkeys(numbers.values(), NodeState())
@@ -132,6 +136,13 @@ class _WireActions:
     def _of_call(
         self, line: int, record: dict[str, Any], request: TappedRequest
     ) -> _WireAction | None:
+        """The action for one of the four lines of an RPC.
+
+        ``send`` and ``deliver`` are the request's departure and arrival; ``handled`` and ``return``
+        are the reply's. Only a departure changes a state, that of the sender, and only if the
+        message is *binding*: it counts as evidence of that state, unlike a request that left after
+        a crash.
+        """
         sender, receiver = self._numbers[request.sender], self._numbers[request.receiver]
         event, is_vote = record["e"], request.kind == "vote"
         is_binding = not request.is_after_crash
@@ -185,6 +196,7 @@ class _WireActions:
 
 
 def _continues(current: _WireAction, action: _WireAction) -> bool:
+    """Whether ``action`` is part of ``current``: its reply, or one more like send or apply."""
     last, record = current.records[-1], action.records[0]
     if current.server != action.server:
         return False

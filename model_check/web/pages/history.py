@@ -1,4 +1,9 @@
-"""The page of ``raft-ref linearizable``: the timeline around an operation that cannot be placed."""
+"""The page of ``raft-ref linearizable``: the timeline around an operation that cannot be placed.
+
+The linearizability search orders operations until it reaches an *impasse*: none can come next with
+the answer that its client got. `history_timeline` draws the operations around that point as bars,
+in lanes by client. `write_histories` writes the page.
+"""
 
 from __future__ import annotations
 
@@ -35,6 +40,10 @@ class OperationBar(NamedTuple):
 
     line: AnyOperationLine
     kind: Literal["placed", "stuck", "refused", "unknown", "later"]
+    """``placed``: ordered before the impasse. ``refused``: its answer would be wrong if it came
+    next; ``stuck`` is the first of those. ``unknown``: it has no known outcome. ``later``: invoked
+    after the stuck one was answered.
+    """
     number: int = 0
     """Its place in the order, from 1, if it has one."""
     remark: str = ""

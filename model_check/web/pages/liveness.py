@@ -1,4 +1,10 @@
-"""Pages about liveness: tables of topologies, and a page with the lassos of each failure."""
+"""Writes the pages about liveness: an index with tables, and a page for each cell that fails.
+
+A row of a table is a topology (which links are dead), a column is a set of features, and a cell is
+one check. A failure is shown as a *lasso*: a *stem* of steps that leads to a cycle, which repeats
+for ever without progress. `write_liveness` writes a table that is already checked.
+`write_liveness_study` runs the checks for the project's site, and links lassos to the explorer.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Pages about the bug catalogue, the rules and the proof, made from templates."""
+"""Writes the pages about the mutants (the bug catalogue), the rules and the proof.
+
+`write_mutants` shows the results of searches that have just run, and `write_rules` the rules.
+`write_gallery` writes all pages for the project's site without searching: it replays the *kept*
+run, a stored counterexample, of each mutant and of each rule that safety needs.
+"""
 
 from __future__ import annotations
 

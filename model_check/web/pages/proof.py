@@ -1,7 +1,11 @@
 """Draws the structure of the proof as a matrix, with a dot wherever one formula needs another.
 
-"Needed" means that the formula is in an unsat core (`UNSAT_CORES`); another proof may need others.
-The cores are keyed by obligation: ``kind/[action/]formula/part``.
+In `proof_drawing`, a row is a hypothesis and a column is a goal. The solver proves a goal as many
+*obligations*, and `UNSAT_CORES` holds the hypotheses that it used for each; another proof may need
+others. A column has a dot for each hypothesis of any of its obligations.
+
+An obligation is named ``kind/[action/]formula/part``. The kind ``consecution`` says that the action
+preserves the formula, ``lemma`` and ``property`` that the formula follows from others.
 """
 
 from __future__ import annotations

@@ -3,6 +3,10 @@
 An action is a dot with a word for its cause and one for its effect, so that a dozen actions fit
 beside the logs on one screen. Messages without an effect are folded: their dots are small, close
 together, and have no words. `diagram` is the long form, with every field that an action changes.
+
+`timeline` places the dots from left to right, each clear of the words of the previous dot in its
+row. It then splits each server's line into periods of one role and term, and draws each message as
+a curve that bends around the dots in its way.
 """
 
 from __future__ import annotations
@@ -221,7 +225,11 @@ def _arrived(moments: Sequence[AnyMoment], dots: Sequence[Dot]) -> Iterator[Mess
 
 
 def _bend(start: Dot, end: Dot, between: Sequence[Dot]) -> float:
-    """Return the least bend that keeps an arrow clear of the dots ``between``, or else the best."""
+    """Return the least bend that keeps an arrow clear of the dots ``between``, or else the best.
+
+    The arrow is a quadratic Bézier curve whose control point is moved sideways by the bend. It
+    crosses the row of a dot at the parameter ``t``, and ``clearance`` measures the distance there.
+    """
     width, height = end.x - start.x, end.y - start.y
     crossed = [(t, dot) for dot in between if 0 < (t := (dot.y - start.y) / height) < 1]
 
