@@ -1,7 +1,9 @@
-"""Says how a check compares with the base of ``--against``.
+"""Words for ``--against``, which compares a check with a *base*: the code before a change.
 
-An old violation does not fail the check. To save time, some occurrences are only *presumed* old,
-since they resemble an old one.
+A violation is *old* if the base has it too, and then does not fail the check. To save time, some
+occurrences are only *presumed* old, since they resemble an old one. `against_rows` lists the old
+violations for ``--verbose``, and `against_caveats` for the default output. The two notes warn of
+changed lines that no run has tested.
 """
 
 from __future__ import annotations
@@ -35,7 +37,7 @@ def against_rows(against: AgainstPart | None) -> Iterator[AnswerRow]:
 
 
 def against_caveats(against: AgainstPart | None) -> Iterator[Caveat]:
-    """Yield the rows of the default output on the old violations."""
+    """Yield the default output's rows on old violations: a label, then ever shorter wordings."""
     if against is None:
         return
     counts = Counter(plain_name(old.violates) for old in against.old)

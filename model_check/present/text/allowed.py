@@ -1,4 +1,9 @@
-"""Plain words for the deviations from Raft that a check allows: the row "allowed"."""
+"""Plain words for the deviations from Raft that a check allows: the row "allowed".
+
+A *deviation* is a known, safe way in which a library differs from a rule, and a *profile* is a set
+of them. `ALLOWED` has a phrase for each built-in one, and `allowed_caveat` lists the phrases of a
+profile in one row, so that a pass says what it has let through.
+"""
 
 from __future__ import annotations
 

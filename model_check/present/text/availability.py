@@ -1,4 +1,10 @@
-"""Describes limits of availability: stalls under a lasting fault, which fail no check."""
+"""Words for *limits of availability*: the cluster stalls while a fault lasts, as Raft allows.
+
+For example, the leader's disk hangs, and nothing is committed while it does. Unless the library
+promises to survive that fault, the stall is reported but fails no check. The default output has one
+row for all limits (`availability_caveat`), and ``--verbose`` a block for each
+(`availability_lines`).
+"""
 
 from __future__ import annotations
 
@@ -10,7 +16,12 @@ from model_check.present.text.summary import as_rows, count
 
 
 def availability_caveat(limits: Sequence[AvailabilityLimit]) -> Caveat:
-    """Return the row of the default output, which is empty without ``limits``."""
+    """Return the row "can stall": its label, then three ever shorter wordings of its text.
+
+    The layout prints the longest that fits: the limits with their *cures* (the feature or change
+    that would end the stall), their names alone, or their number. Without ``limits`` the text is
+    empty, and the row is not shown.
+    """
     if not limits:
         return "can stall", ""
     start = "under a lasting fault"
@@ -25,7 +36,11 @@ def availability_caveat(limits: Sequence[AvailabilityLimit]) -> Caveat:
 
 
 def limit_rows(limit: AvailabilityLimit) -> list[tuple[str, str]]:
-    """Return the labels and texts that explain a limit."""
+    """Return a label and a text for each known fact about a limit.
+
+    ``outcome`` is the progress that was not made, ``mechanism`` is how the fault stops the healthy
+    servers, and ``run`` has the library's settings.
+    """
     rows = (
         ("fault", limit.fault),
         ("outcome", limit.outcome),
@@ -38,7 +53,7 @@ def limit_rows(limit: AvailabilityLimit) -> list[tuple[str, str]]:
 
 
 def availability_lines(limits: Sequence[AvailabilityLimit]) -> Iterator[str]:
-    """Yield the lines of the verbose output."""
+    """Yield for each limit its name, its `limit_rows`, and where its run is saved."""
     for limit in limits:
         yield f"limit of availability: {limit.name}"
         saved = f"{limit.file_name}, beside details.txt or in DIR/limits of --save-schedule"

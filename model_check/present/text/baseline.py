@@ -1,4 +1,7 @@
-"""The rows on the entries of the baseline that a check has seen again, missed or added."""
+"""The rows on the *baseline*, the user's file of accepted findings.
+
+They say which of its entries a check has seen again, missed or added.
+"""
 
 from __future__ import annotations
 
@@ -27,7 +30,11 @@ def baseline_rows(
 
 
 def entries_caveat(label: str, entries: Mapping[int, Signature], remark: str = "") -> Caveat:
-    """Return a row that names ``entries`` by their number in the file, since their text is long."""
+    """Return a row that names ``entries`` by their number in the file, since their text is long.
+
+    The row is the label, a text such as "baseline entries 1 (...), 3 (...)", and a shorter wording
+    that only counts them. ``entries`` is keyed by index from 0.
+    """
     names = {index + 1: plain_name(entry.violates) for index, entry in entries.items()}
     listing = ", ".join(f"{index} ({name})" for index, name in names.items())
     text = f"baseline {'entries' if len(names) > 1 else 'entry'} {listing}"

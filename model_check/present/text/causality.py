@@ -2,6 +2,10 @@
 
 The explanation of a counterexample uses this to pick the steps that matter, and to point out
 delayed messages and entries that never reached the disk.
+
+`deliveries_in` matches each delivery with the action that sent its message. With that, `path_from`
+finds the steps that carry a breach to the final violation, and `is_delayed` the messages that are
+out of date. `stays_in_memory` follows one server's later steps up to its crash.
 """
 
 from __future__ import annotations

@@ -1,4 +1,11 @@
-"""Explains a violating run: its consequence, the rule to blame, and the decisive steps."""
+"""Explains a violating run: its consequence, the rule to blame, and the decisive steps.
+
+`ExplainedRun.cause` builds one entry of the default output, in one of two forms. If the run shows a
+consequence, such as a lost commit, the entry leads with that, and names the broken rules after it.
+If the run only breaks a rule, the entry leads with the rule, says what that risks, and what the
+search for a consequence has found. Both have labelled rows of evidence (``_rows``), and the run's
+steps as `story` retells them, with a remark under each decisive one (``_marks``).
+"""
 
 from __future__ import annotations
 
@@ -75,7 +82,13 @@ class ExplainedRun:
 
     run: AnyReplay
     blamed: BlamedBreaches
+    """The run's breaches: the one to blame, others that the violation needs too (``candidates``),
+    and those that it does not need (``needless``).
+    """
     consequence: Consequence | None = None
+    """What all runs of the cause have shown, and how far the search for worse got; None without
+    such a search. `consequence_text` is about this run alone.
+    """
     harmful: Collection[str] = ()
     """The `harmful_rules` of the whole report."""
 
@@ -86,6 +99,9 @@ class ExplainedRun:
 
     @property
     def _violation(self) -> Violation:
+        """The violation that ends the run. Its property is `TOTALITY` if a server crashes or
+        hangs.
+        """
         assert self.run.violation is not None
         return self.run.violation
 

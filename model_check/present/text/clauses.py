@@ -1,7 +1,10 @@
 """Describes one step of a Raft server as clauses, such as "votes for S2 in term 3".
 
-Each clause has a weight for how much it is likely to matter to someone who debugs the run. `story`
-joins the clauses into sentences, and shows the heaviest steps of a long run.
+`step_clauses` gives the step's *trigger*, the message or event ("gets a vote request"), and then
+its *effects*, which it finds by comparing the server's state before and after. Each clause has a
+weight for how much it is likely to matter to someone who debugs the run, and topics that relate it
+to Raft's rules. `story` joins the clauses into sentences, and shows the heaviest steps of a long
+run.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""Marks the causes that are known bugs, and counts them."""
+"""Marks the causes that are known bugs of the library under check, and counts them.
+
+`marked` puts the bug's name in parentheses before a cause's title and before each of its shorter
+summaries, so that the name shows whichever of them the layout picks.
+"""
 
 from __future__ import annotations
 
@@ -35,8 +39,12 @@ def with_mark(cause: AnswerCause, mark: str) -> AnswerCause:
 
 
 def known_caveat(causes: Iterable[Sequence[KnownMatch]]) -> Caveat:
-    """Return the row that says how many of the ``causes`` are known bugs, since the output may not
-    show them all."""
+    """Return the row that says how many causes are known bugs, since the output may not show all.
+
+    ``causes`` has the matching bugs of each cause; one counts only if all its matches are
+    confirmed. The row is a label, a text and a shorter wording. It is empty for a single cause, or
+    if none counts.
+    """
     are_known = [bool(cause) and all(match.is_confirmed for match in cause) for cause in causes]
     if len(are_known) < 2 or not any(are_known):
         return "known", ""

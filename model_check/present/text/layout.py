@@ -79,7 +79,12 @@ def command_lines(words: Sequence[str]) -> list[str]:
 
 
 class _Page:
-    """The paragraphs of an answer, while they are being shortened."""
+    """The paragraphs of an answer, while they are being shortened.
+
+    The underscored fields are its sections. ``_worst`` has the title and rows of the first cause,
+    and ``_steps`` those of its steps that are still shown. ``_others`` has all remaining causes,
+    and ``_further`` the summaries of those that still have one; the rest are only counted.
+    """
 
     def __init__(self, answer: ShortAnswer, replay: Sequence[str], details: Sequence[str]) -> None:
         self._headline = Paragraph("", [[answer.headline]], indent=2)

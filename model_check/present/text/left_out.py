@@ -1,4 +1,8 @@
-"""The faults and timer reports that an adapter lacks, and about which a pass says nothing."""
+"""The note on what an adapter cannot do, and a pass therefore says nothing about.
+
+An adapter declares the optional parts of the protocol that it provides. Without ``restart``, for
+example, no server is ever restarted, and the note lists "restarts (no restart)".
+"""
 
 from __future__ import annotations
 
@@ -19,7 +23,7 @@ FAULTS = {
     ELECTION_TIMER: "timer resets",
     ELECTION_TIMEOUTS: "random timeouts",
 }
-"""Each fault or report, by the name that an adapter must provide for it."""
+"""By the name of an optional part of the protocol: what goes untested without it."""
 
 
 def notes_on_left_out(provided: Collection[str], left_out: Collection[str]) -> Iterator[Note]:

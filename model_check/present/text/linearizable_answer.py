@@ -79,6 +79,7 @@ def _headline(outcome: HistoryOutcome) -> str:
 
 
 def _violation(judged: JudgedHistory) -> RefutedLines | None:
+    """Return the refutation, unless other initial values of the keys may explain the history."""
     found = judged.found
     return found if isinstance(found, RefutedLines) and not judged.may_be_right else None
 

@@ -1,5 +1,10 @@
 """The output of ``raft-ref adapter test``: the faults of the adapter, and how many mutants could be
-seen through the fields and events that it provides."""
+seen through the fields and events that it provides.
+
+`describe_self_test` prints the verdict, a row for each check of the adapter up to the first that
+failed, and what the adapter *lacks*. The mutants, typical bugs of Raft, serve as a measure for
+that: each missing field or event is listed with the number of them that it would hide.
+"""
 
 from __future__ import annotations
 

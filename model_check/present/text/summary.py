@@ -1,7 +1,11 @@
 """The ``--verbose`` text of ``raft-ref check`` with bounds, and phrases that other commands share.
 
+`summary` puts together a headline, labelled rows and notes. The other functions each word one part:
+the bounds (`describe_bounds`), the work (`describe_figures`, `describe_means`), a violation
+(`describe_violation`), or why a search or a replay ended without one.
+
 A *milestone* is an event, such as a commit, that shows how far the runs got. A property is
-*vacuous* if no run has reached a milestone without which it cannot fail.
+*vacuous* if no run has reached a milestone without which it cannot fail; `warnings` names those.
 """
 
 from __future__ import annotations

@@ -1,7 +1,10 @@
-"""The words in which a search of a Raft implementation describes its work, and a finding.
+"""The parts of the text on a check of another Raft that all kinds of search share.
 
-Each kind of search turns its result into a `VerdictText`. `model_check.conform.output` combines
-that with the verdict and the causes of the check.
+Each kind of search turns its result into a `VerdictText`: labelled rows, notes and advice, but no
+verdict yet. `model_check.conform.output` combines that with the verdict and the causes of the
+check. This module has the common rows and notes (`describe_adapter`, `describe_rules`), the verbose
+lines on a finding (`finding_details`), and the whole text for a replay (`text_of_replay`) and for
+an adapter that has failed (`text_of_failure`).
 """
 
 from __future__ import annotations

@@ -1,5 +1,10 @@
-"""Wordings for the default output, whose reader knows Raft but not this tool: a finding in the
-field's terms, and short forms of long lists of properties and rules."""
+"""Wordings for the default output, whose reader knows Raft but not this tool.
+
+`plain` and `plain_mismatch` reword how a step breaks a rule, for example with a phrase in place of
+a formula. The other functions shorten long lists of rules by counting them per topic, as in "3
+rules on votes (2), acks (1)". They give several wordings, of which the layout prints the longest
+that fits.
+"""
 
 from __future__ import annotations
 
