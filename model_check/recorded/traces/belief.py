@@ -3,6 +3,10 @@
 A line may omit fields, so the checker keeps a set of possible states for each server. For example,
 if a line shows that a RequestVote arrives, but neither the vote nor a reply, the server may have
 voted in one belief and not in another. Later lines eliminate beliefs.
+
+A server's first belief comes from `first_belief`, or from `belief_amid` if its start has no line.
+The trace may then omit the entries that the server already has. These *unshown* entries are treated
+like a snapshot at the ``beginning`` of the log, although they need not be committed.
 """
 
 from __future__ import annotations

@@ -1,14 +1,17 @@
 """The states in which a server may be after a step that was observed only in part.
 
-For each field that was not observed, these are the values that the event may have caused: a message
-may change the log, a request for a vote may change the vote, and so on. They include everything
-that Raft allows, with three restrictions that exclude no run:
+`candidates` yields every combination of a term, role, vote, log, snapshot index and commit index.
+An observed field has one value. Any other field has the values that the event may have caused. For
+example, after an AppendEntries with two new entries, the log may have none, one or both of them.
+Most candidates break a rule; `estimator` rejects those.
+
+The values include everything that Raft allows, with three restrictions that exclude no run:
 
 - A term that no message names rises by one at most.
 - The commit index is one that some rule may give as the highest, or the one that is observed next.
 - A log is compacted only when that shows, or when a snapshot arrives.
 
-Most candidates break a rule; `estimator` rejects those.
+A log's *base* is the last entry that its snapshot covers.
 """
 
 from __future__ import annotations

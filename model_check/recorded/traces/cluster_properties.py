@@ -1,15 +1,19 @@
 """The properties of Figure 3 that are about all servers together, checked over a whole trace.
 
-`spec.properties` defines the same properties for an engine, which stores a small history with every
-state. A trace has a single long history instead, so the time for a step must depend on what the
-step changes, not on the length of the logs.
+`ClusterProperties` remembers the first leader of each term, each server's votes, the first entry
+with each index and term, and the first entry committed at each index. A later fact that differs is
+a violation. For Leader Completeness, it also keeps the log with which each leader was elected.
+Facts come from three sources:
 
-Two things are known of servers: what their own lines show, and what their messages say to others. A
-server that sends AppendEntries leads the term, and one that grants a vote has voted. So two leaders
-of a term are found even if neither has a line.
+- `update`: the state on which all beliefs about a server agree.
+- `show`: the fields that a line states directly, if the server's state is uncertain or a step may
+  span several lines.
+- `tell`: a message. A server that sends AppendEntries leads the term, and one that grants a vote
+  has voted. So two leaders of a term are found even if neither has a line.
 
-A snapshot says that its last entry is committed. By Log Matching, that entry stands for all before
-it, so logs with different bases are compared from their ends, back to an entry that they share.
+A trace is long, so unlike in `spec.properties`, a step looks only at the entries that it changes or
+commits, from the last backwards. A snapshot says that its last entry, the *base*, is committed. By
+Log Matching, that entry stands for all before it.
 """
 
 from __future__ import annotations
@@ -129,10 +133,14 @@ class ClusterProperties:
         default_factory=SpillingDict
     )
     _positions: NumberedDict[tuple[Index, Term], LogPosition] = field(default_factory=NumberedDict)
+    """For Log Matching: the first entry seen with each index and term."""
     _committed: NumberedDict[Index, FirstCommit] = field(default_factory=NumberedDict)
+    """For Leader Completeness: each committed entry, with the earliest term of its commit."""
     _last_committed: Index = 0
     _bases: NumberedDict[Index, Term] = field(default_factory=NumberedDict)
+    """The term of each snapshot's last entry."""
     _applied: NumberedDict[Index, Entry] = field(default_factory=NumberedDict)
+    """For State Machine Safety: the first entry applied or called committed at each index."""
     _elected: list[LeaderOfTerm] = field(default_factory=list)
     """The leaders, in ascending order of their terms."""
     _last: dict[NodeId, LastCertain] = field(default_factory=dict)

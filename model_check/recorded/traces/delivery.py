@@ -1,4 +1,9 @@
-"""Matches each message that arrives in a trace with a sent message, to detect invented messages."""
+"""Matches each message that arrives in a trace with a sent message, to detect invented messages.
+
+`Delivery.add` stores each sent message under a key that leaves out its entries. `was_sent` looks an
+arrival up, and accepts a missing message if its sender may have sent it without a line. If the
+receiver logs only the number of entries, `full_message` supplies them from the sender's side.
+"""
 
 from __future__ import annotations
 

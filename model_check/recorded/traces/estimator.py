@@ -1,16 +1,18 @@
 """Estimates in which states a server may be, and checks the steps that it may have taken.
 
-If a step was observed completely, the server is in one state after it. Otherwise `candidates` gives
-the possible values of the fields that were not observed, and the states are kept to which a step
-leads that breaks no rule. So a trace conforms if it can be completed without breaking a rule.
+`EstimatedServer.possible_steps` pairs each belief with each of its `candidates`, and runs the rules
+on the pair. `EstimatedServer.after` makes the results of the legal pairs the new beliefs. Other
+methods roll the beliefs back after a crash that lost writes, or overwrite them with what a line
+shows.
 
-The commit index is hardly ever such a choice. If it was not observed, the highest is taken that the
-rules allow and that does not exceed the one observed next. To know early that an entry is committed
-forbids a server nothing, so this excludes no run. Only if no rule can decide whether an entry was
-committed, since a message could not be read or arrived before the trace, both cases are considered.
-A read is the exception: it must reflect the commit index. So it is compared only with what lines
-have shown to be committed. The base of a log is chosen like the commit index: the highest.
-Three rules of membership are exceptions, too; `claims` leaves them out.
+An unobserved commit index would multiply the beliefs, so only the highest is kept that the rules
+allow and that does not exceed the one observed next. Knowing early that an entry is committed
+forbids a server nothing, so this excludes no run. The same goes for the snapshot index. A commit
+index is *guessed* if no rule can check it, because a message could not be read or arrived before
+the trace. It may then be kept beside the highest checked index.
+
+Two kinds of rules are stricter with a higher commit index. A read is therefore compared only with
+what lines have shown to be committed, and `claims` turns off three rules of membership.
 """
 
 from __future__ import annotations

@@ -1,6 +1,9 @@
 """Checks a trace, and enables the fallbacks that it needs.
 
-`spec.monitor.fallbacks` has these deviations. Each is allowed only if it removes a violation.
+A *fallback* is a built-in deviation from the paper (`spec.monitor.fallbacks`) that may be enabled
+automatically. `judge_with_fallbacks` checks the trace, and for the first fault of each name checks
+it again with further fallbacks. A fallback is kept only if the fault disappears and the check gets
+at least as far. This repeats until the profile stops changing.
 """
 
 from __future__ import annotations

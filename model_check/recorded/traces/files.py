@@ -1,4 +1,10 @@
-"""Reads a trace from files, and records which files and lines were used or skipped."""
+"""Reads a trace from files, and records which files and lines were used or skipped.
+
+`read_trace` groups the files into *logs*: one file, or the files of a rotated log in order. It
+passes each log's records to the reader of the format, and skips all other lines. Skipped input that
+may belong to the trace, such as an unreadable file while some server has no steps, becomes a
+*doubt*, which rules out the verdict ``conforms``.
+"""
 
 from __future__ import annotations
 

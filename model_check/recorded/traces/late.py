@@ -1,17 +1,19 @@
-"""Accepts the non-atomic steps of a threaded server. A step *comes apart* if its effects or
-messages appear in the trace later than the event that caused them.
+"""Explains the steps of a threaded server, whose effects and messages may show late in a trace.
 
-In Figure 2, a step changes the state and sends its messages at once. In a server with threads, the
-term may show before the vote, a log when its disk has written it, and a message may leave when the
-server is in another role or term. Such a step breaks rules although the server is correct. It is
-accepted if it is explained by the past of the server (`Past`):
+In Figure 2, a step changes the state and sends its messages at once. With threads, a step *comes
+apart*: the term may show before the vote, and a message may leave when the server is already in
+another term. If the rules reject a step, `Past.explanations` therefore tries it again:
 
-- A change of state may be the effect of an earlier message.
-- A message, or the answer to a client, is checked against what was true when it was made: against
-  the last state in each role and term. Within these, whatever a message may say only grows.
-- A candidate may show before its vote for itself does (`VOTES_LATER`).
-- After a crash, the stored state may be older or newer than the one that was seen last, as long as
-  it has what messages have promised (`_stored`, and `promises` for term and vote).
+- The change of state is checked with each recently received message as its cause.
+- Each message or answer to a client is checked separately, and must be legal in one of the server's
+  last states in each role and term. For example, a follower of term 3 may still send an
+  AppendEntries that it built as the leader of term 2.
+- After a crash, the stored state may be older or newer than the one that was seen last. It must
+  only have what the server's messages have promised: `Past._stored` for the log, and `promises` for
+  the term and the vote.
+
+A candidate may also show before its vote for itself (`VOTES_LATER`). For a step that remains
+unexplained, `may_only_be_late` lists further cases that are only potential violations.
 """
 
 from __future__ import annotations

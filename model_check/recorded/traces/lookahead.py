@@ -1,8 +1,10 @@
 """Lookahead: a trace shows much about a step only later, or in the lines of other servers.
 
-A trace is read to its end before it is checked. Thus many values that a step does not show need not
-be guessed: how long a leader's log had become, how much was committed, and which entries a message
-had of which only the number was logged.
+A trace is read to its end before it is checked, so many omitted values need not be guessed.
+`Lookahead.upcoming` summarises the rest of a server's steps as an `Upcoming`, which is computed
+backwards from the last step. For example, if a leader's next line sends entries up to 9, its log
+must reach 9 by then, and `candidates` tries that length. `Lookahead.entry` finds an entry that any
+line of any server shows.
 """
 
 from __future__ import annotations

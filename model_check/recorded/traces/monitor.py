@@ -1,4 +1,14 @@
-"""Checks a trace's steps in order against the rules, and tracks each server's possible states."""
+"""Checks a trace's steps in order against the rules, and tracks each server's possible states.
+
+`TraceMonitor.check` takes one step. It verifies that an arriving message was sent, and checks what
+the line proves by itself. It then asks the `TracedServer` for the legal ways to take the step,
+advances the server's beliefs, and checks the cluster properties, snapshots and reads. `check_plain`
+first tries the fast path.
+
+If no way is legal, there are three outcomes. A *violation* is proven whatever lines are missing. A
+*potential violation* is noted, and the check goes on from the state that the line shows. The step
+is *inconclusive* if the trace shows too little to apply the rules.
+"""
 
 from __future__ import annotations
 

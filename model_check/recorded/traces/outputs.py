@@ -1,9 +1,13 @@
 """Completes the outputs of a step in a trace from the log that its server is believed to have.
 
-A trace may show only the number of entries in a message, or only the index of an applied entry. It
-may also begin with a log whose entries it does not show. A snapshot stands for these entries,
-although the server may still hold, send and apply them. The same goes for entries that the server
-compacts, except that those are known, and are compared.
+`outputs_of` returns the outputs that the rules will see. It fills in what the trace omits, such as
+the entries of a message of which only the number was logged.
+
+The rules cannot look into a snapshot, but a server may still send and apply entries that one
+covers. So requests are trimmed: with a snapshot up to index 5, entries 4 to 7 become entries 6 and
+7 after prevLogIndex=5. `_above_snapshot` does this for entries that the trace never showed.
+`_above_base` does it for entries that the server has compacted, which are known, and so are
+compared first.
 """
 
 from __future__ import annotations

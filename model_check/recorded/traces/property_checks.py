@@ -1,4 +1,15 @@
-"""Checks a step of a trace against the properties, and against what other lines have shown."""
+"""Checks a step of a trace against the properties, and against what other lines have shown.
+
+The monitor calls `PropertyChecks` at several points of a step. Before the rules, `check_sender`
+checks what an arriving message proves about its sender, and `check_line` whether the server
+contradicts its own earlier votes and acknowledgements. After the rules, `check_step` checks the
+properties on the estimated state.
+
+The hard case is a server with two votes in one term. Some deviations clear or move a vote when the
+leader's request arrives, and that request may have no line. So the change is accepted if the
+profile and a known leader explain it (`_is_allowed`). It is inconclusive if such a request merely
+may have arrived (`_note_doubt`), and otherwise a violation.
+"""
 
 from __future__ import annotations
 
@@ -77,6 +88,7 @@ class PropertyChecks:
     _leaders: PossibleLeaders | None = None
     """Built on first use, since it reads the whole trace."""
     _doubt: InconclusiveStep | None = None
+    """The last step that `_note_doubt` has made inconclusive; `doubt_about` returns it."""
 
     # --- what lines say by themselves ---
 

@@ -1,9 +1,13 @@
 """LinearizableReads, as far as a trace shows what happened before a read began.
 
-The order of the lines of different servers says nothing about time. A commit precedes a read only
-if a chain of lines of one server, and of messages between servers, leads from it to the read
-(Lamport's *happened before*), or if the trace claims to be chronological. Only what lines say is
-used, never an estimated state. So no missing line can cause a false positive.
+`TracedReads` works like a Lamport clock whose value is the highest known commit. Each server has
+one, each message carries its sender's, and an arrival raises the receiver's. A read remembers the
+value at its beginning, and must not be answered at a lower index. For example, S1 commits entry 5
+and then sends any message to S2. A read that begins at S2 after the arrival must reflect entry 5.
+
+The order of the lines of different servers counts only if the trace claims to be chronological.
+Only what lines say is used, never an estimated state. So no missing line can cause a false
+positive.
 """
 
 from __future__ import annotations
@@ -51,6 +55,7 @@ class TracedReads:
         self._sent_plain: Blocks[bytes, ShownCommit] = Blocks()
         """Like `_sent`, for the messages of routine steps, by their block and key."""
         self._pending: dict[NodeId, dict[ReadId, ShownCommit]] = defaultdict(dict)
+        """Each server's unanswered reads, with the commit that each must reflect."""
 
     def check(self, step: TraceStep) -> TraceViolation | InconclusiveStep | None:
         """Add the next step, and check the reads that it answers."""

@@ -3,6 +3,11 @@
 If a line does not show a field, the rules choose its value. So a deviation may come to light later,
 and under another rule: a leader commits by a smaller quorum without showing its commit index, and
 then seems to apply an entry that is not committed.
+
+So `Refusals` keeps the candidate steps that the rules rejected on the way. At a violation,
+`Refusals.tolerating` returns the deviations that would have allowed any of them, and `fallbacks`
+tries these. Separately, `changing_a_vote` finds the deviations that let a leader's request change a
+vote, by testing each on a made-up heartbeat.
 """
 
 from __future__ import annotations

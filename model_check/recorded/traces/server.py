@@ -1,7 +1,18 @@
 """Tracks one server's possible states and its disk, and decides whether a broken rule is a proven
 violation or only a potential one.
 
-A *way* to take a step is a `CheckedStep`: one choice of values for the fields that the trace omits.
+The monitor drives a `TracedServer` through each step. `prepare` records the cause, such as a
+completed write. `allowed_steps` returns the legal *ways* to take the step, each a `CheckedStep`
+with one choice of values for the omitted fields, and `take` makes their results the new beliefs. If
+no way is legal, `broken_rule` picks the rule to report.
+
+How much that proves depends on the server. If it is *certain*, none of its steps is missing. If it
+is also *exact*, each line shows a whole step, and a broken rule is a violation. A server that is
+only certain may show its effects late (`late`), which exempts some rules. For an uncertain server,
+nearly every broken rule is only a potential violation.
+
+The disk is followed through ``persist`` lines. A restart must keep what they stored
+(`_lost_write`), and a message must not leave before its state is durable (`premature`).
 """
 
 from __future__ import annotations
@@ -103,13 +114,17 @@ class TracedServer:
     has_writes: bool
     """Whether the trace has ``persist`` lines."""
     vote: StoredVote
+    """The term and the vote that a restart must keep. Unlike `durable`, this and `_log` also work
+    if some writes have no line."""
     _log: StoredLog
     promises: Promises = field(default_factory=Promises)
     offered: Index = 0
     """The highest index of a snapshot that has arrived."""
     refusals: Refusals = field(default_factory=Refusals)
     _past: Past = field(default_factory=Past)
+    """Recent messages and roles, which explain late effects."""
     _earlier: EarlierStates = field(default_factory=EarlierStates)
+    """Recent beliefs, to which a crash may return."""
     _running: RuleChecker | None = None
     """While the server is shut down: the checker to use again after its restart."""
 

@@ -3,6 +3,10 @@
 Some deviations clear or move a vote once the server hears from the leader of the term. That request
 may have no line, be in a file that is checked later, or be of an unknown kind. So a changed vote
 proves a violation only if the trace's messages and claims rule out every such leader.
+
+`PossibleLeaders.elected` yields the servers that may have won the term: those that send its
+requests, or else any for which the known votes leave a quorum. `heard` keeps those whose request
+has reached the voter, or may have without a line.
 """
 
 from __future__ import annotations

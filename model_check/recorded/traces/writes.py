@@ -1,10 +1,17 @@
 """Tracks the state that a server's ``persist`` lines have stored, and finds losses at a restart.
 
-A write may complete long after the step that made it, and no state need show what it stores. So the
-stored log is sought among all logs that the server has held, was sent, or may have made as leader.
-A crash may also keep writes that have no line yet. These may raise the term, and remove the entries
-that conflict with the log of a later leader. A deviation may also change the vote. Everything else
-must stay, though an older snapshot and the entries after it may stand for the stored snapshot.
+`StoredVote` follows the term and the vote, and `StoredLog` the log and the snapshot. In each,
+``add`` sees every step, ``store`` sees a completed write, and the ``lost_...`` methods compare a
+restart with what was stored.
+
+A write may complete long after its step, and its line may show only a last index. So
+`StoredLog.store` seeks the stored log among the prefixes of all logs that the server has held, was
+sent, or may have made as leader.
+
+A crash may also keep writes that have no line yet. For example, entries 1 to 5 are stored, and a
+later leader sends another entry 4. A restart must then have only entries 1 to 3, which
+`StoredLog.required` computes. Such writes may also raise the term, or change the vote under a
+deviation. An older snapshot and the entries after it may stand for the stored snapshot.
 """
 
 from __future__ import annotations
@@ -137,7 +144,9 @@ class StoredLog:
     logs: tuple[Chain, ...] = ()
     """The logs that the last write may have stored; empty if no line explains it."""
     _end: Index = 0
+    """The last index that a write has stored. It is known even if `logs` is empty."""
     _base: LogBase = _NO_BASE
+    """The last entry of the stored snapshot."""
     _least_term: Term = 0
     """The server's highest term since it started. It rejects the requests of earlier terms."""
     _offered: dict[tuple[Term, Chain], Chain] = field(default_factory=dict)

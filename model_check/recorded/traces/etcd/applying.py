@@ -1,4 +1,9 @@
-"""Adds to the steps in an etcd trace the configurations that each server applies and reports."""
+"""Adds to the steps in an etcd trace the configurations that each server applies and reports.
+
+A line shows the server's voters, but not the index of their entry.
+`AppliedConfigurations.completed` looks for the last committed configuration entry with those
+voters. If it is beyond the one applied so far, the step is taken to apply it.
+"""
 
 from __future__ import annotations
 

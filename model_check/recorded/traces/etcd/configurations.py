@@ -1,10 +1,13 @@
 """Infers the configuration entries of a trace of etcd, and when each server applies them.
 
-A ``ChangeConf`` names the servers to add and remove. It does not say whether the change goes
-through a joint configuration, and the application may cancel it when it is committed. The later
-lines choose among these three outcomes; any other ``conf`` breaks MEMBERS-APPLIED.
+A ``ChangeConf`` names the servers to add and remove. Its outcome is not logged: a joint
+configuration, a direct change, or none if the application cancels it. `Configurations` finds it in
+three passes. It rebuilds the configuration entries of each leader: those inherited from an earlier
+leader, and its own. It credits the ``conf`` of each line to the last such entry that the server has
+committed. Each entry then takes the outcome that servers reported; any other ``conf`` breaks
+MEMBERS-APPLIED.
 
-No line has the index that is applied. It is taken to be that of the last committed configuration
+No line has the index that is applied. `applying` takes that of the last committed configuration
 entry with the voters that the server shows. Learners are in no line, so entries name none.
 """
 

@@ -1,13 +1,17 @@
 """Finds out how much of the last batches before a crash had reached the disk.
 
-etcd logs ``Ready`` when it hands a batch to the application, which then writes it and sends its
-messages. With ``AsyncStorageWrites``, it takes further batches meanwhile, and writes them in order.
-So a crash may lose the last batches, and tear the first of these. But a batch was written if a
-promise in it, or in a later one, has arrived anywhere. A leader's requests may leave before the
-write (dissertation §10.2.1), and so may answers that promise nothing.
+etcd logs ``Ready`` when it hands a *batch* of writes and messages to the application. With
+``AsyncStorageWrites``, several batches may be waiting, and they are written in order. So a crash
+may lose the last batches, and *tear* the first of these: write only part of it.
 
-The lines show only where a log ends. So if a batch replaces entries, the restart may not show
-whether it was written, and both logs are followed.
+`LostWrites` compares the term, vote and last index at each restart with those of the last batches,
+to find where the crash fell. A batch cannot be lost if a vote request, vote or acknowledgement in
+it, or in a later batch, has arrived anywhere. Other messages may leave before the write
+(dissertation §10.2.1).
+
+Lost batches that had no effect are *void*, and the reader drops their steps. Otherwise the steps
+stay, the restart is marked as torn, and the checker rolls the server back. That includes a batch
+which replaces entries: lines show only where a log ends, so both logs are followed.
 """
 
 from __future__ import annotations

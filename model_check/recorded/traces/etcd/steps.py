@@ -1,4 +1,14 @@
-"""Groups the lines of an etcd trace into steps of servers. `reader` says what each line shows."""
+"""Groups the lines of an etcd trace into steps of servers. `reader` says what each line shows.
+
+etcd does not log where a step begins, so `StepAssembler.add` infers it. A ``Receive...``,
+``BecomeCandidate``, ``Replicate`` or ``ChangeConf`` begins one, as does a heartbeat that no message
+caused. Other lines join the open step, until ``Ready`` closes it. The state after a step comes from
+the next ``Receive...``, which shows the state before its own message, or else from the step's last
+reliable line.
+
+A restart discards the steps since the last ``Ready``, which never reached the disk. So `take_steps`
+releases steps only once they are durable.
+"""
 
 from __future__ import annotations
 

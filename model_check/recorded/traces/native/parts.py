@@ -1,4 +1,10 @@
-"""Reads the parts of a line in the format of raft-ref: causes, messages and states."""
+"""Reads the parts of a line in the format of raft-ref: causes, messages and states.
+
+`Parts` converts the types of `lines` to those of `steps`, and replaces the names of servers by
+numbers. A message is first decoded strictly, and then with the spelling of its fields repaired. If
+both fail, it is an error if its kind is spelt exactly as the format's. Otherwise it becomes an
+`OpaqueMessage`, like a message of an unknown kind.
+"""
 
 from __future__ import annotations
 

@@ -1,9 +1,14 @@
 """Parses ReadIndex requests and replies, and replaces their ids by increasing numbers.
 
 The rules need ids that rise (`raft_ref.messages.ReadIndex`). Real ones are random, or are used
-again once their read has ended. The evidence about a server is its own, so each server's ids are
-numbered by themselves: those of a follower in the order in which it sends them, and those of a
-leader in the order in which they arrive. The message as it was logged is kept as the digest.
+again once their read has ended. So each *use* of an id gets the next number. For example, a
+follower sends the id "x", retries it, and later sends "x" for a new read: the numbers are 1, 1 and
+2. Each server numbers by itself, a follower in the order of sending, and a leader in the order of
+arrival. The message as logged becomes the digest, which matches an arrival with its sending.
+
+The network may duplicate the reply to use 1, so that it seems to answer use 2.
+`ReadRequests.copies` finds such arrivals at the end: the reply arrived for more uses than it was
+sent.
 """
 
 from __future__ import annotations
@@ -82,7 +87,9 @@ class ReadRequests:
         self._last = Counter[tuple[NodeId, NodeId]]()
         """The last number given, by the server that numbers and the server that asks."""
         self._uses: SpillingDict[tuple[NodeId, NodeId, int | str], _Use] = SpillingDict()
+        """The current use of each id, by the same two servers and the id."""
         self._sent: SpillingDict[tuple[NodeId, NodeId, str], int] = SpillingDict()
+        """How often each reply was sent, by its source, destination and digest."""
         self._arrived: SpillingDict[tuple[NodeId, NodeId, str], _Use] = SpillingDict()
         """For each reply, the last use for which it has arrived; ``since`` counts those uses."""
         self._copies: list[_Copy] = []

@@ -1,4 +1,12 @@
-"""Reads traces in the format of raft-ref; see ``spec/formats/trace_format.md``."""
+"""Reads traces in the format of raft-ref; see ``spec/formats/trace_format.md``.
+
+`read_records` passes each line after the header to `_Reader.add`. A line such as ``receive`` begins
+a step of its server, and output lines such as ``send`` and ``apply`` join that server's last step.
+So each server has one open `StepDraft`, which is stored when its next step begins.
+
+If a server's lines show whole steps and its whole state, they first go to `PlainLines`, which packs
+them for the fast path. A line that does not fit there returns to the general path.
+"""
 
 from __future__ import annotations
 

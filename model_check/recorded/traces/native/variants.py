@@ -1,4 +1,12 @@
-"""Finds a trace's lines among other lines of a log, and repairs what a strict decoder refuses."""
+"""Finds a trace's lines among other lines of a log, and repairs what a strict decoder refuses.
+
+`Variants.format` tells a trace's lines from a logger's by their field names (`_is_record`). It errs
+towards the trace: a line with a misspelt event is then an error, and is not silently skipped.
+
+`Variants.line` repairs a line in two steps. It drops the fields that a logger has added, such as a
+time or a level, but keeps any that resemble a field of the format. It then corrects the spelling of
+the rest, as in ``currentTerm`` for ``current_term``.
+"""
 
 from __future__ import annotations
 

@@ -1,6 +1,12 @@
 """Checks one server's steps on the fast path, with simple comparisons in place of the rules.
 
-Each condition is sufficient for the rules that its comment names, and none is necessary.
+A server whose belief `is_settled` becomes a `RoutineServer`, which keeps only its last index,
+commit index and a few more numbers; its entries are in the shared `Trunk`. `RoutineServer.take`
+checks a step's new entries, reads and applied entries, and then its messages and commit as a leader
+or as a follower. `RoutineServer.belief` turns the numbers back into a belief.
+
+Each condition is sufficient for the rules that its comment names, and none is necessary. So False
+means only that the full check must decide.
 """
 
 from __future__ import annotations
@@ -104,7 +110,10 @@ class RoutineServer:
         self._applied = evidence.last_applied
         self._match = dict(evidence.match_index.items())
         self._confirmed, self._claimed = evidence.confirmed_index, evidence.leader_commit
+        """How far requests have matched a follower's log, and the highest leaderCommit in them."""
         self._highest_claimed, self._acknowledged = 0, -1
+        """On the fast path only: the highest leaderCommit in any request, even one that does not
+        match; and the highest index that the server has acknowledged."""
         self._heard: set[NodeId] = set()
         """The servers from which it has received messages on the fast path."""
         self._reads = evidence.reads and RoutineReads(
