@@ -132,6 +132,7 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
         self._subject: Subject[CounterexampleT] = result.subject
         has_failed = fail_on == "any" and not (self._subject.baseline or self._subject.base)
         self._is_brief = self._subject.is_unit_test and result.depth == "quick" and has_failed
+        """Whether a unit test fails whatever the consequences are, so that they get little time."""
         self._most_steps = BRIEF_STEPS if self._is_brief else STEPS[result.depth]
         if stop_at_first and result.depth == "quick" and fail_on == "any":
             self._most_steps = min(self._most_steps, STEPS_AT_FIRST)
@@ -254,7 +255,12 @@ class _ConsequenceAnalysis(Generic[CounterexampleT]):
         ]
 
     def search_all(self, on_search: Callable[[str], None]) -> None:
-        """Search each open cause alone, and then together those that are still open."""
+        """Search each open cause alone, and then together those that are still open.
+
+        For example, with the causes A and B: search A, search B, and if neither has damaged data,
+        search A and B together. A new finding may merge causes, so they are listed anew after each
+        search. Meanwhile, idle workers try the later searches (`_speculation`).
+        """
         with_breaches = [finding for finding in self._groups.findings if finding.breaches]
         # Finding the routine rules costs a run. They serve only to group findings or plan a search.
         needs_routine_rules = with_breaches and (

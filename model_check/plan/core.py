@@ -1,14 +1,15 @@
 """A core as the subject of ``raft-ref check``: the reference, a mutant, or the user's own core.
 
-The optional Raft features, such as snapshots, are chosen in three stages. The *intended* features
-are those that the user declares or the mutant needs. `_features_to_check` adds the others that the
-core has, and removes those that the user or the profile excludes. Each random run then draws a
-subset of the result (`_swarm`); an exploration has the features of its bounds.
+`CoreSubject.search` runs one search in this process. An exploration goes to the model checker.
+Random runs go to a `GuidedSearchRunner`, and the model checker then replays each violating run
+(`_confirmed`).
 
-By default, the reference core has all features. A mutant from a file has all but ``async_disk``,
-since its function may assume a synchronous disk; the check is inconclusive if that function is
-never called. A user's core has ``pipelining``, ``conflict_hints`` and ``max_size_per_append``. A
-catalogued mutant has these three, and the features that it needs.
+Much of the file decides which optional Raft features, such as snapshots, are on:
+
+- The *intended* features are those that the user declares or the mutant needs.
+- `_features_to_check` adds the others that this kind of core has, and removes those that the user
+  or the profile excludes. It is called again when the profile may have changed.
+- Each random run draws a subset of those (`_swarm`). An exploration has the features of its bounds.
 """
 
 from __future__ import annotations
@@ -83,13 +84,14 @@ class CoreSubject(Subject[CheckResult]):
         return self.declared | features_in(mutant_named(self.mutant).bounds)
 
     def _features_to_check(self) -> frozenset[str]:
-        """Return the features with which the core is checked.
+        """Return the features with which the core is checked, less the excluded features.
 
-        The reference has all features. A user's core or a catalogued mutant has the intended
-        features, and those that only affect sending (`WAYS_TO_SEND`). With one function replaced by
-        the user, the core still has all features. But asynchronous disks stay off unless they are
-        declared or the function is disk code: a correct function may rely on a synchronous disk, as
-        by keeping the commit index in a restart.
+        - The reference has all features.
+        - A user's core or a catalogued mutant has the intended features and `WAYS_TO_SEND`:
+          ``pipelining``, ``conflict_hints`` and ``max_size_per_append``.
+        - A mutant from the user's file has all but ``async_disk``, since a correct function may
+          rely on a synchronous disk, as by keeping the commit index in a restart.
+        - Any mutant gets ``async_disk`` if that is declared, or if it replaces disk code.
         """
         on = self._intended_features | WAYS_TO_SEND
         if self.is_reference:
@@ -109,8 +111,11 @@ class CoreSubject(Subject[CheckResult]):
     @property
     def _membership_variant(self) -> frozenset[str] | None:
         """The membership features to which the profile limits the core; None if it sets no limit.
-        Deviations may be known to be safe only for some *variants* of membership change, such as
-        joint consensus. The first variant that has the intended features is chosen."""
+
+        A profile's deviations may be known to be safe only for some *variants* of membership
+        change, such as joint consensus. Each variant that the profile lists is tried alone, and the
+        first that permits the intended features is returned.
+        """
         profile = self.profile
         if profile.membership is None or all(map(profile.covers, (MEMBERSHIP, VARIANT_FEATURES))):
             return None
@@ -168,8 +173,10 @@ class CoreSubject(Subject[CheckResult]):
     ) -> SearchResult[CheckResult]:
         """Run ``search``, but withhold a finding that might prove harmless once it is shortened.
 
-        A fallback may apply only after shortening has turned off the features that a random run
-        does not need. If there was no time for that, the search counts as incomplete instead.
+        Some deviations are allowed only without certain membership features. A random run may have
+        drawn such a feature without using it. Shortening would turn the feature off, and the
+        deviation would then be allowed. If time ran out before that, the finding is dropped and the
+        search is incomplete.
         """
         result = super().run(search, ignored, deadline, goes_on=goes_on)
         if not isinstance(search, RandomRuns):
@@ -182,7 +189,7 @@ class CoreSubject(Subject[CheckResult]):
         return result
 
     def _may_be_allowed_with_fewer_features(self, finding: SearchFinding[CheckResult]) -> bool:
-        """Whether a fallback would allow ``finding`` if its run had fewer features."""
+        """Whether fallbacks would allow ``finding`` if its run had no membership features."""
         features = finding.counterexample.setup.bounds.features
         return any(
             profile.weakened.issuperset(finding.names)

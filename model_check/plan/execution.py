@@ -1,7 +1,12 @@
 """Runs the searches of the plan, in this process or on workers.
 
-Results are taken in the order of the plan, whichever worker finishes first. So the verdict depends
-neither on the number of workers nor on their speed.
+`run_plan` takes one result after another from a `_Queue`, which keeps the workers busy with later
+searches. Each worker gets a copy of the subject, and returns it with what it has learnt, such as a
+newly allowed deviation. Results are taken in the order of the plan, whichever worker finishes
+first. So the verdict depends neither on the number of workers nor on their speed.
+
+To avoid shortening one bug twice, a search *claims* the labels that it is about to report. A later
+search skips these, and lists them as *deferred*.
 
 The larger explorations need a compiled engine, which is built while the first searches run.
 """
@@ -181,11 +186,14 @@ class _Queue(Generic[CounterexampleT]):
         self._subject, self._deadline, self._workers = subject, deadline, workers
         self._stop_at_first = stop_at_first
         self._claims = (FindingClaims(claims, position) for position in itertools.count())
+        """Yields the claims for each submitted search, numbered in the order of submission."""
         self.compiler: Thread | None = None
         """The thread that is alive while the engine is being compiled."""
         self._claims_of: dict[Future[_WorkerResult], FindingClaims] = {}
         self._waiting: deque[PlannedSearch] = deque()
+        """The searches that have not begun, in the order of the plan."""
         self._begun: deque[tuple[PlannedSearch, Future[_WorkerResult]]] = deque()
+        """The searches given to workers, running or done, whose results have not been taken yet."""
 
     def begin(self, searches: Sequence[PlannedSearch]) -> None:
         """Replace the contents of the queue with ``searches``."""

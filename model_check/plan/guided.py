@@ -1,7 +1,12 @@
 """Takes the random or played runs of one search, and turns their violations into findings.
 
-For each label, the search keeps its simplest run as the *witness*. Each witness is then shortened,
-and confirmed by an independent replay, which gives a `SearchFinding`.
+`GuidedSearchRunner.result` picks the search of `model_check.runs` that takes the runs; `result_of`
+runs a given search. For each label, the search keeps its simplest run as the *witness*. Each
+witness is then shortened, and confirmed by an independent replay, which gives a `SearchFinding`.
+
+There are two exceptions. If a witness shows a harmless deviation, the subject allows it and the
+search ends at once, to be repeated under the new rules. If an earlier search on another worker has
+*claimed* a label, that search reports it, and this one only lists it as deferred.
 """
 
 from __future__ import annotations
@@ -57,9 +62,12 @@ class GuidedSearchRunner(Generic[CounterexampleT, MessageT]):
         reserve = min(RESERVED_SECONDS, RESERVED_SHARE * (deadline.seconds or 0))
         self.before_each = partial(deadline.check, reserve)
         self._findings: dict[str, SearchFinding[CounterexampleT]] = {}
+        """The findings of the result, by label. `_kept` may also have findings that were only
+        confirmed to test for a deviation."""
         self._deferred: set[str] = set()
         """The labels that are left to an earlier search, which runs in parallel and claims them."""
         self._offered: set[Signature] = set()
+        """The signatures whose runs `_old_deviations` has already yielded."""
         if subject.base:
             subject.base.begin(deadline)
 

@@ -1,7 +1,9 @@
 """Saves the time that a check would spend on explaining a library's known bugs again.
 
-A search must still find the bug. Its run is then not shortened: the bug's stored schedule is played
-in its place, up to the same violation. No consequence is searched for either.
+A search must still find the bug. `BugsOfRelease.stored_finding` then matches the signatures at the
+end of the run against the known bugs. If exactly one bug fits, its stored schedule is played up to
+the same violation, and replaces the run, which so needs no shortening. `BugsOfRelease.includes`
+recognizes a finished finding as known, so that its search for consequences can be skipped.
 
 In a checkout, a new bug may look like a known bug. So a violation counts as known there only if a
 release shows it in the same run, or in a variation of it.
@@ -90,6 +92,7 @@ class BugsOfRelease(KnownBugs):
         if len({kind_of(signature) for signature in signatures}) != 1:
             return None
         found = [(signature, run.servers.settings) for signature in signatures]
+        # Only one bug may fit any of the signatures, and that bug must explain them together.
         bugs = [bug for bug in self.bugs if any(matching_bugs([bug], [each]) for each in found)]
         if len(bugs) != 1 or not matching_bugs(bugs, found):
             return None

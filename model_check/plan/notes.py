@@ -1,4 +1,8 @@
-"""The notes and warnings that a user should read before relying on the verdict of a plan."""
+"""The notes and warnings that a user should read before relying on the verdict of a plan.
+
+`plan_notes` yields those of any check, and `implementation_notes` adds those on an adapter. A
+note's ``caveat`` is its row in the default output: a label, a text, and perhaps a briefer wording.
+"""
 
 from __future__ import annotations
 
@@ -79,6 +83,7 @@ def notes_on_uncombined(
     for rule, alone in subject.uncombined:
         if rule in harmful:
             continue
+        # The ids of the deviations that are allowed now, and of those that allow the finding alone.
         own, needed = (
             [deviation.id for deviation in (*it.safety_deviations, *it.borrowed)]
             for it in (subject.profile, alone)

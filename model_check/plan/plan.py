@@ -4,6 +4,10 @@ There is one plan for a core, one for an adapter, and one for an adapter that si
 simulations replace most other random runs. A plan does not depend on the clock, so a pass means the
 same on every machine. ``raft-ref check rungs`` prints the plans.
 
+`plan_of` filters one of these fixed lists by depth and features. `with_servers`, `trimmed` and
+`likeliest_first` then adjust it to a fixed cluster size, a shipped library or ``--stop-at-first``.
+`estimated_seconds` predicts its time.
+
 Each depth adds to the one before. For example, ``quick`` gives a core four small explorations, six
 batches of guided runs and one batch of large runs. An adapter plays the recorded runs of the
 mutants in place of the explorations.

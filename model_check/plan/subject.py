@@ -1,8 +1,15 @@
-"""The interface between the plan and its subject.
+"""`Subject`, the base class of the Raft under test, which wraps each search in two loops.
 
-`Subject.complete` runs a search, and returns a `SearchResult`. Subclasses supply the search itself.
-This module repeats a search so that one finding hides no other, adds the fallbacks that the
-findings need, and drops the accepted findings.
+The plan calls `Subject.complete`, which calls `run`, which calls the subclass's `search`:
+
+- `search` runs the search once, and may end at its first finding.
+- `run` tries to clear each finding with a fallback (`clears`). If that changes the profile and
+  leaves no finding, it searches again under the new profile.
+- `complete` calls `run` again with the found labels ignored, so that one finding hides no other. At
+  the end, it drops the accepted findings.
+
+The other methods are mostly hooks by which a subclass describes itself to the verdict and to the
+search for consequences.
 """
 
 from __future__ import annotations
@@ -303,8 +310,13 @@ class Subject(ABC, Generic[CounterexampleT]):
 
     def clears(self, finding: SearchFinding[CounterexampleT]) -> bool:
         """Try to switch to a profile that allows ``finding`` and all findings cleared before, and
-        return whether there is such a profile. If only the combination fails, note it in
-        `uncombined`."""
+        return whether there is such a profile.
+
+        The profile is built anew from `_initial_profile`, since not all deviations may be combined.
+        For example, an earlier finding needed the deviation A, and this one needs B. If A and B are
+        known to be safe together, both become allowed. If not, the finding stays, and is noted in
+        `uncombined`.
+        """
         if not (self.may_clear(finding.names[0]) or finding.names[0] in self.profile.weakened):
             # No deviation concerns this violation, so the search for a profile is skipped.
             return False
@@ -362,6 +374,8 @@ class Subject(ABC, Generic[CounterexampleT]):
                         ]
                         findings += new
                     known = known.union(*(finding.labels for finding in last.findings))
+                    # With `stop_at_first`, a harmless finding ends only a unit test. Other checks
+                    # repeat the search, to look for a worse finding.
                     final = (finding for finding in new if not finding.may_precede_worse)
                     ending = new if self.is_unit_test else final
                     is_found = stop_at_first and not all(map(self.accepts, ending))

@@ -1,5 +1,14 @@
-"""The text on the plan of ``raft-ref check`` and ``raft-ref conform``: the lines of progress, and
-the words for the default and the verbose output."""
+"""The text on the plan of ``raft-ref check`` and ``raft-ref conform``, made from a `PlanResult`.
+
+- During a check, `describe_progress` gives the status line, and `describe_last_search` the verbose
+  line after each search.
+- For ``check``, `answer_of_core_plan` gives the default output, and `summary_of_core_plan` the
+  verbose output.
+- For ``conform``, `text_of_adapter_plan` gives the parts of both outputs.
+
+A *row* is a label and a text. A *caveat* is a row of the default output that limits the verdict.
+Any items after its text are briefer wordings of that text.
+"""
 
 from __future__ import annotations
 

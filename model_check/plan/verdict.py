@@ -1,5 +1,10 @@
 """The combined result of the searches of a plan, and the verdict that follows from it.
 
+`PlanResult` holds the result of each search, and derives three things from them: the total
+coverage, the time that the remaining searches would take, and the verdict (`outcome`). The time is
+each search's `estimated_seconds`, scaled by the *pace*: how much slower or faster than estimated
+the searches have been so far.
+
 The check has *failed* if a search has a finding. It has *passed* only if all searches are done, and
 the runs have exercised the subject: a leader was elected, an entry was committed, and every event
 and feature had an effect. A *milestone*, such as a compaction, shows that effect.
@@ -354,6 +359,8 @@ def _usual_pace(timed: Sequence[tuple[float, float]]) -> float:
     """Return the seconds for a unit of work, given the seconds and the work of some searches.
 
     Outliers are capped, since the time for shortening a finding, or for a hang, does not recur.
+
+    For example, searches of equal work that took 1, 1 and 20 seconds count as 1, 1 and 3.
     """
     total, done = sum(work for _, work in timed), 0.0
     for pace, share in sorted((seconds / work, work / total) for seconds, work in timed):

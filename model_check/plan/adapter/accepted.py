@@ -1,4 +1,12 @@
-"""Decides which parts of a finding are accepted: in the baseline, or shown by the base too."""
+"""Decides which parts of a finding are accepted: in the baseline, or shown by the base too.
+
+A run may break several rules before its final violation, and `with_accepted_breaches` checks each
+breach by itself. For example, if a run breaks an accepted rule and later a new one, the finding
+names the new rule.
+
+A new breach may also be irrelevant to an old consequence, such as a lost commit. To find that out,
+`AdapterSubject` checks whether the breach survives `shortest_run_to_consequence`.
+"""
 
 from __future__ import annotations
 

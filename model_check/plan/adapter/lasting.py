@@ -1,7 +1,9 @@
 """Searches for stalls while a fault lasts, such as a cut link, a hung disk or a wrong clock.
 
 A *trial* is a fault scenario together with a cluster that has certain settings of the library.
-This module chooses the trials, and reports their outcome; `LastingFaultSearch` runs them.
+`lasting_fault_result` feeds trials to a `LastingFaultSearch` in two phases. Until the steps are
+used up, it tries the *directed* (fixed) scenarios and then random ones. After that, it adds a trial
+for each directed scenario in which some settings promise progress, unless that was tested already.
 
 A stall is a finding if progress is owed under the fault, as when the library's features or its
 documentation promise it, or the base makes progress. Any other stall is a limit of availability.
@@ -81,6 +83,7 @@ def lasting_fault_result(
                 limits.append(limit_in(servers.given, repeated, run.stall))
             else:
                 findings.append(finding_of(run))
+        # `waste` is the time lost to crashed or hung servers, counted in steps.
         stopped_by = TOO_MANY if servers.waste >= MOST_WASTE else None
     except KeyboardInterrupt as interrupt:
         stopped_by = deadline.interrupted(interrupt)

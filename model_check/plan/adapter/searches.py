@@ -1,6 +1,13 @@
 """Runs one search of any kind on an implementation behind an adapter.
 
-The cluster and the bounds of the search are first adjusted to what the adapter supports.
+`AdapterSearches.search` adjusts the cluster and the bounds to what the adapter supports, and
+dispatches on the kind: lasting faults, random runs, played schedules or an exploration. If the
+adapter cannot start the search's cluster, random runs fall back to the cluster of the self-test,
+and schedules and explorations are skipped.
+
+To return a server to an earlier state, the checker must reset it and repeat events. *Shortcuts*
+save some of that work: random runs repeat a shorter path to the same fingerprint, and played
+schedules cache their steps. `with_shortcuts` repeats a search without them if the adapter fails.
 """
 
 from __future__ import annotations

@@ -1,7 +1,14 @@
 """An implementation behind an adapter as the subject of ``raft-ref conform``.
 
-`AdapterSubject` runs each search through `searches`, replays and shortens the findings, and handles
-the failures of the adapter itself.
+`adapter_subject` runs the adapter's self-test, and yields an `AdapterSubject`. Its `search` hands
+each search to `AdapterSearches`. The rest of the class has three jobs:
+
+- It handles a failure of the adapter itself. Explorations are skipped from then on, and
+  nondeterminism ends the check.
+- It decides whether a finding counts: a fallback may clear it (`uncleared`), and the baseline or
+  the base may accept it (`with_signatures`, `is_shown_by`).
+- It shortens and confirms runs, on servers that start like those of the run. A known bug gets less
+  effort (`shortened_finding`).
 """
 
 from __future__ import annotations
@@ -72,6 +79,8 @@ class AdapterSubject(DeclaredSubject):
     known_bugs: KnownBugs | None = None
     """The documented bugs, if the check gives them less time."""
     _has_old_crash_in_self_test = False
+    """Whether a server crashed in the self-test, and a search has met that crash in the base too.
+    """
 
     def shortfalls(self) -> Iterator[str]:
         """Yield the reasons to distrust a pass that the adapter's self-test has found."""
@@ -221,6 +230,8 @@ class AdapterSubject(DeclaredSubject):
         settings = found.run.initial[0].settings
         if settings is None or settings.chosen or self.accepts(finding):
             return finding
+        # The run is posed as a variant, so that `finding_of` replays and shortens it. Shortening
+        # also simplifies the settings.
         name, actions = found.violation.property, [moment.action for moment in found.run.moments]
         variant = VariantRun(
             Signature(violates=name),
