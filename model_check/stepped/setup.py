@@ -1,4 +1,13 @@
-"""The setup for checking a stepped Raft, and the properties and rules that its adapter can show."""
+"""The setup for checking a stepped Raft, and the properties and rules that its adapter can show.
+
+An `AdapterSetup` pairs the command that starts an adapter with the bounds and checks. It is first
+built from the user's options. `declaring` completes it once the adapter has named its features, and
+`configured_like` adjusts it to the settings of one run.
+
+A field is *hidden* if the adapter does not report it. `judgeable` and `unjudged` say which
+properties and rules can be checked without the hidden fields. `judged_vacuously` lists those that
+were checked, although no run got far enough to break them.
+"""
 
 from __future__ import annotations
 
@@ -63,6 +72,7 @@ class AdapterSetup:
     def __post_init__(self) -> None:
         if self.space.rules:
             self.profile.require(self.features)
+        # Drop the properties that rules check in their place, and add those that the profile needs.
         as_rules = JUDGED_AS_RULES.union(
             self.profile.replaced_properties if self.space.rules else ()
         )

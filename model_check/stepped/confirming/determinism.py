@@ -4,6 +4,9 @@ A search often notices a difference long after its cause, and an incomplete fing
 symptoms. So the search raises `NotRepeated` with the inputs of its run. `diagnosed` gives exactly
 these inputs to several new processes. That involves no fingerprint, so any difference is
 nondeterminism.
+
+Each process takes the run several times, with resets in between. Every such *pass* is compared with
+the first (`first_difference`).
 """
 
 from __future__ import annotations
@@ -174,6 +177,7 @@ def _compared(
 ) -> NotDeterministic | None:
     """Return the first step in which two passes differ, if any. ``where`` describes the second."""
     servers = inputs.adapter.servers
+    # A pass begins with the initial states, which get the numbers up to 0. Events count from 1.
     for number, pair in enumerate(zip(first, now, strict=False), start=1 - servers):
         if change := _change(*pair, cluster):
             events = inputs.events[: max(number, 0)]

@@ -1,4 +1,10 @@
-"""Translates an adapter's replies into the states and steps of its servers."""
+"""Translates an adapter's replies into the states and steps of its servers.
+
+A `StepReader` is built from the reply to ``init``, and so knows the initial states and the fields
+that the adapter hides. `read` turns a reply into an `AdapterStep`, and rejects a state that has the
+fingerprint of another known state. `taken` serves searches: it causes an event, and caches the
+translation of the reply. `step_in` reads a reply without a reader, and trusts no fingerprint.
+"""
 
 from __future__ import annotations
 
@@ -83,6 +89,7 @@ class StepReader:
         self._states: dict[tuple[NodeId, str], ObservedState] = {
             (node, state.fingerprint): state for node, state in enumerate(self.initial, start=1)
         }
+        """The known states by server and fingerprint. Only the subclass `Table` adds more."""
 
     @staticmethod
     def of(adapter: Adapter, cluster: Cluster) -> StepReader:
@@ -137,7 +144,8 @@ class StepReader:
         )
 
     def _interned(self, messages: list[AdapterMessage]) -> tuple[AdapterMessage, ...]:
-        """Return ``messages`` uninterned, since a long run has many large messages."""
+        """Return ``messages`` as they are, since a long run has many large messages. The subclass
+        `Table` shares equal messages."""
         return tuple(messages)
 
     def read_from(self, cluster: Cluster, node: NodeId, reply: EventReply) -> AdapterStep:

@@ -1,6 +1,10 @@
 """Replays a saved run up to the finding for which it was saved.
 
-A search continues after a finding, so a saved run may pass other violations before its own.
+A search continues after a finding, so a saved run may pass other violations before its own. For
+example, a run that was saved for a lost commit may have two leaders first, where a replay stops.
+`up_to_finding` then plays it again with ElectionSafety ignored, and so on, until the lost commit
+shows. If the run was saved for a rule that it breaks several times, `at_last_breach` picks the last
+breach.
 """
 
 from __future__ import annotations

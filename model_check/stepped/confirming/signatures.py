@@ -1,4 +1,9 @@
-"""Computes the signatures of a finished run, by which baselines and known bugs identify it."""
+"""Computes the signatures of a finished run, by which baselines and known bugs identify it.
+
+A *signature* is the name of a violation with the conditions under which it occurred, such as a
+restart. `signatures_of` feeds the run's steps to a `BaselineMonitor`, which tracks the conditions.
+It returns a signature for each broken rule on the way, and those of the finding itself.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,15 @@
-"""Translates a step that an adapter has reported into the types that engines and rules read."""
+"""Translates a step that an adapter has reported into the types that engines and rules read.
+
+A step has three forms:
+
+- An `AdapterStep` has the fields of the adapter's reply.
+- `outcome_of` turns it into the `Outcome` that engines and runs use: the new state, one list of
+  outputs, and the messages for the network. `step_in_outcome` is the way back.
+- `monitored_step` turns an outcome into the core's events and outputs, which the rules read.
+  Messages of kinds that the core lacks are dropped from the outputs.
+
+`can_occur` says which events the protocol allows in a state.
+"""
 
 from __future__ import annotations
 
@@ -69,12 +80,15 @@ class AdapterStep:
     """The leader that the server named to a client."""
     restored: Restore | None = None
     answers: tuple[ReadReady, ...] = ()
+    """The answers to reads."""
     write_answers: tuple[ClientAnswer, ...] = ()
     failure: str | None = None
     """How the server failed, if it did. The step has no other effect then."""
     broken: tuple[BrokenPromise, ...] = ()
+    """The promises of the library's documentation that the step has broken."""
     timer: TimerEffect = "kept"
     continues: Continued | None = None
+    """The earlier event whose handler the step resumes, as after an ``await``."""
     late: tuple[AdapterMessage, ...] = field(default=(), compare=False)
     """The `messages` that were created in an earlier state."""
 

@@ -1,4 +1,17 @@
-"""Explores every state of a stepped Raft within bounds, and confirms the findings."""
+"""Explores every state of a stepped Raft within bounds, and confirms the findings.
+
+`conform` starts a `Learner`, which fills a table of steps as the engine needs them.
+`_ConformanceCheck._search` then takes these stages, all on that table:
+
+- It explores the cluster, up to a violated property.
+- It checks the rules on the learnt steps of each server alone. For each potential violation, it
+  searches for a *witness*: a run of the cluster that really breaks the rule. If no property is
+  violated so far, it also searches for an *escalation*: a run in which that breach violates one.
+- It explores again for a shortest run to each kind of crash and each broken promise in the table.
+
+Each run is confirmed on a new process before it counts. If there is none, random runs are confirmed
+instead, to test the table.
+"""
 
 from __future__ import annotations
 
@@ -162,6 +175,7 @@ class _ConformanceCheck:
         self._checker = setup.checker(self._table.hidden)
         self._judged, self._unjudged = judgeable(setup.space.chosen_properties, self._table.hidden)
         self._found = AdapterExploration()
+        """The result of the first exploration, which checks the properties."""
         self._rule_check = RuleCheck()
         self._potential: list[PotentialViolation] = []
         """Potential violations of rules that no run in `_runs` breaks first."""
@@ -170,7 +184,9 @@ class _ConformanceCheck:
         self._runs: list[AdapterReplay] = []
         """Runs with a violated property or a failed step."""
         self._promise_runs: list[AdapterReplay] = []
+        """Runs that break a promise of the library's documentation."""
         self._confirmed: list[AdapterReplay] = []
+        """The runs of `_runs_in_order` that a new process has repeated."""
 
     def result(self) -> Conformance:
         """Run the exploration and its further searches, and return the result.
@@ -311,6 +327,8 @@ class _ConformanceCheck:
             self._promise_runs.append(finding.run)
 
     def _explore(self, system: AdapterSystem) -> AdapterExploration:
+        """Explore ``system``. Start over if a learnt restart proves to lose state, since states
+        must then also record what a crash may undo."""
         self._node.has_omitted_steps = False
         self._node.begins_to_track_losses()  # the table may come from a file
         found = explore_system(system, self._budget, self._means, self._on_progress)

@@ -1,6 +1,11 @@
 """Lets an engine explore the servers behind an adapter, within the same bounds as the core.
 
-Each step comes from a table. A step that the table lacks is first learnt from the adapter.
+The engine asks `LearntNode.events` what can happen at a server, and `outcomes` what each event
+does. The step comes from a table; if the table lacks it, it is first learnt from the adapter.
+
+An implementation does not know the bounds, so `outcomes` takes a step first, and discards it if it
+exceeds them. A crash is only noted in `failures`, so that the exploration goes on. To get a run to
+that crash, the caller sets `failing` and explores again. `ScheduledNode` serves replays.
 """
 
 from __future__ import annotations
@@ -134,9 +139,13 @@ class LearntNode(AdapterNode):
     def outcomes(
         self, node: NodeId, state: ObservedState, event: AdapterEvent
     ) -> tuple[AdapterOutcome, ...]:
-        """A step that submits a write is not enabled once the bound on writes is reached, nor a
-        forwarded command once the leader's log is full, nor a read or heartbeat that begins a round
-        too many. Nor is a refused change, which would only use up a limit."""
+        """Return the outcome of ``event``, or nothing if the step is not enabled. That is so if it:
+
+        - submits a write, although the bound on outstanding writes is reached;
+        - brings a forwarded command to a leader whose log is full;
+        - is a read or a heartbeat that begins a round too many;
+        - is a refused membership change, which would only use up a limit.
+        """
         key = node, state.as_reported, event
         if not self._learner.can_give(key):
             self.has_omitted_steps = True

@@ -6,6 +6,11 @@ can happen in a run of the cluster, and more. So a rule that no step breaks here
 run that was explored. A step that breaks one is only a *potential* violation: it is real if a run
 of the cluster contains it (see `witness`).
 
+A rule reads *evidence*: what the monitor remembers of earlier messages, such as the votes granted.
+`check_rules` walks through each server's table from its initial state, and checks each step with
+each evidence that can precede it. For example, a step to leadership is checked once for each set of
+votes with which the candidate can reach that state.
+
 The cost is proportional to the steps of single servers. To check the rules while the cluster is
 explored, the monitor's evidence must be part of its state, which may mean a hundred times more
 states.

@@ -1,5 +1,8 @@
 """The table of learnt steps: what each event does in each state of a server behind an adapter.
 
+A process can return to a state only by repeating events. So `Table` also keeps the step that first
+led to each state, and `history` follows these steps back to the initial state.
+
 A table can be kept in a `table_file`. Every step is written as soon as it is learnt, so an
 interrupted exploration loses nothing, and the next exploration continues where it ended.
 """
@@ -55,7 +58,9 @@ class Table(StepReader):
         self._origins: dict[tuple[NodeId, ObservedState], LocalEvent | None] = dict.fromkeys(
             enumerate(self.initial, start=1)
         )
+        """For each state, the step that first led to it; None for an initial state."""
         self._row_of: dict[tuple[NodeId, ObservedState], int] = dict.fromkeys(self._origins, 0)
+        """For each state, the row of that step in the file; 0 for an initial state."""
 
     def _interned(self, messages: list[AdapterMessage]) -> tuple[AdapterMessage, ...]:
         return tuple(map(self._messages.setdefault, messages, messages))

@@ -1,6 +1,11 @@
 """A campaign: many runs played on an implementation, until one of them violates something.
 
-It reaches implementations, and behaviour, that an exhaustive exploration cannot.
+It reaches implementations, and behaviour, that an exhaustive exploration cannot. `run_campaign`
+gives *jobs*, or batches of runs, to workers that each have a `Player`. It takes their results in
+order, so the finding does not depend on the workers. The first violating run is shortened and
+confirmed. If it only breaks a rule, a further search tries to turn that into a violated property.
+
+If the mutants' runs have caused no contested election, a last scripted run tries to (`_contest`).
 """
 
 from __future__ import annotations

@@ -1,4 +1,16 @@
-"""Plays runs on the servers of one adapter process."""
+"""Plays runs on the servers of one adapter process.
+
+A *script* is a function that takes the moves of one run through a `RecordingDriver`. `Player.drive`
+resets the servers, and runs one script up to a violation, which `recheck` then checks
+independently. The other methods build on that:
+
+- `play` plays a selected run. That is a seeded random run, or a run of the core, whose actions are
+  translated for the implementation. `scripts` gives several ways to play it, such as with a slow
+  disk, and each is driven in turn.
+- `take` takes a given list of actions, as for shortening.
+
+`perform` runs a script on a run that the caller has begun, and that may go on past violations.
+"""
 
 from __future__ import annotations
 
@@ -209,13 +221,15 @@ class Player:
         return replace(played, coverage=coverage)
 
     def scripts(self, run: SelectedRun, *, is_known: bool) -> Iterator[Script]:
-        """Yield the ways to play a run. The first follows it as closely as the implementation
-        allows.
+        """Yield the ways to play a run, in this order:
 
-        Asynchronous disks and apply threads are fast at first, and slow in a second script. Servers
-        that ignore candidates while they have a leader also play a run of Figure 2 literally. If
-        the run ``is_known`` to expose a mutant, a further script follows its goals instead of its
-        messages, since one extra no-op entry changes what the same messages achieve.
+        - As closely as the implementation allows, with fast disks and apply threads.
+        - The same with slow disks and apply threads, if the servers have any.
+        - *Literally*, if servers ignore candidates while they have a leader. The first script ends
+          that contact before a vote request, so that a run of Figure 2 gets its votes; this script
+          does not.
+        - By its goals instead of its messages, if the run ``is_known`` to expose a mutant. One
+          extra no-op entry changes what the same messages achieve.
         """
         others: list[Script] = []
         if isinstance(run, SeededRun):

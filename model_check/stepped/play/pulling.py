@@ -1,7 +1,9 @@
 """Adapts the runs of the core to a Raft whose followers pull entries.
 
 A leader of the core sends entries unasked. Here, the follower must first learn of the leader,
-fetch, and perhaps truncate its log and fetch again.
+fetch, and perhaps truncate its log and fetch again. `fetch_until_sent` takes these steps in place
+of one message of the core. `cause_divergence` extends a finished run, so that a server must
+truncate its log.
 """
 
 from __future__ import annotations

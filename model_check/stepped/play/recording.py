@@ -1,4 +1,9 @@
-"""Takes the moves of a run behind an adapter, and records their outcomes and coverage."""
+"""Takes the moves of a run behind an adapter, and records their outcomes and coverage.
+
+`RecordingDriver.take_alone` takes exactly one move. `take` also lets that server finish the work
+that the move has left: its disk writes, its entries to apply, and its due events. A script can hold
+each of these back with `writes_wait`, `applies_wait` and `due_events_wait`, as for a slow disk.
+"""
 
 from __future__ import annotations
 
@@ -64,6 +69,7 @@ class RecordingDriver(GoalDriver[AdapterMessage]):
         the number of the move that last sent it."""
         self._reached_by = reached_by
         self._sendings: dict[AdapterMessage, SentMessage[AdapterMessage]] = {}
+        """For each message, the copy that was sent last."""
 
     def state(self, node: NodeId) -> ObservedState:
         """The state of a server."""

@@ -1,4 +1,9 @@
-"""Shortens and confirms the run in which a player has found a violation."""
+"""Shortens and confirms the run in which a player has found a violation.
+
+`confirmed_finding` first uses the general shortener of `model_check.runs`, which keeps only the
+final violation. If the short run has other labels, such as another first broken rule, it may show
+another bug. `minimal_finding` then shortens the original run instead, and keeps all its labels.
+"""
 
 from __future__ import annotations
 
@@ -48,6 +53,7 @@ def confirmed_finding(player: Player, found: Finding, deadline: Deadline | None 
                 player.setup.adapter, (moment.action for moment in found.run.moments)
             ),
         )
+    # `cost` is the time of one replay. Shortening leaves enough time for three more.
     with deadline.sparing(3 * cost):
         finding = _shortened(player, run, found, deadline)
     with deadline.finishing(REPLAY_GRACE):

@@ -1,9 +1,10 @@
 """Translates each action of a run of the core into actions on an implementation.
 
 An implementation does not send the same messages as the core: it may batch entries, send heartbeats
-at other times, or begin a term with an entry of its own. So the delivery of a message becomes the
-delivery of the most similar message that the implementation has in flight. If there is none, the
-delivery is skipped.
+at other times, or begin a term with an entry of its own. So `Translation.take` turns the delivery
+of the core's *wanted* message into that of the most similar message in flight (`_deliveries`). If
+none has the same effect, it first prompts the sender, as with a heartbeat. If there is still no
+message of that kind, the delivery is skipped.
 
 An implementation may also send messages of kinds that Figure 2 does not have, and send the wanted
 message only after these have arrived. With pre-votes, for example, a server asks for votes only
@@ -91,6 +92,7 @@ class Translation:
         self._driver = driver
         self._first_term = max(state.current_term for state in driver.run.states)
         self._first_index = driver.state(1).log.last_index
+        """With `_first_term`, the offsets from the core's indexes and terms, which start at 0."""
         self._terms = TermMap()
         self._is_literal = is_literal
 

@@ -1,4 +1,14 @@
-"""Starts the servers behind an adapter, causes events at them, and returns the replies."""
+"""Starts the servers behind an adapter, causes events at them, and returns the replies.
+
+An `Adapter` is a command with its options. `Adapter.start` gives a `Cluster`: one process with all
+servers, which has answered ``init``. `Cluster.perform` causes events at one server. `repeat` and
+`catch_up` restore earlier states, by a reset and the same events. A reset returns a server to the
+cluster's *age*: the term and index at which it starts.
+
+Each call sends its requests in one batch. A restart is two requests, so each request is paired with
+the *position* of its event, by which `StepFailed` names the event on which a server crashed or
+hung. A violation of the protocol raises `AdapterFailed`.
+"""
 
 from __future__ import annotations
 

@@ -4,6 +4,10 @@
 
 The core is configured as in the mutant's bounds. Without a mutant, it is the unchanged core, and
 ``--option disk=async`` gives it an asynchronous disk. Its other settings are options, too.
+
+`CoreHost.reply` answers each line. `_Servers` keeps the current `_Place` of each server, turns a
+request into an event of the core, and turns the core's outcome into a reply. The fingerprint is the
+``repr`` of the whole state, and steps are cached by it.
 """
 
 from __future__ import annotations

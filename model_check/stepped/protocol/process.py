@@ -1,4 +1,12 @@
-"""One adapter process: writes requests, reads replies, and reports how it failed."""
+"""One adapter process: writes requests, reads replies, and reports how it failed.
+
+`AdapterProcess.exchange` sends a batch of requests, and reads one line for each. All three pipes
+are non-blocking and served by one poll loop (`_read_line`), so that a full pipe cannot deadlock the
+two processes. The tail of standard error is kept for error messages.
+
+An invalid reply raises `AdapterFailed`. An exit or a timeout raises `Unanswered`, and the caller
+decides whether the Raft or the adapter is to blame.
+"""
 
 from __future__ import annotations
 

@@ -143,6 +143,8 @@ def lost_reads(
     is_new = isinstance(event, ReadRequest) and event.id not in had
     if not (answers or is_new) and had == has:
         return ()
+    # The reads that this step may answer or newly list: those that are no longer pending, and the
+    # read that it begins. Any that remains after the loop was dropped.
     left = {*(had - has), *([cast(ReadRequest, event).id] if is_new else ())}
     for read in (*(each.id for each in answers), *(has - had)):
         if read not in left:

@@ -1,7 +1,13 @@
 """Plays a schedule, a text file of events, deliveries and expectations, on another implementation.
 
+`play_schedule` has an `_Interpreter` turn each line into moves. A line only describes a message, as
+in ``deliver RequestVote 1 -> 2``, and a `Mailbox` finds it among those sent. So that one schedule
+fits many implementations, the interpreter adds the moves that a line takes for granted: disk
+writes, pre-votes, or a heartbeat that prompts a missing AppendEntries. The schedule's ``manual``
+line names the kinds of moves and messages that must not be added.
+
 Each step is checked. The run goes on past a broken rule, up to a violated safety property, so that
-it shows the consequence of a bug.
+it shows the consequence of a bug. It also ends at a line that cannot be played or is not met.
 """
 
 from __future__ import annotations
@@ -168,12 +174,16 @@ class _Interpreter:
         self._features = reader.init.features
         self._hidden = reader.hidden | ({"read", "members"} - reader.init.provided)
         self._box, self._recorded = Mailbox(schedule.network), 0
+        """The mailbox, and the number of moves that it has seen. `_mailbox` brings it up to date.
+        """
         self.verdict: ScheduleVerdict = "played"
         self.line: int | None = None
         self.has_diverged = False
         self.reason, self.skipped = "", list[int]()
         self.stall: Stall | None = None
         self.limits: list[Stall] = []
+        """The stalls that are only limits of availability. Unlike `stall`, they do not end the run.
+        """
 
     @property
     def _mailbox(self) -> Mailbox:

@@ -21,8 +21,10 @@ class Mailbox:
         # Each sending has a number, so that none of thousands is found by a scan.
         self._next_number = count().__next__
         self._pending: dict[int, AdapterMessage] = {}
+        """The messages in flight by number, oldest first. `_links` has the same for each link."""
         self._links: defaultdict[tuple[int, int], dict[int, AdapterMessage]] = defaultdict(dict)
         self._numbers: defaultdict[AdapterMessage, list[int]] = defaultdict(list)
+        """The numbers of each message's copies in flight. Only a FIFO link holds several copies."""
         self._delivered: dict[AdapterMessage, None] = {}
 
     @property

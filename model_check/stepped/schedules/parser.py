@@ -1,4 +1,10 @@
-"""Parses the text of a schedule; see ``spec/formats/schedule_format.md``."""
+"""Parses the text of a schedule; see ``spec/formats/schedule_format.md``.
+
+`parse_text_schedule` splits each line into words, and the first word decides its form. A *setting*,
+such as ``servers 5``, goes to `_set`, and must precede all steps. A *step*, such as ``timeout 1``,
+goes to `_step`, and may end in a repetition, such as ``x3``. A *burst* stands for many steps:
+``request 1 v3 to v67`` has one for each of these commands.
+"""
 
 from __future__ import annotations
 

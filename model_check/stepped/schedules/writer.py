@@ -1,7 +1,11 @@
 """Writes a run as a text schedule.
 
-A message is described by its kind, term and effect. Indexes are named only where two messages must
-be told apart, since they differ between implementations.
+`schedule_text` (for an adapter) and `core_schedule_text` write the settings, and a line for each
+action. Equal lines are folded into one with ``x3``, and counting commands into ``v3 to v67``.
+
+A message is described by its kind, term and effect, since indexes differ between implementations.
+`_describing` tries that description on the same `Mailbox` that a replay uses. While it selects
+another message, a field in which the two differ is added, such as ``prev_log_index=2``.
 """
 
 from __future__ import annotations

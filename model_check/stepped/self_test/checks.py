@@ -1,4 +1,10 @@
-"""Runs the self-test: records some runs, checks what they reach, and repeats them."""
+"""Runs the self-test: records some runs, checks what they reach, and repeats them.
+
+`self_test` records runs on one process, and a `StepRepeater` repeats them on a second process, to
+pass the `CHECKS` one by one. In between, `_shortfalls` looks for things that the runs should have
+shown, such as a leader, a commit, or an answered read. Last, `_endless_fingerprints` warns if a
+fingerprint changes although nothing else does, as with a counter of heartbeats.
+"""
 
 from __future__ import annotations
 

@@ -1,7 +1,15 @@
 """Finds an adapter's mistakes of translation that show only when two logs conflict.
 
-Bugs of a Raft show in the same runs. So a mistake counts only if the servers act correctly, and
-just the adapter's reports are wrong. Only ``raft-ref adapter test`` does this.
+`with_diverged_logs` takes scripted runs in which S3 leads, and S1 has a conflicting log. It looks
+for three mistakes:
+
+- S1 drops entries in memory, as its next vote request shows, but the adapter still reports them.
+- The adapter reports a reply as a success, but the leader rightly treats it as a mismatch.
+- The adapter reports a reply as a rejection, but the leader rightly commits by it.
+
+The last two happen if a library's reply has no success flag, and only names the follower's last
+entry. Bugs of a Raft show in the same runs. So a mistake counts only if the servers act correctly,
+and just the adapter's reports are wrong. Only ``raft-ref adapter test`` does this.
 """
 
 from __future__ import annotations

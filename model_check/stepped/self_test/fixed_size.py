@@ -1,6 +1,9 @@
 """Detects a Raft that has its list of servers built in, whatever ``init`` asks for.
 
 In a cluster of another size, such a Raft counts wrong majorities. That is no bug of the Raft.
+
+`undeclared_size` starts such a cluster, lets S1 time out, and looks at whom it asks for votes. For
+example, if S1 asks only S2 and S3 in a cluster of seven, the Raft seems to have three built in.
 """
 
 from __future__ import annotations

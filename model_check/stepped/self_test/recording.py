@@ -1,5 +1,10 @@
 """Takes and records the runs of the self-test. No property or rule is checked on them.
 
+Most public methods of `RunRecorder` are one scripted run each, such as `orderly` or `lagging`. A
+script *causes* an event by its name, which is skipped if the adapter cannot take it now. It then
+*settles* the cluster: it takes the pending writes, apply turns, due events and messages, up to a
+limit. The scripts are generators, so a step is taken only when the caller asks for it.
+
 Messages arrive in order and once. In the `directed_plans` and the random walk, only restarts lose
 them, so those runs suit every network.
 """

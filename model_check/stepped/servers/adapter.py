@@ -1,4 +1,15 @@
-"""The servers behind an adapter, for single runs."""
+"""The servers behind an adapter, on which the searches of `model_check.runs` take single runs.
+
+`AdapterServers` sends each event to the adapter, and translates the reply (`_step`). A process
+cannot be put into an earlier state. So `restore` resets the servers, repeats the events, and
+verifies that they reach the expected states.
+
+`started` and `drawn` return a copy with other library settings, or another *age*: the term and
+index at which the cluster starts. All such copies use one `SharedProcess`.
+
+Two mechanisms save round trips. `prefetch` sends the expected steps of a run in one batch, and
+rewinds if the run takes another step. `MemoizedServers` answers repeated steps from a cache.
+"""
 
 from __future__ import annotations
 
@@ -87,8 +98,9 @@ def provided_events(init: InitOk) -> frozenset[type]:
 class AdapterServers(Servers[AdapterMessage]):
     """The servers of one adapter process, with one age and settings. Call `close` at the end.
 
-    With ``shortcuts``, runs are restored by `Shortcuts`. A failure may then be due to fingerprints
-    that omit something, so try again without.
+    With ``shortcuts``, a state is restored by the shortest known events to its fingerprint, not by
+    the whole run. A failure may then be due to fingerprints that omit something, so try again
+    without.
 
     Raises:
         AdapterFailed: here or later, if the adapter is at fault.
@@ -116,6 +128,7 @@ class AdapterServers(Servers[AdapterMessage]):
         setup = self.given.declaring(reader.init.features)
         if (checker := self._checkers.get(key := (setup.features, reader.hidden))) is None:
             checker = self._checkers[key] = setup.checker(reader.hidden)
+        # The settings that the user has not fixed, and that a run may therefore draw.
         self._free = free_settings(reader.init.settings, dict(self._adapter.options))
         self.setup, self.settings = setup.space, tuple(setting.in_force for setting in self._free)
         noted = (RESET_BY_REFUSED_CANDIDATE,) if reader.initial[0].reports_timer else ()
@@ -154,7 +167,7 @@ class AdapterServers(Servers[AdapterMessage]):
 
     @property
     def waste(self) -> int:
-        """The time lost to failed servers, in all runs of this process."""
+        """The time lost to crashed or hung servers in all runs of this process, in steps."""
         return self.process.waste
 
     def close(self) -> None:
@@ -459,6 +472,8 @@ class MemoizedServers(AdapterServers):
         return stepped
 
     def _catch_up(self, node: NodeId, state: ObservedState) -> None:
+        """Bring the server in the process to ``state``. It takes the steps that it has missed, or
+        is reset and takes the shortest known path, whichever needs fewer events."""
         way = self._shortcuts.to(node, state.fingerprint)
         others, self._ahead = self._ahead, {}  # after an error, no server's state is known
         end, missed = others.pop(node, (None, ()))

@@ -1,4 +1,12 @@
-"""Provides the adapter processes with which `model_check.runs.against` tries runs on the base."""
+"""Provides the adapter processes for a comparison with the *base*: the build before a change.
+
+A violation is *old* if the base shows it too. The `BaseComparison` of `model_check.runs.against`
+decides that by trying runs on both builds. `comparison_with` gives it an `AdapterBuild` for each,
+which starts servers like those of a given run, and keeps its process while it can.
+
+Searches compare their runs as they go. `compare_finding` does so for a finished finding: it repeats
+the run, and asks the comparison about each broken rule, and then about the final violation.
+"""
 
 from __future__ import annotations
 
@@ -135,6 +143,7 @@ def compare_finding(
             old.append(breach)
     judge.follow(run)
     monitor, violation = run.checker.baseline_monitor, finding.violation
+    # The finding is a broken rule; or a crash, a stall or a broken promise; or a violated property.
     if own := [breach for breach, _ in signatures.breaches if breach.rule.id == name]:
         is_old = all(breach in old for breach in own)
     elif name not in PROPERTY_NAMES:

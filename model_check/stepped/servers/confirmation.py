@@ -1,4 +1,9 @@
-"""Turns a run with a violation into a finding, by repeating it on a new process of the adapter."""
+"""Turns a run with a violation into a finding, by repeating it on a new process of the adapter.
+
+`confirmed` takes the run twice. First, `recheck` takes its moves on new servers and checks only the
+violation in question, which yields the finding. Then `confirm` repeats that on a new process, where
+each step must have the same outcome. A violation that does not recur is blamed on the adapter.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,13 @@
-"""The adapter process that all runs of a search share, whatever their settings and age."""
+"""The adapter process that all runs of a search share.
+
+Runs may differ in their *settings* (options of the library) and their *age* (the term and index at
+which the cluster starts). Each combination has its own `AdapterServers`, but all use one
+`SharedProcess`. So every reset goes through `resetting`, which first switches the process to the
+caller's settings and age. `begin_at` tries a new combination, and reads its initial states.
+
+A server that crashes or hangs may end or damage the process, which is then replaced. The totals of
+the search are kept here, so that they outlive such a replacement.
+"""
 
 from __future__ import annotations
 
@@ -21,28 +30,33 @@ class SharedProcess:
     def __init__(self, adapter: Adapter) -> None:
         self._adapter, self.cluster = adapter, start_or_reuse(adapter)
         self.failed: StepFailed | None = None
-        """The last failure of a server in it."""
+        """The last crash or hang of a server in the current process, which may have damaged it."""
         self.waste = 0
-        """See `model_check.runs.servers.Servers.waste`."""
+        """The time lost to crashed or hung servers, counted in steps. Too much ends a search."""
         self.failed_start: str | None = None
-        """The first failure to start servers with an age and settings that the adapter had not
-        refused."""
+        """Why servers first failed to start with a drawn age or settings. It makes the search
+        inconclusive, unlike a proper refusal by the adapter."""
         self.sent: set[str] = set()
         """The kinds of the messages that its servers have sent."""
         self.provided: set[str] = set()
         """The fields and events that it has provided with any of the drawn settings."""
         self.generation = 0
-        """The number of times that all servers were replaced."""
+        """Rises whenever all servers are replaced. A cache of their states is stale after that."""
         self.prefetch: Prefetch | None = None
-        """The steps by which the servers are ahead of the current run."""
+        """The steps that were sent in one batch, ahead of the run, and that it has yet to take."""
         self.may_prefetch = True
-        """False once steps have failed in advance, since each such failure costs a new process."""
+        """False once such a batch has failed, since each such failure costs a new process."""
 
     def resetting(
         self, age: ClusterAge | None, settings: ChosenSettings, work: Callable[[], None]
     ) -> None:
-        """Set the ``age`` and ``settings`` for resets, and call ``work``, which must reset the
-        servers that it uses. A process that an earlier failure has damaged is replaced."""
+        """Switch to this ``age`` and these ``settings``, and call ``work``, which must reset the
+        servers that it uses.
+
+        If an earlier failure of a server has ended the process, it is replaced first. If the
+        process has survived that failure, it is replaced only if ``work`` fails, and ``work`` is
+        then called again.
+        """
         self.prefetch = None
         if self.failed is None or self.failed.is_alive:
             try:
@@ -63,7 +77,8 @@ class SharedProcess:
             self.cluster.configure(settings)
 
     def begin_at(self, age: ClusterAge | None, settings: ChosenSettings) -> StepReader | None:
-        """The reader for runs of this ``age`` and these ``settings``; None if they cannot begin."""
+        """Reset all servers to this ``age`` and these ``settings``, and return a reader with their
+        initial states. Return None if the adapter refuses, or the servers fail to start."""
         self.generation += 1
         try:
             self.resetting(age, settings, lambda: self.cluster.begin_at(age))

@@ -3,7 +3,10 @@
 A run is a sequence of randomly drawn *scripts*. Most have one action, such as a command to the
 leader. The longer scripts set up states that single actions seldom reach, such as a follower that
 needs a snapshot. Each script is about one *chosen* server. As in swarm testing, each run has its
-own *mix* of weights, many of which are zero.
+own *mix* of weights, many of which are zero; `draw_mix` draws it.
+
+Scripts are tuples of actions, joined with ``+``. For example, ``_FOLLOWER + _ISOLATE + _SNAPSHOT``
+chooses a follower, cuts it off, lets the leader commit and compact, and reconnects the follower.
 """
 
 from __future__ import annotations

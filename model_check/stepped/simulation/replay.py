@@ -1,6 +1,12 @@
 """Replays a random run that an adapter has taken by itself, so that all rules can check it.
 
-Each move must be legal, and have the result that the adapter has reported for it.
+The adapter lists the run's moves, and names each message by its position among all messages sent so
+far. `replayed_moves` decodes one move at a time, and yields it for the caller to take. Each move
+must be legal, and have the result that the adapter has reported in ``after``: the server's term,
+last index, commit index and number of new messages.
+
+A run that ends in a failure has no result for its last move, which must fail again. A *traced* run,
+which was recovered from a process that hung or exited, needs no results at all.
 """
 
 from __future__ import annotations
@@ -72,6 +78,7 @@ def replayed_moves(
             # In the simulation, an earlier step may have sent other messages.
             reason = f"{_describe(number, part)} is illegal: {error}"
             raise NotRepeated(reason, inputs=_inputs_of(run), is_certain=False) from None
+        # To save round trips, send ahead the next moves whose messages are already known.
         if number > prefetched:
             known = [*_known_actions(islice(parts, number - 1, len(parts) - 1), run, sent)]
             run.prefetch(known)

@@ -43,9 +43,11 @@ class SimulationRequests:
         self._counting: Cluster | None = None
         """The process that has received the requests in `_history`."""
         self._traces = False
+        """Whether requests ask for a trace: while one is repeated, and from a hang on."""
         self._moves: list[bytes] = []
         """The traced moves of the present run."""
         self._lines_left = 0
+        """The lines that the trace may still print before it counts as endless."""
 
     def reply_to(self, request: SimulateRequest, servers: AdapterServers) -> SimulateOk:
         """Return the reply of ``servers``; or the run in which their process has ended.

@@ -3,6 +3,10 @@
 Single random moves rarely complete an election or a replication, so some methods take a whole
 series of moves. Unlike `model_check.runs.goals`, they look only at roles and at the addresses of
 messages, so they also suit an adapter that shows little.
+
+Every move goes through `CheckedCluster._take`. At a violation, that repeats the run on new servers
+with the harmless deviations that might allow it. If they do, the example continues on those
+servers; otherwise it fails.
 """
 
 from __future__ import annotations

@@ -1,4 +1,10 @@
-"""Gives the stateful test its servers, from a step function or from an adapter."""
+"""Gives the stateful test its servers, from a step function or from an adapter.
+
+`OfStep` and `OfAdapter` differ in how they start servers (`_servers`), and how they confirm a
+violation (`_repeated`). Their base class builds the hypothesis `machine`, and starts a
+`CheckedCluster` for each example. Before the first example, it checks that the servers can commit
+at all (`_try_out`).
+"""
 
 from __future__ import annotations
 
@@ -70,6 +76,9 @@ class _Implementation(ABC):
         """``run`` with its violation, as an independent replay confirms it."""
 
     def _failure(self, run: Run[Any]) -> AssertionError:
+        """Return the exception for ``run``. Shortening is costly, so only an example that
+        hypothesis will show gets the full message. `RaftViolation` keeps hypothesis from shrinking.
+        """
         if not is_searching():
             return AssertionError(failure_of(run, self._repeated, self._advice))
         if not self.shrinks and Phase.shrink in settings().phases:  # as in any user's own settings

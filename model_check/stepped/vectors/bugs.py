@@ -1,4 +1,10 @@
-"""Computes where the mutants answer differently from the core, so that test vectors can flag it."""
+"""Computes where the mutants answer differently from the core, so that test vectors can flag it.
+
+`BugAnswers` gives each step of the core to every mutant, from the same state, and keeps the answers
+that differ. An answer that also breaks a rule is a `WrongAnswer`, which a test case lists as
+forbidden. A mutant that keeps extra state cannot start from a state of the core, so `_Remembering`
+takes it through whole runs.
+"""
 
 from __future__ import annotations
 
