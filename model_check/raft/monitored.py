@@ -114,8 +114,14 @@ class MonitoredNode(Node[NodeState, E, O, M]):
 
         return tuple(
             replace(outcome, state=monitored(outcome.state, kept(outcome)))
-            for outcome in self._node.outcomes(node, server_of(state), event)
+            for outcome in self._outcomes(node, server_of(state), event)
         )
+
+    def _outcomes(
+        self, node: NodeId, server: NodeState, event: E
+    ) -> Iterable[Outcome[NodeState, O, M]]:
+        """The outcomes of the server alone; servers that hold requests override this."""
+        return self._node.outcomes(node, server, event)
 
     def _handled_event(self, event: E, outputs: tuple[O, ...]) -> E:
         """The event that a step handles; servers that go on with earlier events override this."""

@@ -17,12 +17,13 @@ from typing import NamedTuple, TypeAlias
 from raft_ref.events import Output, Send
 from raft_ref.messages import AppendEntriesReply, RequestVoteReply
 from raft_ref.types import Members, NodeId, NodeState
-from spec.extensions.disk.evidence import Released, disk_of
+from spec.extensions.disk.evidence import Released, ReportedState, disk_of
 from spec.extensions.pulling.messages import paper_type
 from spec.monitor.checker import STRICT, RuleChecker
 from spec.observation.changed import shallow_copy
 from spec.observation.events import ObservedEvent
 from spec.observation.evidence import UNREAD_EVIDENCE, Evidence, initial_evidence
+from spec.observation.held import Held, held_after, merged_arrival
 from spec.observation.monitor_state import MonitorState
 from spec.observation.observed_step import observe
 from spec.property_forms import Step
@@ -61,6 +62,10 @@ class RunMonitor:
         self.undecided: dict[str, tuple[str, ...]] = {}
         """By the id of a rule that could not be decided: what was not observable, the first time.
         """
+        self.has_merged = False
+        """Whether a step was checked together with requests that its server had held."""
+        self._held: dict[NodeId, Held] = {}
+        """Not part of the evidence, so that caches and explorations need not distinguish it."""
         needed = checker.evidence | UNREAD_EVIDENCE
         self._servers = {
             node: MonitorState(
@@ -73,6 +78,7 @@ class RunMonitor:
         """A monitor that knows the same, for another continuation of the run."""
         other = shallow_copy(self)
         other.undecided, other._servers = dict(self.undecided), dict(self._servers)
+        other._held = dict(self._held)
         return other
 
     def evidence(self, node: NodeId) -> Evidence:
@@ -86,6 +92,8 @@ class RunMonitor:
             return ()
         if step.outputs and not self._checker.reported >= _REPORTABLE:
             self._note_reported_kinds(step.outputs)
+        if isinstance(step.after, ReportedState):  # the core holds no requests
+            step = self._with_held(step)
         self._servers[step.node], verdicts = self._checked(self._servers[step.node], step)
         broken = []
         for rule, verdict in verdicts:
@@ -94,6 +102,14 @@ class RunMonitor:
             else:
                 self.undecided.setdefault(rule.id, verdict.unobserved)
         return tuple(broken)
+
+    def _with_held(self, step: MonitoredStep) -> MonitoredStep:
+        held = self._held.get(step.node, frozenset())
+        self._held[step.node] = held_after(held, step)
+        if (arrival := merged_arrival(held, step)) is None:
+            return step
+        self.has_merged = True
+        return replace(step, event=arrival)
 
     def _checked(self, server: MonitorState, step: MonitoredStep) -> StepVerdicts:
         observed = observe(server, step.event, step.after, step.outputs, disk_of(step.after))

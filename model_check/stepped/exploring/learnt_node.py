@@ -43,6 +43,7 @@ from raft_ref import (
     NodeId,
     QuorumCheck,
     ReadRequest,
+    Receive,
     RequestTimeout,
     Restart,
     TransferRequest,
@@ -79,6 +80,8 @@ class LearntNode(AdapterNode):
         self.tracks_losses = False
         """Whether each state includes the changes that a crash may undo. Otherwise a crash may undo
         none."""
+        self.merged: dict[LocalEvent, Receive] = {}
+        """The steps that take held requests, each with the arrival that the rules check."""
 
     def begins_to_track_losses(self) -> bool:
         """Set `tracks_losses` if a learnt restart needs it. Return whether that is new, so that the

@@ -20,29 +20,31 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass, field, fields
+from dataclasses import dataclass, field, fields, replace
 from itertools import islice
 from typing import NamedTuple, TypeAlias, cast
 
 from model_check.encoding.messages import AdapterMessage
 from model_check.kernel.deadline import Deadline
-from model_check.kernel.node import Node
+from model_check.kernel.node import Node, Outcome
 from model_check.kernel.relaxation import EnabledStep, relaxation
 from model_check.raft.monitored import MonitoredNode, MonitoredState, StepChecker, server_of
-from model_check.stepped.confirming.step import in_core_terms
+from model_check.stepped.confirming.step import in_core_terms, monitored_step, outcome_of
 from model_check.stepped.exploring.learnt_node import LearntNode
-from model_check.stepped.exploring.table import Table
+from model_check.stepped.exploring.table import LocalEvent, Table
 from model_check.stepped.protocol.observed import (
     AdapterEvent,
     AdapterOutput,
+    Continued,
     ObservedState,
     as_core_output,
     handled_event,
     observed_event,
 )
-from raft_ref import NodeId, NodeState, Output
+from raft_ref import NodeId, NodeState, Output, Receive
 from spec.monitor.checker import RuleChecker
 from spec.observation.evidence import Evidence
+from spec.observation.held import Held, held_after, merged_arrival
 from spec.property_forms import Step
 from spec.rule_forms import Mismatch, NotDecidable, Rule
 from spec.rules import TIMER_RULES
@@ -79,6 +81,17 @@ class RuleCheck:
 
 class MonitoredLearntNode(MonitoredNode[AdapterEvent, AdapterOutput, AdapterMessage]):
     """The servers behind an adapter, each with a monitor."""
+
+    def _outcomes(
+        self, node: NodeId, server: NodeState, event: AdapterEvent
+    ) -> Iterable[Outcome[NodeState, AdapterOutput, AdapterMessage]]:
+        outcomes = super()._outcomes(node, server, event)
+        merged = cast(LearntNode, self._node).merged
+        if merged and (
+            arrival := merged.get((node, cast(ObservedState, server).as_reported, event))
+        ):
+            return [replace(it, outputs=(Continued(arrival), *it.outputs)) for it in outcomes]
+        return outcomes
 
     def _handled_event(
         self, event: AdapterEvent, outputs: tuple[AdapterOutput, ...]
@@ -140,7 +153,34 @@ def check_rules(
             own = _monitored_steps(node, table, checker, rules, deadline)
             _check(own, rules, StepChecker(node.count, checker), result, deadline)
     result.violations.sort(key=lambda violation: binding.index(violation.rule))
+    if result.violations and not node.merged and (merged := _merged_arrivals(table, deadline)):
+        node.merged, result.violations = merged, []
+        return check_rules(node, table, checker, result, deadline)
     return result
+
+
+def _merged_arrivals(table: Table, deadline: Deadline) -> dict[LocalEvent, Receive]:
+    """Return the steps of ``table`` that take held requests, each with its merged arrival.
+
+    A state counts as holding the requests that it may hold after *every* history in the table. A
+    request that a server really holds is in its fingerprint, so this needs no further states.
+    """
+    steps = {}
+    for (node, before, event), learnt in table.items():
+        deadline.check()
+        if learnt.failure is None:
+            outputs = outcome_of(before, event, learnt, table.servers).outputs
+            steps[node, before, event] = monitored_step(node, before, event, learnt.state, outputs)
+    held: dict[tuple[NodeId, NodeState], Held] = {}
+    earlier = None
+    while held != earlier:
+        deadline.check()
+        earlier = dict(held)
+        for step in steps.values():
+            after = held_after(held.setdefault((step.node, step.before), frozenset()), step)
+            held[step.node, step.after] = after & held.get((step.node, step.after), after)
+    arrivals = {key: merged_arrival(held[key[:2]], step) for key, step in steps.items()}
+    return {key: arrival for key, arrival in arrivals.items() if arrival}
 
 
 def _monitored_steps(
@@ -188,14 +228,11 @@ def _check(
                     violation.rule != rule for violation in result.violations
                 ):
                     before = cast(ObservedState, server_of(learnt.before))
+                    event = handled_event(learnt.event, learnt.outputs)
+                    if isinstance(cast(object, event), Receive):  # no run has a merged arrival
+                        event = handled_event(learnt.event, learnt.outputs[1:])
                     result.violations.append(
-                        PotentialViolation(
-                            rule,
-                            learnt.node,
-                            before,
-                            handled_event(learnt.event, learnt.outputs),
-                            broken,
-                        )
+                        PotentialViolation(rule, learnt.node, before, event, broken)
                     )
                 case NotDecidable(unobserved):
                     result.undecided.setdefault(rule.id, unobserved)

@@ -90,6 +90,10 @@ class Table(StepReader):
     def __getitem__(self, key: LocalEvent) -> AdapterStep:
         return self._steps[key]
 
+    def items(self) -> Iterable[tuple[LocalEvent, AdapterStep]]:
+        """Return all steps. The step that first reaches a state precedes the steps from it."""
+        return self._steps.items()
+
     @property
     def states(self) -> int:
         """The number of local states, of all servers together."""

@@ -15,7 +15,7 @@ from model_check.kernel.deadline import Deadline
 from model_check.kernel.explore import Exploration
 from model_check.raft.check import Setup
 from model_check.raft.monitored import RuleProperty, StepChecker
-from model_check.stepped.confirming.finding import cut_after, first_rule_violation
+from model_check.stepped.confirming.finding import cut_after, first_rule_violation, monitored_steps
 from model_check.stepped.confirming.servers import AdapterSystem, adapter_system
 from model_check.stepped.exploring.learnt_node import LearntNode
 from model_check.stepped.exploring.potential_violations import PotentialViolation, monitored_node
@@ -27,6 +27,7 @@ from model_check.stepped.protocol.observed import (
 )
 from raft_ref import Event, NodeState, Output
 from spec.monitor.checker import RuleChecker
+from spec.monitor.run import RunMonitor
 from spec.properties import RaftStep
 from spec.property_forms import StepProperty
 
@@ -62,11 +63,12 @@ def find_witness(
     """
     rule = potential.rule
     monitored = cast(LearntNode, monitored_node(node, [rule], checker))
+    run = None
     for system in (
         adapter_system(node, space, [_StepNotTaken(potential)]),
         adapter_system(monitored, space, [RuleProperty(rule, StepChecker(node.count, checker))]),
     ):
-        found = explore(system)
+        found, run = explore(system), None
         if found.violation is not None:
             actions = [moment.action for moment in replayed(system, found, deadline).moments]
             run = replay(adapter_system(node, space, ()), actions)
@@ -75,7 +77,17 @@ def find_witness(
                 return WitnessResult(potential, cut_after(run, breach))
         elif found.stopped_by is not None:
             return WitnessResult(potential, None, found.stopped_by)
+    # The search has ended at a legal step, so the runs beyond that step are still open.
+    if run is not None and _takes_held_requests(run, checker):
+        return WitnessResult(potential, None, "a held request that no fingerprint identifies")
     return WitnessResult(potential, None)
+
+
+def _takes_held_requests(run: AdapterReplay, checker: RuleChecker) -> bool:
+    monitor = RunMonitor(run.initial, checker)
+    for step in filter(None, monitored_steps(run)):
+        monitor.observe(step)
+    return monitor.has_merged
 
 
 class _StepNotTaken(StepProperty[NodeState, Event, Output]):

@@ -153,7 +153,8 @@ class AdapterSend:
 class Continued:
     """Marks a step that continues an earlier event. The rules check it as that event."""
 
-    event: Arrival | ElectionTimeout
+    event: Arrival | ElectionTimeout | Receive
+    """A `Receive` is a merged request (`spec.observation.held`), which no adapter has sent."""
 
 
 AdapterEvent: TypeAlias = EnvironmentEvent | Arrival
@@ -217,7 +218,9 @@ def observed_event(event: AdapterEvent, state: NodeState | None = None) -> Obser
 
 def handled_event(event: AdapterEvent, outputs: Sequence[AdapterOutput]) -> AdapterEvent:
     """The event that a step with these outputs handles: ``event``, unless it is `Continued`."""
-    return outputs[0].event if outputs and isinstance(outputs[0], Continued) else event
+    if outputs and isinstance(outputs[0], Continued):
+        return cast(AdapterEvent, outputs[0].event)
+    return event
 
 
 def leaving(outputs: Iterable[AdapterOutput]) -> tuple[AdapterMessage, ...]:

@@ -1,0 +1,91 @@
+"""Lets a follower keep an AppendEntries that it has not taken, and take it with a later request.
+
+That is legal, since the network could deliver the held request again (§5.1). The rules check such a
+step as the arrival of one merged request, which the leader could have sent: its log only grows
+during its term, and so does its commit index.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TypeAlias, cast
+
+from raft_ref.events import Receive, Restart, Send
+from raft_ref.messages import AppendEntries, AppendEntriesReply
+from raft_ref.types import Entry, Index, NodeState
+from spec.extensions.disk.evidence import last_common_index
+from spec.observation.events import ObservedEvent
+from spec.observation.monitor_state import taken_part
+from spec.observation.variables import log_contains
+from spec.property_forms import O, Step
+
+Held: TypeAlias = frozenset[AppendEntries]
+"""The requests of the current term that have arrived since the last start, and that the log did not
+contain after their step. The evidence covers all other requests."""
+
+
+def held_after(held: Held, step: Step[NodeState, ObservedEvent, O]) -> Held:
+    """Return the requests that a server may hold after ``step``, if it may hold these before."""
+    if held and (
+        step.before.current_term != step.after.current_term or isinstance(step.event, Restart)
+    ):
+        held = frozenset()
+    if (request := _current_request(step)) is None:
+        return held
+    last_term = request.entries[-1].term if request.entries else request.prev_log_term
+    return held if step.after.log.term_at(_end(request)) == last_term else held | {request}
+
+
+def merged_arrival(held: Held, step: Step[NodeState, ObservedEvent, O]) -> Receive | None:
+    """Return the arrival of the request of ``step``, merged with the ``held`` requests that pass
+    the consistency check in turn and that the log now contains. Return None if there are none, or
+    if the step does no more than its own request allows."""
+    request = _current_request(step) if held else None
+    if request is None or step.before.current_term != request.term:
+        return None
+    log = step.after.log
+    kept = last_common_index(step.before.log, log)
+    adds_entries = kept < log.last_index
+    adds_others = adds_entries and (kept < request.prev_log_index or _end(request) < log.last_index)
+    if not (adds_others or _confirms_more(step, request)):
+        return None
+    first, first_term, commit = 0, 0, 0
+    entries, used = list[Entry](), list[AppendEntries]()
+    for each in sorted(held | {request}, key=lambda it: (it.prev_log_index, it.prev_log_term)):
+        if each.prev_log_index > max(kept, first + len(entries)):
+            break
+        part = cast(AppendEntries, cast(Receive, taken_part(Receive(each), log)).message)
+        if each.source != request.source or not log_contains(log, part):
+            continue
+        if not used or part.prev_log_index > first + len(entries):  # after entries that it kept
+            first, first_term, entries = part.prev_log_index, part.prev_log_term, []
+        entries += part.entries[first + len(entries) - part.prev_log_index :]
+        commit = max(commit, part.leader_commit)
+        used.append(each)
+    # A refused request stays in view unless entries were added: deviations allow it some effects.
+    if used in ([], [request]) or not (adds_entries or request in used):
+        return None
+    merged = replace(request, prev_log_index=first, prev_log_term=first_term)
+    return Receive(replace(merged, entries=tuple(entries), leader_commit=commit))
+
+
+def _confirms_more(step: Step[NodeState, ObservedEvent, O], request: AppendEntries) -> bool:
+    """Return whether ``step`` commits or acknowledges more than ``request`` alone allows."""
+    end, committed = _end(request), step.before.commit_index
+    if step.after.commit_index > max(committed, min(request.leader_commit, end)):
+        return True
+    sent = (output.message for output in step.outputs if isinstance(output, Send))
+    most = max(end, committed)  # a held request is not needed to confirm committed entries
+    return any(isinstance(it, AppendEntriesReply) and it.match_index > most for it in sent)
+
+
+def _current_request(step: Step[NodeState, ObservedEvent, O]) -> AppendEntries | None:
+    """Return the request of the current term that arrives. A reply to a fetch is no request."""
+    message = step.event.message if isinstance(step.event, Receive) else None
+    if type(message) is AppendEntries and message.term == step.after.current_term:
+        return message
+    return None
+
+
+def _end(request: AppendEntries) -> Index:
+    return request.prev_log_index + len(request.entries)
