@@ -31,11 +31,15 @@ from model_check.stepped.protocol.cluster import Adapter
 from spec import formats
 from tests.plan.test_baseline import KNOWN
 from tests.plan.test_plan import TOY as TOY_FILE
+from tests.plan.test_plan import only
 from tests.support import in_process
 from tests.support.answers import details_in, flat, replay_in
+from tests.support.changed_toy import COMMITS_EARLY, changed_toy
 from tests.support.maelstrom_runs import virtual_start
 from tests.support.paths import ROOT
 from tests.support.sizes import each_value_once
+
+__all__ = ["only"]  # fixtures
 
 TOY = "--", sys.executable, TOY_FILE
 STALE = ROOT / "tests/client_histories/stale_read.ndjson"
@@ -144,6 +148,7 @@ def test_a_failure_of_conform_is_replayed_as_printed(answer):
     text = answer(1, "conform --schedules mutants --workers 1 --option bug=votes-twice", *TOY)
     assert "[1] SAFETY BUG: " in text
     assert "S3 votes for S2 in term 1" in text
+    assert "if this is intended" not in text
     assert answer(1, "", *replay_in(text)).split("replay")[0] == text.split("replay")[0]
 
 
@@ -153,6 +158,17 @@ def test_a_forgotten_vote_that_nobody_sees_is_no_safety_bug(answer):
     assert text.startswith("violates: VoteOncePerTerm")
     assert "[1] BROKEN RULE: " in text
     assert "in this run no message shows a second vote" in flat(text)
+
+
+@pytest.mark.expensive
+def test_a_broken_rule_without_a_consequence_may_be_intended(answer, only, tmp_path):
+    only(steps=200)
+    toy = changed_toy(tmp_path, COMMITS_EARLY)
+    text = flat(answer(1, "conform --profile paper --workers 1 --", sys.executable, toy))
+    assert "[1] BROKEN RULE: " in text
+    assert "no consequence found" in text
+    assert "next if this is intended, describe it as a deviation in raft-ref.toml" in text
+    assert "or accept it with --baseline FILE --update-baseline" in text
 
 
 def test_a_pass_of_conform_names_the_allowed_deviations(answer):

@@ -41,6 +41,10 @@ _COMMITS_BY_VOTE = (
     "if vote messages carry a commit index, the adapter must report it in the field committed, "
     "and the check needs --profile tikv"
 )
+_IF_INTENDED = (
+    "if this is intended, describe it as a deviation in raft-ref.toml and have its safety checked, "
+    "or accept it with --baseline FILE --update-baseline"
+)
 
 
 def answer_of(
@@ -80,17 +84,21 @@ def answer_of(
         # The verdict is that of the first finding, as in the details.
         headline=text.tolerance or runs[0].headline(verdict_on_finding(outcome.findings[0])),
         causes=[first, *others],
-        advice=_advice_on_findings(outcome, text),
+        advice=_advice_on_findings(outcome, text, first),
         replay=[*replay_command(setup, saved_runs.get(1, "1.txt"))],
         runs={f"{cause.number}.txt": schedule_text(setup, cause.worst.run) for cause in causes},
     )
 
 
-def _advice_on_findings(outcome: SteppedOutcome, text: VerdictText) -> str:
+def _advice_on_findings(outcome: SteppedOutcome, text: VerdictText, worst: AnswerCause) -> str:
     if outcome.status == "inconclusive":
         return text.advice_if_undecided
     if outcome.status == "failed" and outcome.baseline.entries and not outcome.against:
         return "the baseline lacks this; conform --against REVISION tells whether it is an old bug"
+    consequence = outcome.causes[0].consequence
+    has_no_consequence = consequence is not None and consequence.kind == "none"
+    if outcome.status == "failed" and worst.severity == "BROKEN RULE" and has_no_consequence:
+        return _IF_INTENDED
     return ""
 
 
