@@ -99,9 +99,7 @@ class ExplainedRun:
 
     @property
     def _violation(self) -> Violation:
-        """The violation that ends the run. Its property is `TOTALITY` if a server crashes or
-        hangs.
-        """
+        """The violation that ends the run; `TOTALITY` means that a server crashes or hangs."""
         assert self.run.violation is not None
         return self.run.violation
 
