@@ -1,4 +1,9 @@
-"""The user's baseline during a check, and the repetition of a check that adds to it."""
+"""The user's baseline during a check, and the repetition of a check that adds to it.
+
+The *baseline* is a file of accepted findings, which do not fail a check. A search goes on past
+them, so accepting one can uncover the next. With ``--update-baseline``, `GivenBaseline.checked`
+therefore checks, appends the new findings, and checks again, until nothing is new.
+"""
 
 from __future__ import annotations
 
@@ -33,8 +38,12 @@ class GivenBaseline:
         *,
         most_updates: int,
     ) -> _ResultT:
-        """Return the result of ``check`` with the `entries`. New entries change the runs, so an
-        update checks again: the same command then passes without ``--update-baseline``."""
+        """Return the result of ``check``, or when updating, of its last repetition.
+
+        ``entries_of`` gives the entries that would accept a result's new findings. They are added
+        at most ``most_updates`` times; ``say`` tells the user if the file is not up to date in the
+        end.
+        """
         result, path = check(self.entries), self.path
         if self.extend is None:
             return result

@@ -1,4 +1,10 @@
-"""`check`: all that ``raft-ref conform`` does between its options and its outputs."""
+"""`check`: all that ``raft-ref conform`` does between its options and its outputs.
+
+It builds the target, and the *base* of ``--against`` if there is one. A Raft with its own threads
+goes to `threads`. Any other is *stepped* through its adapter: the adapter is tested, the *plan*
+(the fixed list of searches) runs, and known bugs are named. Last come the code that the runs have
+reached, and the location of each cause in the source.
+"""
 
 from __future__ import annotations
 

@@ -1,8 +1,12 @@
 """Gives the causes that a check has found in a target the names of its known bugs.
 
-A new bug can have the violations and conditions of a known one. So in a checkout, or in a release
-that was not tested, a name is *confirmed* only if a release that has the bug shows the finding.
-A project's releases are Git revisions.
+`with_names` matches the *signatures* of each cause (what is violated, under which conditions) with
+those on record, merges causes that are the same bug, and puts unknown causes first. Before the
+search, `bugs_to_pass_over` tells a quick check which bugs deserve less of its time.
+
+A new bug can have the signature of a known one. So in a checkout, or in a release that was not
+tested, `BugNames` builds a release that has the bug and tries the finding on it: only if it shows
+there is the name *confirmed*. A project's releases are Git revisions.
 
 An unknown violation that follows a bug which corrupts state is *inferred* to be its consequence.
 Nothing else ties it to that bug, so it loses the name unless the release shows every violation of
@@ -87,8 +91,13 @@ class BugNames:
         seen: Collection[Signature],
         is_shown_by: Callable[[tuple[str, ...]], bool],
     ) -> tuple[tuple[KnownMatch, ...], tuple[str, ...]]:
-        """Return `of_cause` for a finding in a library with threads, and the names of the known
-        races among which the findings ``seen`` in all runs do not decide. One of both is empty."""
+        """Return the known bugs for a finding in a library with threads, or else the candidates.
+
+        A known race is recognized by a condition that the run met before the violation. A run can
+        meet several by chance, so if ``found`` matches no bug, it is tried again without the
+        conditions that the findings ``seen`` in all runs show to be incidental. If that fails too,
+        the second item names the races that may explain it.
+        """
         races = races_before(self._bugs, found, settings, self._unusual)
         for signature in found, without_chance_races(races, found, seen, self._unusual):
             if known := self.of_cause([(signature, settings)], is_shown_by):

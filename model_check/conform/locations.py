@@ -1,4 +1,9 @@
-"""Gives the causes of an outcome the places in the target's source at which to look for them."""
+"""Gives the causes of an outcome the places in the target's source at which to look for them.
+
+`located` hands the worst run of each cause to a `SourceLocator`, on a build that reports which code
+runs. `with_locations` collects the locations one by one, so that those found before a timeout or an
+error are kept.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,11 @@
-"""Checks a stepped Raft on the one run of a schedule."""
+"""Checks a stepped Raft on the one run of a schedule.
+
+A saved run may violate several things, and a plain replay ends at the first. `replay` aims at the
+violation that the schedule's heading names: it plays the run again with earlier violations ignored,
+or with a baseline, past those that it accepts. Harmless deviations from the rules are allowed as
+the run needs them. A schedule that was saved for nondeterminism is instead played on several
+processes, which are compared.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Checks a stepped Raft by one search that the user has chosen, instead of the plan."""
+"""Checks a stepped Raft by one search that the user has chosen, instead of the plan.
+
+`play` serves ``conform play``, and `explore` ``conform explore``. If a finding is only a known,
+harmless deviation from the paper, both allow that deviation and search again.
+"""
 
 from __future__ import annotations
 

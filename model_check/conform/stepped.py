@@ -1,4 +1,10 @@
-"""The outcome of checking a stepped Raft, and how each kind of search turns into it."""
+"""The outcome of checking a stepped Raft, one whose every step the checker chooses.
+
+`SteppedOutcome` gives all kinds of search one shape for the outputs. `outcome_of_plan` makes it
+from the default plan, which has grouped its findings into causes already. `outcome_of_search` makes
+it from a single search or a replay, and groups findings by the rule that their runs break first.
+`outcome_of_failure` is for an adapter that has failed.
+"""
 
 from __future__ import annotations
 

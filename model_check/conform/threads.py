@@ -1,7 +1,10 @@
 """Checks a Raft that owns its threads, and repeats single runs of it.
 
-`model_check.recorded.threaded` makes the runs. This module turns their result into an outcome: it
-names and locates the causes, and updates the baseline.
+Such a Raft cannot be stepped. A *harness*, a program built with it, runs a whole cluster under
+random faults that a seed chooses, and `model_check.recorded.threaded` checks what each run records.
+`ThreadedCheck.check` starts that search and turns its result into an outcome: it names the known
+bugs, updates the baseline, and locates crashes in the source. `replay_seed` and `replay_bug` do
+less: they repeat one run, or look for one known bug.
 """
 
 from __future__ import annotations

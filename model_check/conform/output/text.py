@@ -1,4 +1,10 @@
-"""Puts the outcome of a check into words: the headline, the grounds, and each finding."""
+"""Puts the outcome of a check into words: the headline, the grounds, and each finding.
+
+`text_of` builds the *grounds*, a `VerdictText` with the rows and notes that back the verdict. It
+starts from the text of whichever search was done, and adds what the base of ``--against``, the
+baseline, the coverage and the locating have to say. `headline` is the verdict's first line, and
+`describe_finding` and `explained` word one finding, in full and for the short answer.
+"""
 
 from __future__ import annotations
 

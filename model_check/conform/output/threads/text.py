@@ -1,4 +1,10 @@
-"""Formats the verdict on a Raft with threads as text: briefly by default, or in full."""
+"""Formats the verdict on a Raft with threads as text: briefly by default, or in full.
+
+`threaded_answer` builds the one-screen answer, and `threaded_lines` the full text. Both show a
+cause by one example: a cause is a `FindingGroup`, similar findings from many random runs.
+``_answer_cause`` takes the example's steps from `findings`, and adds how often the group was seen
+and under which conditions.
+"""
 
 from __future__ import annotations
 
