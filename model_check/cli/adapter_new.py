@@ -1,4 +1,10 @@
-"""``raft-ref adapter new``: sets up a project for the check."""
+"""``raft-ref adapter new``: sets up a project for the check.
+
+``_create`` writes a template adapter with a small Raft, the project file and a test, and prints the
+next commands. The adapter is either a plain *skeleton*, or in Go and Rust a short one on the *kit*,
+a library that does the common work. In an existing project, ``_extend`` only adds a GitHub
+workflow. With ``--library``, `adapter_copy` copies a shipped adapter instead.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""Printing the default answer of a command, and saving its details in the user's cache."""
+"""Printing the default answer of a command, and saving its details in the user's cache.
+
+The default answer fits one screen. Unless it is a pass with nothing left out, `show_answer` also
+captures what ``--verbose`` would print, and saves that and the runs in a new directory of the
+cache. It then lays the answer out again, with the path of the details and a command that replays
+the first run.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""``--baseline`` and ``--update-baseline``; see `model_check.findings`."""
+"""``--baseline`` and ``--update-baseline``: a file of accepted findings, which fail no check.
+
+`BaselineOptions` reads the file and appends to it; `model_check.findings` has its format. Entries
+that were written for another library could hide new bugs, so reading refuses such a file, or warns
+if it is not certain.
+"""
 
 from __future__ import annotations
 

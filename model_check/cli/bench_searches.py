@@ -1,7 +1,9 @@
-"""``raft-ref bench conform LIBRARY``: runs the plans of ``conform`` under the benchmark's clock.
+"""``raft-ref bench conform LIBRARY``: times how soon ``conform``'s random searches find bugs.
 
-It times two plans on each bug, with and without simulated runs (`model_check.bench.searches`). A
-*trial* is one plan on one build and one seed.
+It compares two plans: with *simulated* runs, which the adapter takes by itself, and without.
+`bench_searches` builds each release or buggy commit, and then runs a *trial* for each build, seed
+and plan: the random searches of the deep plan, up to a time limit. `model_check.bench.searches`
+keeps the clock and compares the trials.
 """
 
 from __future__ import annotations

@@ -1,4 +1,11 @@
-"""``raft-ref check``: explore a core of Raft, by default the reference core."""
+"""``raft-ref check``: explore a core of Raft, by default the reference core.
+
+`check_command` takes one of two paths. By default it runs the *plan*, a fixed list of searches
+(``_check_by_plan``). Any option on bounds, network or search chooses one exhaustive exploration
+instead (``_check_once``). So does a catalogued ``--mutant``, unless ``--budget``, ``--seed`` or an
+option of the plan is given: it is parsed first, and sets the other options' defaults to bounds that
+show its bug.
+"""
 
 from __future__ import annotations
 

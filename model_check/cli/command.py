@@ -1,4 +1,9 @@
-"""Commands of one or two words, and help texts with their options in sections."""
+"""The click classes behind ``raft-ref``.
+
+`Commands` is the root group: it resolves names of two words, such as ``check replay``, and turns a
+closed pipe into `PipeClosed`. `ImportedCommands` is its table of commands, which imports each on
+first use. `LongCommand` is a command whose help text sorts its many options into sections.
+"""
 
 from __future__ import annotations
 

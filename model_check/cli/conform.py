@@ -1,4 +1,10 @@
-"""``raft-ref conform``: check an implementation of Raft behind an adapter."""
+"""``raft-ref conform``: check an implementation of Raft behind an adapter.
+
+By default, `conform_command` turns its options into `CheckOptions`, lets
+`model_check.conform.check` run the *plan* (the fixed list of searches), and writes the outcome.
+Some options, such as ``--walks``, make it act as ``conform play``, a single search;
+``_chooses_plan`` decides.
+"""
 
 from __future__ import annotations
 
@@ -92,7 +98,12 @@ def conform_command(options: _ConformOptions, /) -> int:
 
 
 def _chooses_plan(options: _ConformOptions) -> bool:
-    """Return whether the options choose the fixed plan, and not a single search."""
+    """Return whether the options choose the fixed plan, and not a single search.
+
+    ``--seed`` and ``--servers`` suit both. Alone they choose a single search, but not beside an
+    option that implies the plan, such as ``--depth``, or with a project file that starts the
+    adapter.
+    """
     plan_only = [*PLAN_OPTIONS, "coverage_path", "against"]
     play_only = ["schedules", "walks", "voters", "properties", "rules"]
     if not (project_use().starts_adapter or chosen("library_name", *PLAN_OPTIONS)):

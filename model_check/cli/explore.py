@@ -1,4 +1,10 @@
-"""``raft-ref explore``: a run of Raft in the browser, step by step."""
+"""``raft-ref explore``: a run of Raft in the browser, step by step.
+
+The options name one thing to explore: an adapter, a trace, a wire (recorded messages), a saved run,
+or the reference core. ``_beginning`` loads it, and returns the explorer's pages with the *address*
+of the first, the query string that describes a run and a position in it. The command then serves
+the pages on this machine.
+"""
 
 from __future__ import annotations
 

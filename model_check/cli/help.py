@@ -1,4 +1,10 @@
-"""``--help`` shows what ``help.toml`` selects, and ``--help-all`` shows everything."""
+"""``--help`` shows what ``help.toml`` selects, and ``--help-all`` shows everything.
+
+`with_help` gives a command a `HelpContext`, which writes the text in place of click: usage,
+description, examples, options and subcommands. The short text has only the options that the
+command's entry in ``help.toml`` calls ``common``, and no ``rare`` subcommands. The head of that
+file explains its fields.
+"""
 
 from __future__ import annotations
 
@@ -37,6 +43,7 @@ _RANGES = (
     (r"([\d.]+)<=x<([\d.]+)(?=[];])", r"at least \1, below \2"),
     (r"\bx>=(?=[\d.]+[];])", "at least "),
 )
+"""Replacements for click's notation of ranges: ``1<=x<=9`` becomes "from 1 to 9"."""
 
 
 class _Formatter(click.HelpFormatter):

@@ -1,4 +1,11 @@
-"""``raft-ref liveness`` and ``raft-ref conform liveness``: fair cycles on the timing network."""
+"""``raft-ref liveness`` and ``conform liveness``: does a cluster make progress when links die?
+
+Both fill a table. A row is a *topology*, a set of dead links; a column is a set of features of the
+core, or the one adapter. Each cell searches for a *lasso*: a run into a cycle that can repeat for
+ever without progress, although timers are fair and messages are faster than timers. The two
+commands only build the columns; ``_request_from`` chooses the rows, and ``_check`` fills and prints
+the table.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""``raft-ref liveness known``, ``liveness dead-ends`` and ``mutants liveness``."""
+"""Three further commands on liveness.
+
+``liveness known`` checks that the known failures and their cures have their expected results.
+``mutants liveness`` checks that each bug which costs only liveness is caught. ``liveness
+dead-ends`` searches for a state from which no commit is possible any more.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""The command line: ``raft-ref``, also reachable as ``python -m model_check``."""
+"""The command line: ``raft-ref``, also reachable as ``python -m model_check``.
+
+``_PLACES`` lists the commands, which are imported only when they are used. `run` runs one, and
+turns each error that the user can fix into one line on standard error and an exit code. Any other
+exception is a defect of raft-ref, and propagates.
+"""
 
 from __future__ import annotations
 
@@ -60,6 +65,7 @@ _PLACES = {
 def _with_old_forms(
     name: str, command: click.Command, others: Mapping[str, click.Command]
 ) -> click.Command:
+    """Return ``command`` with both help texts, and accepting the options of earlier releases."""
     # Imported here, since it needs the modules that commands share, and --version does not.
     from model_check.compat.command_lines.commands import with_old_forms
 

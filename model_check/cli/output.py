@@ -1,4 +1,12 @@
-"""Writing results and showing progress, for all commands."""
+"""Writing results, showing progress, and running a series of searches, for all commands.
+
+`require_writable` tests a path before the work, and `write_json` writes the report after it.
+`usable` and `readable` turn a file's errors into messages.
+
+Progress goes to standard error, through `described_bar`: a bar on a terminal, and elsewhere a line
+every `STATUS_SECONDS`, or none with ``--verbose``. The ``live_`` functions wrap it for a text, a
+count, or an exploration. `in_turn` runs searches one after the other under one deadline.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""The parts of the command line that ``check`` and ``conform`` share when they run a plan."""
+"""The command line of the *plan*, the fixed list of searches that ``check`` and ``conform`` run.
+
+Both commands share its options (`PlanOptions`), the choice between it and a single search
+(`uses_plan`), and its progress bar. Two commands are about the plan itself: ``check rungs`` lists
+its searches, and ``mutants detection`` measures which of them first finds each mutant.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,13 @@
-"""``raft-ref prove``: the unbounded proof."""
+"""``raft-ref prove``: the unbounded proof, and ``prove satisfiable``, its sanity check.
+
+`prove_command` proves two parts: that the core's source obeys the rules (`prove_core`), and that
+the rules imply the properties. For the second, a *theory* (the invariants and rules that are kept)
+yields *obligations*, formulas for a solver to prove. The *extended* theory adds asynchronous disks
+and membership changes.
+
+If the proof fails with a rule or an invariant left out, the command looks for a *counterexample to
+induction*: a state of a small cluster that satisfies the invariants, and a step that breaks one.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""``raft-ref prove core`` and ``raft-ref prove paths``, and the options that ``prove`` shares."""
+"""``raft-ref prove core`` and ``raft-ref prove paths``, and the options that ``prove`` shares.
+
+Both interpret the core's Python source symbolically. ``prove core`` has a solver show that every
+step obeys the rules. ``prove paths`` checks the interpreter: for each path through the source it
+finds a *witness*, a concrete input on which the real code must take that path and give the same
+result. Witnesses can be written as test vectors.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,11 @@
-"""``raft-ref rules``: the rules that each step of a single server must obey."""
+"""``raft-ref rules``: the rules that each step of a single server must obey.
+
+The command lists them, and ``rules profiles`` the allowed deviations from them. Two subcommands
+test the rules by exploring the *most general server*, which does anything that they allow. ``rules
+sufficient`` checks that the properties hold with all rules, or with the user's deviations, and then
+writes the *lock* file without which these cannot be used. ``rules necessary`` leaves out one rule
+at a time, and compares what breaks with what is on record.
+"""
 
 from __future__ import annotations
 

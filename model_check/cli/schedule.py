@@ -1,4 +1,9 @@
-"""``raft-ref schedule`` and ``raft-ref conform replay``: play the one run in a file."""
+"""``raft-ref schedule`` and ``raft-ref conform replay``: play the one run in a file.
+
+``schedule`` plays it on the core unless an adapter is given; the core then runs behind an adapter
+of its own. ``conform replay`` always needs an adapter, and also takes a baseline. In both, FILE may
+be the name of a library's known bug (`schedule_path`), and ``_play`` does the work.
+"""
 
 from __future__ import annotations
 

@@ -2,6 +2,9 @@
 
 A damaged checkpoint, or a changed core or engine, starts the search again, with a note. Resuming
 calls the core once more for each distinct step of a server, which is slow with ``--rules``.
+
+``--resume`` is parsed first, and makes the saved bounds the defaults of the other options, so that
+they need not be repeated.
 """
 
 from __future__ import annotations

@@ -1,4 +1,10 @@
-"""``--library`` and ``--source``, and the choice among them, a command and the project file."""
+"""``--library`` and ``--source``, and the choice among them, a command and the project file.
+
+`LibraryOptions.target` returns what to check: the shipped library of ``--library``, else the
+adapter of the project file, else the command after ``--``. Parsing ``--library`` has side effects,
+even if it is absent: it comes early, so it loads the project file and sets defaults of other
+options. ``--library list`` prints the libraries and exits.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""Takes the defaults of a command's options from the project file."""
+"""Takes the defaults of a command's options from the project file, ``raft-ref.toml``.
+
+`use_project_file` runs before most options are parsed, and puts the file's values into click's
+``default_map``, so that the command line wins. If the command line names another implementation
+than the file does, only general keys such as ``depth`` apply. A `ProjectUse` records what was
+taken; `project_use` and `chosen` read it later, so that a message can say where a value came from.
+"""
 
 from __future__ import annotations
 
@@ -44,6 +50,7 @@ class ProjectUse:
     options: dict[str, str] = field(default_factory=dict)
     """The adapter's options that the command line does not set."""
     has_base: bool = False
+    """Whether the file's ``against`` applies, even if the command line overrides it."""
 
     @property
     def starts_adapter(self) -> bool:
