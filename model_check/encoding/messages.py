@@ -1,6 +1,14 @@
 """Encodes and decodes the messages of a Raft as JSON.
 
-The rules can read the core's kinds of message, and the fetches and answers of a Raft that pulls.
+An adapter writes a message as a `MessagePart`: a kind, its ``fields`` as JSON, and a ``payload`` in
+the adapter's own encoding. `message_in` validates that, and returns an `AdapterMessage`, which
+keeps the fields as text. `understood` decodes them into a message of the core, and gives None for a
+kind that the rules cannot read. `decoded_message` does the same for a trace.
+
+The rules can read the core's kinds (`MESSAGE_TYPES`). From an adapter, they can also read
+`PULL_KINDS`, the messages of a Raft whose followers fetch entries. `MESSAGE_FIELDS` and
+`ADAPTER_FIELDS` have the generated `msgspec` types of the fields; the second also allow the
+library's own ``name`` for a message.
 """
 
 from __future__ import annotations

@@ -1,7 +1,12 @@
 """`msgspec` types for the JSON of the core's values, derived from their declarations.
 
-Each format (adapters, traces, vectors) says once how it writes values. A new kind or field of the
-core (`raft_ref.schema`) then needs no change there.
+`raft_ref.schema` describes each field of the core by a *shape*, such as a number, an array or a
+record. `Format.part` walks these shapes, and generates the matching `msgspec` type:
+``ConflictHintPart`` for ``ConflictHint``. `value_of` converts a decoded part back to the core's
+value.
+
+Each file format (adapters, traces, vectors) has one `Format` with its conventions, such as how it
+names servers. A new kind or field of the core then needs no change there.
 """
 
 from __future__ import annotations

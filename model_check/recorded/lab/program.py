@@ -1,9 +1,14 @@
 """Copies a student's Raft into a Go module of its own, instruments the copy, and builds it.
 
-The copy has the Raft's package and all local packages that it imports, whatever the checkout's
-layout, and also the hook. The result is either the binary of the harness (which newer labs keep in
-a package ``tester``), or a program in which the hook drives the Raft. The checkout itself is never
-changed.
+`build` is the entry point. `_ModuleCopy` follows the imports from the Raft's package, copies each
+local package side by side, and rewrites the import paths, so the checkout's layout does not matter.
+It classes each file as the student's or the course's, since `edits` instruments them differently.
+It also adds the hook. The checkout itself is never changed.
+
+With ``--test``, the result is the binary of the course's tests. Otherwise it is a program in which
+the hook drives the Raft. Newer labs keep their harness in a package ``tester``, which needs a
+module from the network. So that program is first built with only the tester's persister, and a stub
+replaces the module if it cannot be downloaded.
 """
 
 from __future__ import annotations

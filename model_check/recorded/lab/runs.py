@@ -1,15 +1,17 @@
 """Makes all runs of a student's built Raft, and decides the verdict.
 
+A run is one of the course's tests, or is *steered*: the hook injects random faults. Before steered
+runs, `LabRuns.make_all` makes a *calm* run, without faults. It shows whether the Raft works at all
+and whether its messages are understood, and adapts the later runs.
+
+`_weigh` then takes the runs in order. The first that fails, cannot be judged, or breaks a rule
+harmfully decides the verdict. A harmless finding or a stall is only remembered, since a later run
+may show something worse. If none does, a finding gives ``violates``, and a stall ``inconclusive``.
+
 The hook's notes include ``stall`` if the servers reach no agreement, ``forgetful`` if they persist
-nothing, and ``cut`` if the recording ends early. A run is one of the course's tests, or is
-*steered*: the hook injects random faults.
-
-Before steered runs comes a *calm* run, without faults. It shows whether the Raft works at all, and
-whether its messages are understood. The runs end at the first run that fails, cannot be judged, or
-breaks a rule in a way that may have a consequence.
-
-The verdict on a wire has ``findings`` (broken rules), ``reasons`` why it could not be checked in
-full, and a ``reading`` of the recognised messages.
+nothing, and ``cut`` if the recording ends early. The verdict on a wire has ``findings`` (broken
+rules), ``reasons`` why it could not be checked in full, and a ``reading`` of the recognised
+messages.
 """
 
 from __future__ import annotations

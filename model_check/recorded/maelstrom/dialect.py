@@ -1,10 +1,13 @@
 """Classifies a message between Maelstrom nodes as a Raft request, a Raft reply, or neither.
 
-Maelstrom leaves the format of these messages to each implementation: its *dialect*. A reply need
-not have ``in_reply_to``, and a request may have it, so names and fields decide. A part of the name,
-such as "vote", "snap" or "append", gives the kind. For example, ``{"type": "request_vote_res",
-"term": 2, "granted": true}`` is a successful reply of the kind `vote`. The result is used to aim
-network faults, and to pair replies with requests.
+Maelstrom leaves the format of these messages to each implementation: its *dialect*.
+`NodeDialect.classify` first strips wrappers, as in ``{"type": "raft", "RequestVote": {...}}``, and
+picks the message's name. A part of the name, such as "vote", "snap" or "append", gives the kind.
+
+A reply need not have ``in_reply_to``, and a request may have it. So a message counts as a reply
+mainly by a word such as "res" or "ok" in its name, or by a flag of success. For example, ``{"type":
+"request_vote_res", "term": 2, "granted": true}`` is a successful reply of the kind `vote`. The
+result is used to aim network faults, and to pair replies with requests.
 """
 
 from __future__ import annotations

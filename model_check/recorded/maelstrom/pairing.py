@@ -1,14 +1,17 @@
 """Converts the message log of a Maelstrom run into a wire.
 
 The log has separate messages, but a wire has calls: a request's ``send`` and ``deliver``, and its
-reply's ``handled`` and ``return``. So each reply must be paired with the request that it answers.
-``in_reply_to`` says which that is. Without it, a reply belongs to the only *open* request of its
-kind: one that was recently delivered, and is not yet answered.
+reply's ``handled`` and ``return``. So `write_wire` must pair each reply with the request that it
+answers. ``in_reply_to`` says which that is. Without it, a reply belongs to the only *open* request
+of its kind: one that was recently delivered, and is not yet answered. "Recently" is measured in the
+node's *running time*, in which a long silence counts only as a short one, since the process may
+have stalled.
 
 If several are open, the reply is marked ``uncertain``, and paired with the request that reaches the
 highest index, for each kind and term. For example, requests up to index 5 and up to 7 are open, and
 one success comes back. The leader may then count index 7, but the follower is not required to hold
-it, so neither gets a false positive. Nodes never restart here, so each has one life.
+it, so neither gets a false positive. If a reply fits no open request, the wire is written again,
+and only ``in_reply_to`` makes a reply certain. Nodes never restart here, so each has one life.
 """
 
 from __future__ import annotations

@@ -1,19 +1,22 @@
 """Decides which findings in a Raft with threads are new against the base, an earlier build.
 
-After any change of timing, one seed gives the two builds different runs. So *kinds* of findings are
-compared by frequency: the settings of their runs are repeated on both builds, in *pairs* of runs
-with fresh timing. The runs that raised the suspicion are no part of this test.
+After any change of timing, one seed gives the two builds different runs. So `FrequencyComparison`
+compares how often each *kind* of finding shows: a broken part of a rule, with or without an unusual
+condition before it. `add` collects the search's findings, `judge_all` decides, and `why_new`
+returns the result.
 
-The test is sequential, by betting. Its hypothesis is that the changed build shows the kind at most
-`MARGIN` times as often as the base; or just as often, while the base has never shown it. Each pair
-multiplies the *evidence* by a factor whose mean is then at most 1. By Ville's inequality, the
-evidence reaches `SIGNIFICANT` with a probability of at most its inverse, whenever the test stops.
-For example, if only the changed build shows the kind, each such pair multiplies the evidence by
-1.9, so 11 are enough.
+The base first runs a sample of the search's seeds, and if necessary a few of the kind's own. If it
+shows the kind about as often, the kind is *old*, and does not fail the check. Otherwise both builds
+repeat the kind's settings in *pairs* of runs with fresh timing. The kind is new if that test is
+significant, or if it is no known bug and the base never shows it. If the base never shows it, but
+its runs of those seeds cannot be judged, the check is inconclusive.
 
-A kind is new if its evidence reaches `SIGNIFICANT`. It is also new if it is no known bug, and the
-base shows it in no run at all. Every other kind is *old*, and does not fail the check. But if the
-base has never shown a kind, and cannot be judged on that kind's seeds, the check is inconclusive.
+The test is sequential, by betting. The *evidence* starts at 1. While the base has never shown the
+kind, a pair in which only the changed build does multiplies it by 1.9, so 11 such pairs reach
+`SIGNIFICANT`. Once the base has, the changed build may show the kind `MARGIN` times as often: such
+a pair then multiplies by 1.3, and one in which only the base shows it by 0.1. Within the allowed
+rate, the mean factor is at most 1. So by Ville's inequality, a false alarm has a probability of at
+most 1 / `SIGNIFICANT`, whenever the test stops.
 """
 
 from __future__ import annotations

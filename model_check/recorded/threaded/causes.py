@@ -1,12 +1,16 @@
 """Groups the findings of many runs by their probable cause, and applies the baseline to them.
 
-A race shows as almost any violation, so its symptom does not identify it. A finding that shows only
-after an unusual condition, such as a crash between two writes of a vote, is therefore
-identified by that condition and by its `severity_class`: a risk to data, a crash, a lack of
-progress, or a rule that serves only liveness. Any other finding is identified by its rule and key.
-Most runs cannot meet a given unusual condition, so they still show the bugs that a baseline entry
-for that condition hides in other runs. An entry also stops accepting a finding that has become much
-more frequent, since that suggests a second bug.
+`FindingTally.add` files each finding of a run under the baseline entries that accept it, or else
+under its *kind*: its rule, its key, and the unusual conditions before it, such as a crash between
+two writes of a vote. Each kind keeps one example run.
+
+`FindingTally.groups` then merges the kinds. A race shows as almost any violation, so the kinds that
+appear only after the same unusual condition become one group. A kind that also appears without the
+condition has met it by chance, and joins the plain kind.
+
+A baseline entry for a race accepts findings by its condition and `severity_class`, such as a risk
+to data, so it may hide another bug. But most runs cannot meet that condition, and still show that
+bug. An entry also stops accepting a finding that has become much more frequent.
 """
 
 from __future__ import annotations

@@ -1,7 +1,13 @@
 """Makes one run of a harness, and checks its records.
 
-Once a finding has corrupted the cluster, later findings count only as its *consequence*. A lower
-`rank` is a worse consequence. A broken promise does not count as corruption.
+`run_and_check` collects findings from the wire, the harness's notes, the servers' steps, a crash,
+and the clients' history. It tags each with the conditions that the run had met by then, and sorts
+them by line.
+
+The list ends at the first finding that *corrupts* the cluster, since even correct code may break
+rules after that. The worst later finding becomes its *consequence*: a second vote and then two
+leaders are reported as one finding. A lower `rank` is worse. A stall, a stale read or a broken
+promise corrupts nothing.
 """
 
 from __future__ import annotations
