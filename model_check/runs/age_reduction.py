@@ -1,9 +1,10 @@
 """Simplifies a counterexample by replaying it from a lower starting term and log index.
 
-To find overflows, many runs start just below a boundary such as 2**32; see `ages`. Most bugs found
-there do not need that. So the run is replayed in a new cluster, which starts at zero, then at lower
-boundaries, and then closer to its boundary. A reported run has large numbers only if the bug needs
-them.
+A cluster's *age* is the term and log index at which it starts. To find overflows, many runs start
+just below a boundary such as 2**32, but most bugs found there do not need that. So
+`AgeReduction.at_lowest_age` replays the run in a *new* cluster, which starts at zero; then below
+lower boundaries; and then closer to its own boundary, where it needs fewer moves to cross it. A
+reported run has large numbers only if the bug needs them.
 
 The moves stay, and their terms and indexes shift with the start. A bug may need just any snapshot
 or any earlier term, so a new cluster is also tried after a *prelude* of ordinary moves that gives

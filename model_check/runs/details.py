@@ -1,14 +1,19 @@
 """Coverage features that tell a random search whether a step is of a new kind.
 
 The *details* of a step make finer distinctions than its situation. The search counts them and
-prefers steps with rare details; they are never checked or reported.
+prefers steps with rare details; they are never checked or reported. Each public ``of_`` function
+gives the details of one aspect: the server, its outstanding writes, the event, or a leader's
+followers.
 
-A detail is a small tuple that begins with its name, and holds no term or index. For example,
-``("tail", 2, False, True)`` says that a server has two or more uncommitted entries, has committed
-nothing of its term, and has an entry of its term. Details use only what every implementation shows,
-and `Evidence`: what the checker has inferred from a server's earlier messages. Its ``reads`` count
-*rounds*, the numbered heartbeats that confirm reads: the last round ``sent``, and the last that a
-quorum has ``confirmed``. `unmatched` returns why a log lacks an entry, or an empty string.
+A detail is a small tuple that begins with its name, and holds no term or index. Only its equality
+with other details matters, so nothing reads its fields. For example, ``("tail", 2, False, True)``
+says that a server has two or more uncommitted entries, has committed nothing of its term, and has
+an entry of its term.
+
+Details use only what every implementation shows, and `Evidence`: what the checker has inferred from
+a server's earlier messages. Its ``reads`` count *rounds*, the numbered heartbeats that confirm
+reads: the last round ``sent``, and the last that a quorum has ``confirmed``. `unmatched` returns
+why a log lacks an entry, or an empty string.
 """
 
 from __future__ import annotations

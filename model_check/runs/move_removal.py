@@ -101,10 +101,11 @@ class MoveRemoval(Generic[MessageT]):
         self.steps = 0
         """The steps of all attempts."""
         self._last: _ReplayRecord[MessageT] = _ReplayRecord()
-        """The run that was returned last."""
+        """The record of the run that was returned last."""
         self._failed: set[tuple[frozenset[int], bool, bool]] = set()
         """The arguments of `without` that have failed on that run."""
         self._bursts: tuple[Run[MessageT] | None, list[Burst]] = None, []
+        """The run that `bursts` was last asked about, with the answer."""
 
     def bursts(self, run: Run[MessageT]) -> list[Burst]:
         """The repeated blocks of moves before the move or phase that shows the violation."""

@@ -171,7 +171,13 @@ class _TooCostly(Exception):
 
 
 class _Shortener(Generic[MessageT]):
-    """Tries removals on one run. Each ``_remove`` method returns whether the run became shorter."""
+    """Tries removals on one run. Each ``_remove`` method returns whether the run became shorter.
+
+    `coarse_to_fine`, `hastily` and `single_moves` are the orders of removals that `result` can
+    take. A *unit* is a single move or a whole burst, and a *piece* is a stretch of consecutive
+    units. Two kinds of run get smaller budgets. A *large* run has many moves in bursts. A *costly*
+    run is long, and has a burst or runs on an adapter.
+    """
 
     _shortening: Shortening[Run[MessageT]]
 
@@ -181,7 +187,9 @@ class _Shortener(Generic[MessageT]):
         self._first: Run[MessageT] = run
         self._deadline = deadline
         self._most_costly_steps = inf
+        """The count of replayed steps beyond which nothing more is removed from a costly run."""
         self._most_waste = run.servers.waste + MOST_HANGS * HANG_COST
+        """The time lost to crashed or hung servers, counted in steps, at which shortening ends."""
         self._removal: MoveRemoval[MessageT] = MoveRemoval(
             self._before_move, trusts_fingerprints=trusts_fingerprints
         )

@@ -3,6 +3,11 @@
 A change of batch sizes may move a batch's end onto an old bug. A step that crashes shows no batch,
 so the builds' sizes cannot be compared. Instead, the base's batch in that step is made to end
 elsewhere, and the base must then crash in the same step with the same words.
+
+`evidence_for_crash` replays the run with other values of each numeric setting of the base. If no
+value helps, the limit may be a constant, so it adds or removes commands instead; the crash is then
+only *presumed* old. For example, the change lowers a limit from 64 entries to 8, and a run with 9
+commands crashes. The crash is old if the base has it with its limit set to 8.
 """
 
 from __future__ import annotations

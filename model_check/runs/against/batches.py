@@ -3,6 +3,9 @@
 A *batch* is the entries of one AppendEntries, or those that one step applies. An old bug may depend
 on where a batch ends. After a change of batch sizes, no other timing of its run shows that bug on
 the base, but another value of one of the base's own limits does.
+
+`BatchComparison` replays the run on both builds, and compares the sizes of their batches. If some
+differ, it bisects each numeric setting of the base towards the changed build's sizes.
 """
 
 from __future__ import annotations
@@ -66,10 +69,13 @@ class BatchComparison:
     ) -> None:
         self._occurrence, self._base, self._before_each = occurrence, base, before_each
         _, self._wanted = self._replayed(changed)
+        """The batch sizes of the changed build."""
         _, self._usual = self._replayed(base)
+        """The batch sizes of the base with its own settings."""
         self._resized = {
             (key, size) for key, size in self._wanted.items() if self._usual.get(key, size) != size
         }
+        """The changed build's batches that the base has with another size."""
 
     @property
     def differs(self) -> bool:

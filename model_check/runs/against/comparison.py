@@ -1,24 +1,24 @@
 """Decides for each violation in a search whether the base shows it.
 
-A violation's *kind* is its rule, and the part of that rule which is broken. Its signature adds the
-conditions of its run. Two bugs can have one signature, so each single *occurrence* is tried on the
-base, by the cheapest means:
+A search holds one `BaseComparison`, and each of its runs a `RunComparison`, which passes the run's
+violations to `BaseComparison.is_old`. Two bugs can break the same rule under the same conditions,
+so each single *occurrence* of a violation is tried on the base, by the cheapest means:
 
 1. For a broken rule or a crash (`TOTALITY`), one server of the base gets the same `inputs`.
 2. The whole run is replayed. The replay is *literal* if the base can take exactly the same moves.
 3. `similar` runs are tried: with other timing, fewer moves, or other batch sizes.
 
-Step 1 can mislead, since the base might never send those messages. A correct server may fail on a
-message that only a new bug sends, so step 1 needs a violation that is expected of the base
-(`_is_expected`). In three cases, step 2 comes first, and step 1 counts only if the replay is not
-literal: for a crash, for a kind that has been new before, and for conditions that no old occurrence
-has had.
+An occurrence is new if no step shows it on the base. Its *kind* is its rule, with the part of that
+rule which is broken.
 
-An occurrence that passes all three steps without showing on the base is new. Without a literal
-replay, a violated property is *presumed* old if old breaches of rules explain it.
+Step 1 can mislead: a correct server may fail on a message that only a new bug sends. So it applies
+only to a violation that is expected of the base (`_is_expected`). It comes first only if this kind
+has already been old under the same conditions, has never been new, and is no crash. Otherwise step
+2 comes first, and step 1 follows only if the replay is not literal.
 
-A stall is presumed old if the base stalls earlier in the run for another reason, since the base
-then never gets far enough to show it.
+Two more cases are *presumed* old. One is a violated property that old breaches of rules explain, if
+the replay is not literal. The other is a stall, if the base stalls for another reason, and so never
+gets far enough to show it.
 """
 
 from __future__ import annotations
@@ -61,9 +61,11 @@ class BaseComparison:
         Without ``presumes``, a violation is old only if the base has really shown it."""
         self.deadline, self._presumes = deadline, presumes
         self.old: OldViolations = Counter()
+        """The number of old occurrences, by their kind and the evidence for them."""
         self.first_old: dict[Signature, Occurrence] = {}
         """The first old occurrence of each kind."""
         self._new_kinds: set[Signature] = set()
+        """The kinds of which step 3 has found an occurrence to be new."""
         self._replayed: set[Signature] = set()
         """The conditions of the old occurrences whose whole runs the base was given."""
         self._inputs = InputReplay(self._base)
@@ -204,9 +206,13 @@ class RunComparison:
         self._comparison = comparison
         self.is_thorough = self.has_old = False
         self.inputs: FedServers | None = None
+        """The servers of the base that step 1 has fed with this run's inputs so far."""
         self.last_new: Occurrence | None = None
+        """The latest occurrence in this run that was not old."""
         self._new = frozenset[Signature]()
+        """The signatures that were not old in this run."""
         self._repeated: Stall | None = None
+        """The latest stall that `repeats` was asked about, if the answer was yes."""
 
     def follow(self, run: Run[Any], length: int | None = None) -> None:
         """Take ``run``, or its first ``length`` moves, as the run whose last step is asked about.

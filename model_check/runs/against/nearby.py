@@ -1,11 +1,13 @@
 """Searches for a violation on the base, in runs close to a run of the changed build.
 
 A change of timing or batching opens other ways to an old bug: the base may need one more round
-trip, heartbeat or write to get as far. So each try takes the run's moves, and inserts such moves
-where a message is missing or a server lags behind its state in the run. If the base is the faster
-build, a delivery may take its server beyond that state. Later tries may lose such a message. The
-base may also need one write or heartbeat less to get as far, and be past the bug after it. So each
-of those moves is also left out alone.
+trip, heartbeat or write to get as far. `NearbySearch.finds` tries three kinds of variation:
+
+1. Random tries (`_VariedReplay`) take the run's moves, and insert deliveries, writes and heartbeats
+   where a message is missing, or where a server lags behind its state in the run. If a delivery
+   takes a server beyond that state, later tries may lose that message.
+2. The last writes and heartbeats are left out one at a time, since the base may need one less.
+3. A heartbeat's round trip is added at the end, since the base may send the faulty message later.
 
 The search must not wander off to an old bug that merely breaks the same rule. So it adds no
 request, election timeout, crash or duplicate, and the violation must be at the same server.
@@ -189,6 +191,8 @@ class _VariedReplay(TolerantReplay):
         self._noise = number % 3 / (len(search.occurrence.moves) + 1)
         """The probability, at each move, of a purely random variation."""
         self._position, self._violations, self._is_found = 0, 0, False
+        """The current position in the changed build's run; the number of like violations so far;
+        and whether one of them corresponds to the occurrence."""
 
     def shows_violation(self) -> bool:
         occurrence = self.occurrence

@@ -3,6 +3,10 @@
 The builds may batch or time their messages differently. So a delivery takes the most similar
 message that the base has sent, and a move that is impossible there is left out. A replay that
 needed neither is *literal*. A crash is named `TOTALITY`, and a stall `PROGRESS`.
+
+`TolerantReplay.shows_violation` is the entry point, and an `Occurrence` is the run to replay. The
+replay uses a `listing_run`, which does not end at a violation: the base may have earlier ones, and
+only that of the last step counts. For a stall, the fault-free phase is run anew on the base.
 """
 
 from __future__ import annotations

@@ -1,13 +1,23 @@
 """Searches for a violation in other runs of the base, after a replay there has not shown it.
 
-A few runs `nearby` are tried. Then the run is shortened, and many runs near the result are tried,
-and other sizes of its `batches`.
+`SimilarRuns.evidence` is the entry point. The violation is old as soon as the base shows it in one
+of these steps, and otherwise new:
 
-Shortening takes seconds, so it is sampled. If the base cannot follow a run move by move, and an
-occurrence with the same conditions, event and `StepEffect` was old once shortened, only the 1st,
-2nd, 4th, 8th... repetition is shortened. The others are *presumed* old, and the verdict says so. So
-is a violation after a crash that the change has fixed, or a batch that it has resized, if the base
-shows it in a shorter run.
+1. A few `nearby` runs are tried: the same moves, with other timing.
+2. The run is shortened on the changed build, and the result is replayed on the base.
+3. Many runs near the short run are tried, and other sizes of its `batches`.
+
+Shortening asks the comparison about each violation that it meets, and so calls back into this
+class. The methods that shorten set private flags, which decide the answers of `passes_over` and
+`is_old_while_shortening` in the meantime.
+
+A violation may also be *presumed* old, and the verdict then says so:
+
+- Shortening takes seconds, so it is sampled. Say that the base cannot follow a run move by move,
+  and that an occurrence with the same conditions, event and `StepEffect` was old once shortened.
+  Then only the 1st, 2nd, 4th, 8th... repetition is shortened, and the others are presumed old.
+- The base may be unable to finish the run, because it crashes earlier or batches differently. The
+  violation is presumed old if the base shows it in a shorter run.
 """
 
 from __future__ import annotations

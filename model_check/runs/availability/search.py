@@ -1,9 +1,13 @@
-"""Searches for the lasting faults under which a cluster stalls.
+"""Searches for the lasting faults, such as a cut link or a hung disk, that stall a cluster.
 
-A stall is a violation if progress is owed (see `why_owed`), or if the base makes progress. A
-harmless change may alter who wins a race between timers, so the builds are compared under many
-seeds. Any other stall is a limit of availability. If promised progress can be neither shown nor
-refuted, the search is inconclusive.
+`LastingFaultSearch.runs` gives each *scenario*, a fault with the moves that prepare it, a brief
+healing phase in which the fault stays. If that stalls, `_examined` repeats it at full length, and
+then with the healthy servers by themselves, to see whether the fault is to blame.
+
+A stall is a violation if progress is *owed*, for example because the library promises it under that
+fault (`why_owed`), or if the base makes progress. A harmless change may alter who wins a race
+between timers, so the builds are compared under many seeds. Any other stall is a *limit* of
+availability. If promised progress can be neither shown nor refuted, the search is inconclusive.
 
 With default settings, etcd raft and raft-rs have the limits ``leader-without-quorum``,
 ``disruptive-server`` and ``refused-candidate-resets-timer``, and openraft 0.9 the first two. In

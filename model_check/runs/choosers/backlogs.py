@@ -6,6 +6,10 @@ it takes an election or a compaction: dozens of steps. So this module inserts *e
 lists of actions around one *slow* server. For example, a leader's disk pauses, the leader appends
 an entry and is cut off, and its successor overwrites the entry while the write is still
 outstanding.
+
+`BacklogEnvironment` performs one action at a time, and lets the cluster settle after each, apart
+from the paused work. `SplitWriteEnvironment` adds an episode for servers that can crash between the
+storage operations of one event. `environment_for` picks the class.
 """
 
 from __future__ import annotations

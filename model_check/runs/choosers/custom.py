@@ -62,8 +62,11 @@ class CustomEventMixer(Generic[MessageT]):
         self._run: Run[MessageT] = run
         self._frequency: Callable[[RunMove[MessageT]], float] = frequency
         self._chance, self._left, self._rate = chance, 0, 0.0
+        """`_left` is the number of custom events that the run may still get."""
         self._enabled: list[EventDeclaration] = []
+        """The kinds of events that this run may draw in any state."""
         self._enabled_offers: set[str] = set()
+        """The names of the events that this run may draw where a state offers them."""
         kinds = run.servers.custom_events.values()
         if kinds and chance.random() >= PLAIN_SHARE:
             self._left, self._rate = MOST_EVENTS, scale * chance.choice(RATES)

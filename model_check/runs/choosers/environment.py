@@ -8,6 +8,11 @@ likelier:
   a vote, which shows whether the vote was durable.
 - Rare steps are preferred. Of several drawn moves, the move whose situation the search has seen
   least is chosen.
+
+The caller alternates between two methods. `Environment.moves` proposes the next moves, and
+`Environment.notice` sees each step that was taken. `notice` takes no move itself: it stores a plan
+in `_resent`, `_counting`, `_watched` or `_aimed`, and later calls of `moves` carry these out first,
+in that order.
 """
 
 from __future__ import annotations
@@ -90,6 +95,8 @@ class Environment(NetworkChooser[MessageT]):
         self._kinds = {
             name: [kind for kind in kinds if kind in events] for name, kinds in KINDS.items()
         }
+        """For each activity, such as "request", the classes of its events that the servers support.
+        """
         self._aimed: tuple[NodeId, Reaction] | None = None
         """The planned reaction to a critical moment, and the server at which it is aimed."""
         self._watched: NodeId | None = None

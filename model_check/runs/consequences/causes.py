@@ -1,16 +1,18 @@
 """Groups the findings that one bug causes, by the rules that each finding is blamed on.
 
-A finding ends in a broken rule, a violated safety property, a crash (`TOTALITY`) or a stall. A
-*liveness rule* is a rule that safety does not need. The ``action`` of a breach is the number of its
-step in the run, from 1.
-
 One bug often gives several findings: it breaks several rules at the same server, often in the same
-step, and later violates a property. `model_check.runs.consequences.dependence` tests which breaches
-one run needs. `rules_to_blame` clears those that other runs have avoided. `all_causes` then groups
-findings with common rules into causes, so that a report lists each bug once.
+step, and later violates a property, crashes a server (`TOTALITY`) or stalls the cluster. A report
+should list that bug once, which takes two steps:
 
-A rule that the servers break even in a fault-free run is called *routine*. No run can avoid it, so
-it is blamed only if the run needs no other.
+1. `rules_to_blame` picks the rules for one finding. It starts from the breaches that the run needs
+   (`model_check.runs.consequences.dependence`), and drops those that other runs to the same
+   violation did without.
+2. `all_causes` groups the findings that are blamed on a common rule. For example, a double vote and
+   two leaders in a term are one cause if both are blamed on VOTE-ONCE.
+
+A rule is *routine* if the servers break it even in a fault-free run. No run can avoid it, so it is
+blamed only if the run needs no other. A *liveness rule* is a rule that safety does not need. The
+``action`` of a breach is the number of its step in the run, from 1.
 """
 
 from __future__ import annotations
@@ -84,6 +86,7 @@ def rules_to_blame(
     server's breach may be to blame, and a crash or a stall is blamed like that property.
     """
     avoidable = [breach for breach in needed if breach.rule.id not in routine]
+    # Whether another run has violated `name` with no breach before it that could explain that.
     occurs_alone = any(
         all(_is_incidental(rule, () if after_corruption else routine) for rule in rules)
         for rules in broken_in_other_runs
@@ -94,6 +97,7 @@ def rules_to_blame(
             for breach in (needed if after_corruption else avoidable)
             if breach.action < own[0].action and (after_corruption or breach.node == own[0].node)
         ]
+        # Prefer an earlier rule that all other runs to this violation have broken, too.
         sources = [
             breach
             for breach in earlier

@@ -2,6 +2,9 @@
 
 A *correction* changes one effect of a step: a field of its messages, a field of its server's state,
 or one kind of output. This module only proposes steps. The rules decide which of them are legal.
+
+`stand_ins` is the entry point. For example, if a step grants a second vote, one correction keeps
+the old vote, and another leaves out the reply. Both together undo that vote.
 """
 
 from __future__ import annotations

@@ -1,7 +1,8 @@
 """Decides which of a run's breaches are needed for the violation at its end.
 
-The breaches of one rule by one server count as one *fault*. A fault is tested by repeating the run
-with it repaired (`RepairedRun`):
+`needed_breaches` finds these, and `blamed_breaches` picks the one that a report names. Here a
+*fault* is all breaches of one rule by one server. A fault is tested by repeating the run with it
+*repaired*, that is, with its steps replaced by the nearest legal steps (`RepairedRun`):
 
 - A violated property or rule can be checked again. The faults are repaired one after the other,
   from the last, and each repair stays if the violation does. The faults that are left are needed.

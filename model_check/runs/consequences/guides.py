@@ -8,8 +8,9 @@ sent each message, and what each step achieved.
 For example, a step may say "S1 receives the vote that S2 sent in step 1, and becomes leader". A
 `GuideFollower` delivers that vote. If S1 does not lead yet, it also lets S1 ask the other servers.
 
-A replayed run has one *moment* for each *action* (an event, a delivery or a loss): the action with
-its server's state and reaction.
+`guide_of` makes a guide from a finding's run, and `known_guides` from the recorded runs of the
+reference Raft's mutants. Both read the run's *moments*: each is an event, a delivery or a loss,
+with its server's state and reaction.
 """
 
 from __future__ import annotations

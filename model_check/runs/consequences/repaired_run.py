@@ -9,7 +9,8 @@ For example, S3 votes for a candidate with an empty log, and the candidate wins.
 vote sends no reply, and the candidate stays a candidate. If the winner also clears its own vote,
 the repair of that keeps the vote, and the election still happens.
 
-The breaches that are not repaired stay allowed in their steps.
+The constructor of `RepairedRun` does the whole repetition, and its attributes hold the result. The
+breaches that are not repaired stay allowed in their steps.
 """
 
 from __future__ import annotations
@@ -66,12 +67,13 @@ class RepairedRun:
         self._repaired = {(breach.action, breach.rule.id) for breach in repaired}
         self._monitor = RunMonitor(recorded.initial, recorded.checker)
         self._messages: dict[Message, Message | None] = {}
-        """The replacement of each recorded message."""
+        """The replacement of each recorded message; None if it is no longer sent."""
         self._synchronous: set[NodeId] = set()
         """The servers whose repair is to complete each write within its step."""
         self._votes: dict[tuple[NodeId, _Vote], _Vote] = {}
+        """The term and vote that a server writes in place of each recorded pair."""
         self._logs: dict[tuple[NodeId, Log], Log] = {}
-        """The log that a server writes in place of each recorded log, as `_votes` for votes."""
+        """The log that a server writes in place of each recorded log."""
         self._trials = 0
         original = RunMonitor(recorded.initial, recorded.checker)
         for number, step in enumerate(recorded.steps, start=1):

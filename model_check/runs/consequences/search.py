@@ -1,6 +1,7 @@
 """The randomized search for runs in which a given bug leads to a violated safety property.
 
-The bug is identified by the rules that it breaks. Each attempt of the search has three parts:
+The bug is identified by the rules that it breaks. `ConsequenceSearch.violating_runs` makes attempts
+until its steps are used up. Each attempt has three parts:
 
 - It follows a *guide*, a recorded run that breaks those rules, or it resumes a kept run.
 - It plays a few random *strategies*, such as "commit an entry" or "elect a server that lacks it".
@@ -86,6 +87,7 @@ class ConsequenceSearch(Generic[MessageT]):
     ) -> None:
         self._servers_of: Callable[[ClusterShape], Servers[MessageT] | None] = servers_of
         self._finding_guides, self._guides = found, (*found, *known)
+        """The guides from this bug's findings, and those together with the catalogued guides."""
         self._bug_rules, self._forbidden, self._before_each = bug_rules, forbidden, before_each
         self._stressed, self._serves_liveness = (
             stressed_by(bug_rules, self._guides),
@@ -93,11 +95,14 @@ class ConsequenceSearch(Generic[MessageT]):
         )
         self._chance = Random(seed)  # noqa: S311 - no secret
         self._extra_length = max([0, *(len(guide.steps) - LONG_GUIDE for guide in found)])
+        """The steps by which the longest guide of a finding exceeds `LONG_GUIDE`, or 0."""
         self._triggers: dict[Hashable, EnvironmentEvent | None] = {}
         """The classes of the steps that have shown the bug, so that strategies can repeat them."""
         self._buckets: dict[tuple[int, RiskScores], _Bucket[MessageT]] = {}
         self._found: list[Run[MessageT]] = []
+        """The violating runs of the current attempt, which are still to be yielded."""
         self._further: dict[Servers[MessageT], Servers[MessageT]] = {}
+        """The cached results of `_with_further_settings`."""
         self._healed = Healed()
         self._healer: RunHealer[MessageT] = RunHealer(seed, self._healed, before_each)
         self._taken = self._step_limit = 0

@@ -4,7 +4,9 @@
 records each violation and lets the run go on. So a run with a second vote and then two leaders
 shows both VOTE-ONCE and ElectionSafety.
 
-A violation is not reported if the baseline accepts it, or if the base shows it too.
+`ContinuingSearch.discoveries` is the entry point. A `ContinuingChecker` lists what each step newly
+violates, except what the baseline accepts or the base shows too. The search records these names,
+and clears ``run.violated`` so that the run can take further moves.
 
 A bug shows in many runs. For each label, the search keeps as *witness* the run that is easiest to
 explain and to shorten. It also keeps runs with other signatures (`variants`), since a second bug
@@ -126,6 +128,7 @@ class ContinuingSearch(GuidedSearch[MessageT]):
         self.witnesses: dict[str, Run[MessageT]] = {}
         """The simplest run for each label, in the order in which the labels were found."""
         self._complexities: dict[str, tuple[int, bool, int]] = {}
+        """For each label, the sort key of its witness, which a simpler run must undercut."""
         self._is_large = False
         self.ends_runs_at_witness = False
         """Whether a run ends at the first witness that shows a consequence or breaks only a

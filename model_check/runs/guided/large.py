@@ -1,11 +1,13 @@
 """Plans large runs, which look for bugs at size limits such as 1,024 entries in one message.
 
-`model_check.runs.choosers.loads` defines the loads, with their sizes and continuations. A load is
-costly, so it runs once, and all its continuations start from copies of the run taken at various
-sizes.
+A *load* repeats a few actions so that some quantity grows, and its *size* is the number of
+repetitions. A *continuation* is a short script that then uses what has grown: for example, it
+commits 2,100 entries at once. `model_check.runs.choosers.loads` defines both.
 
-The important sizes are tried with every seed: each continuation runs at the largest size, and the
-first also at each *round* size, a power of two or ten. The remaining steps go to random sizes.
+`LargeRuns.of` takes each `Stratum`, a load with its budget, in turn. A load is costly, so it runs
+once, and the run is copied at various sizes. Each continuation then starts from the largest copy,
+and the first also from each *round* size, a power of two or ten. That happens with every seed. The
+remaining steps go to random sizes.
 """
 
 from __future__ import annotations

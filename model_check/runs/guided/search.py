@@ -1,11 +1,14 @@
 """A coverage-guided random search for violations in a Raft cluster, in the manner of a fuzzer.
 
-Coverage is counted in situations. An `Environment` chooses the timeouts, faults and deliveries of a
-run, and prefers moves whose situation is rare. A run that reaches something new is kept. Most later
-runs extend a kept run; the others start fresh. Every step is checked against Raft's rules and
-properties.
+Coverage is counted in *situations*: classes of steps, such as "RequestVote of a later term at a
+leader". An `Environment` chooses the timeouts, faults and deliveries of a run, and prefers moves
+whose situation is rare. A copy of the run is kept at each *discovery*: a step that changes a server
+in a new situation, or in a new pair of consecutive situations. Most later runs extend a kept run;
+the others start fresh. Every step is checked against Raft's rules and properties.
 
-Some runs have a burst, and some end with a healing phase.
+`GuidedSearch.violating_run` is the entry point. `_ordinary_runs` or `_large_runs` plans each run,
+and `_go_on` takes its moves. Some runs repeat one event many times (a *burst*), and some end with a
+fault-free phase that checks progress.
 """
 
 from __future__ import annotations

@@ -1,8 +1,9 @@
 """The reasons why a cluster that misses a progress goal is not reported.
 
-Each reason exempts only the goals that it explains. In the `NOT_OWED` cases, Raft itself promises
-no progress. In the cases of `REMEDIES`, the cluster has stalled and the checker cannot tell whose
-fault that is, so the check is inconclusive.
+`exemption` returns the reason, one of the sentences below, that explains a missed goal. In the
+`NOT_OWED` cases, such as a missing quorum, Raft itself promises no progress. In the cases of
+`REMEDIES`, the checker cannot tell whose fault the stall is, so the check is inconclusive. For
+example, a leader may wait for its application to report that a snapshot was lost.
 
 An adapter plays its library's application, so a stall may be the adapter's fault. That cannot be so
 for a pure step function (``is_white_box``). An adapter can rule out some reasons by declaring a
@@ -129,6 +130,8 @@ def _awaited_snapshot(
         return None
     later = run.moves[sent.origin :]
     reports_losses = run.servers.resends_snapshots or RequestTimeout in run.servers.events
+    # The leader may wait for ever if the snapshot was sent before the phase or never arrived, and
+    # the adapter has no way to report that.
     is_unreported = not reports_losses and (
         sent.origin < begins or all(move.sent_message is not sent or move.is_loss for move in later)
     )

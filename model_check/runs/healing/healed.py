@@ -1,7 +1,9 @@
 """Chooses which runs of a random search end with a fault-free phase, and which servers stay down.
 
-A cluster that recovers may be disturbed, and then gets another phase. Each phase draws a
-*workload*: the requests that the recovered cluster must serve.
+The search passes each finished run to `RunHealer.offer`, which heals it if the budget allows. Each
+phase draws the servers that stay down, and a *workload*: the requests that the recovered cluster
+must serve. A cluster that recovers may get a short random fault, and then another phase. A new
+stall or violation is left in `RunHealer.finding`, for the search to collect.
 
 Healing has its own random generator and budget, so it does not change the runs of the search.
 """

@@ -1,15 +1,19 @@
 """Takes the moves of one healing phase, until the cluster has reached its goals or has stalled.
 
-`phase` describes the order of events in a period. Before `PhaseHealer.result` reports a stall, it
-rules out bad timing:
-
-1. If terms or logs still change, requests time out more often.
-2. If there is no leader, each server times out several times in a row.
-3. The *uncertain* election timers fire: those that a leader may or may not have reset.
+`PhaseHealer.result` lets *periods* pass, each of which stands for one election timeout. In a
+period, leaders send three rounds of heartbeats, with their other timers in between, and then one
+server that has heard from no leader times out. After each event, all writes complete and all
+messages arrive. The phase ends as soon as no goal is unmet.
 
 The time limit is a number of periods. In a cluster with long logs, long queues or distant terms, it
 starts again at each *progress*, such as a server that stores or commits one more of the old
 entries. Other clusters get enough periods from the start.
+
+When the time is up, three further attempts rule out bad timing before a stall is reported:
+
+1. If terms or logs still change, requests time out more often.
+2. If there is no leader, each server times out several times in a row.
+3. The *uncertain* election timers fire: those that a leader may or may not have reset.
 """
 
 from __future__ import annotations
@@ -110,11 +114,13 @@ class PhaseHealer(Generic[MessageT]):
         self._run: Run[MessageT] = run.unchecked()
         self._begins, self._down, self._workload = len(run.moves), down, workload
         self._linked = frozenset(run.nodes) - down
+        """The servers that are not down. Only messages among them arrive."""
         self._goals: Goals[MessageT] = Goals(self._run, down, workload)
         self._timers: PhaseTimers[MessageT] = PhaseTimers(
             self._run, self._goals, self._linked, pulling
         )
         self._unmet, self._is_endless = NO_LEADER, False
+        """The goal that was last found unmet, and whether an endless exchange had to be cut off."""
         if run.network != "fifo":
             self._run.links.discard([*run.pending, *run.delayed])
         self._limits = RecoveryLimits(self._run)

@@ -4,6 +4,11 @@ The missed goal says little about the bug. One follower lags because it refuses 
 another is sent nothing: these are two findings. And if a quorum needs that follower, the same bug
 also stops commits: that is no further finding. So stalls are grouped by their *symptom*, which the
 repeated messages show.
+
+`symptom_of` first picks the one server that matters: without a leader, the most up-to-date server
+that could be elected; with a leader, a follower that lags. It then looks at that server's messages,
+and returns the first pattern that fits. For example, if the follower keeps refusing appends, the
+symptom is ``append-refused``.
 """
 
 from __future__ import annotations
@@ -98,6 +103,8 @@ def _of_silent_voters(
     """Return the symptom if ``node`` cannot win without the ``silent`` servers. A refusal then
     explains nothing: it may come from a rival candidate, who is just as stuck."""
     members, last = cluster.members(node), cluster.last_entry(node)
+    # `willing` could vote for `node`, by their logs. `unaware` are the silent ones among them whose
+    # own configuration does not make them voters.
     willing = frozenset(voter for voter in cluster.up if cluster.last_entry(voter) <= last)
     if not members.is_quorum(willing):
         return None

@@ -1,10 +1,15 @@
 """Chooses the timeouts of a healing phase.
 
-In each period, the servers that have heard from no leader (see `contacts`) lose contact, and one of
-them times out. They take turns, the most up-to-date log first. To lose contact is to get the event
-`ContactLost`: the minimum election timeout has passed. A pre-candidate gets it only just before its
-own timeout. Getting it earlier would hide a bug in which each timeout renews a server's trust in
-its old leader. Requests time out in every role.
+Time passes in *periods*, each of which stands for one election timeout. The methods of
+`PhaseTimers` yield the timeouts of a period, and the caller fires them: `heartbeats` at leaders,
+`requests` in every role, and at the end `next_election`. `retries`, `repeated` and `uncertain` give
+a stalled cluster further chances.
+
+An election timer fires in two stages. First, all servers that have heard from no leader in this
+period get `ContactLost`: the minimum election timeout has passed, so they may vote again. Then one
+of them gets `ElectionTimeout`. They take turns, the most up-to-date log first. A pre-candidate gets
+`ContactLost` only just before its own timeout. Getting it earlier would hide a bug in which each
+timeout renews a server's trust in its old leader.
 
 A candidate that ignores three AppendEntries of its own term within a period, and then deposes their
 sender, is reported as a stall, although its election may succeed.
@@ -80,6 +85,8 @@ class PhaseTimers(Generic[MessageT]):
         self._in_contact = set(logs)
         """The servers that may have heard from a leader since their last `ContactLost`."""
         self._last_heartbeats = Counter[tuple[NodeId, int]]()
+        """For each removed leader and its term, the heartbeats that it has sent since its removal.
+        """
 
     @property
     def state(self) -> Hashable:

@@ -3,6 +3,10 @@
 Messages on working links arrive, and working disks finish, before the next timer fires. A client
 sends commands to every server that leads. The goal is that one leader commits a command, stays in
 office while the cluster is idle, and commits another: some stalls begin late.
+
+`heal_despite` is the entry point. Time passes in *ticks*, fractions of an election timeout. In each
+tick, every server's clock advances and fires the timers that are due, and then the client acts. If
+the time runs out, only the steps of the second half are used to explain the stall.
 """
 
 from __future__ import annotations
@@ -90,6 +94,7 @@ class _Commands:
     index: Index | None = None
     """The index that must be committed; None while no command waits."""
     committed: int = 0
+    """The number of commands that this leader has committed; 2 is the goal."""
     terms: int | None = None
     """The sum of all servers' terms when the cluster became idle, until it is compared."""
 
@@ -163,7 +168,12 @@ class _Phase(Generic[MessageT]):
                 self._trigger(node, event)
 
     def _serves_client(self, now: int) -> bool:
-        """Send the commands that are due, and return whether a leader has committed both."""
+        """Send the commands that are due, and return whether a leader has committed both.
+
+        The first command is repeated at each election timeout until it is committed. The second
+        follows after `IDLE_TIMEOUTS`, or `CONTESTED_TIMEOUTS` later still if any term has changed
+        meanwhile.
+        """
         cluster = RunningCluster(self._run)
         for leader in cluster.leaders():
             term = cluster.term(leader)
