@@ -1,4 +1,9 @@
-"""The *base* of ``--against``: the target as it was before the user's change."""
+"""The *base* of ``--against``: the target as it was before the user's change.
+
+A loader first finds a `ChosenBase`, so that a wrong name fails before any build, and then builds it
+into a `BuiltBase`. `BuiltBase.compared_in` starts both adapters once, warns of what the base's
+adapter lacks, and adds the comparison with the base to the check's setup.
+"""
 
 from __future__ import annotations
 

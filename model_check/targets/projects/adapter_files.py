@@ -1,4 +1,10 @@
-"""Tells the files of a project's adapter from those of its Raft."""
+"""Tells the files of a project's adapter from those of its Raft.
+
+A base from before the adapter was written must borrow the adapter from *today*, the user's work
+tree, but must not get today's Raft with it. `adapter_files` guesses the adapter's sources by their
+names and texts, unless the project lists them. `lent_files` chooses what the base borrows: the
+adapter's new files and folders, new build files, and those that have begun to mention the adapter.
+"""
 
 from __future__ import annotations
 

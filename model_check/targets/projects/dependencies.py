@@ -1,6 +1,9 @@
 """Finds the dependencies that Git ignores, for a copy of a project that fails without them.
 
-Most ignored files are outputs, which hold today's Raft. So only known kinds of inputs are taken.
+`with_dependencies_if_needed` first builds the copy without them, and adds them only if that fails.
+Most ignored files are outputs, which hold the Raft of *today*, the user's work tree. So only known
+kinds of inputs are taken: folders such as ``vendor``, Go's workspace and checksum files, jars
+without the project's own classes, and scripts that forward to a virtual environment.
 """
 
 from __future__ import annotations

@@ -1,4 +1,10 @@
-"""Keeps the install steps of a copy's build from overwriting programs that the user installed."""
+"""Keeps the install steps of a copy's build from overwriting programs that the user installed.
+
+`redirected_installs` points the install folders of Go, Cargo and Maven to a folder beside the copy.
+`refuse_installs` rejects the build commands that cannot be redirected, such as ``sudo make
+install``. Without Landlock, the Linux sandbox that confines a build, it also searches the command
+and its scripts for steps that write outside the project.
+"""
 
 from __future__ import annotations
 

@@ -1,6 +1,9 @@
 """Sets up an adapter in Go beside the user's module.
 
-On the kit, the adapter is a module of its own, so the user's keeps its Go version and needs no kit.
+`on_kit` sets up an adapter that uses the *kit*, raft-ref's Go module for adapters. That adapter is
+a module of its own, so the user's module keeps its Go version and needs no kit. Its ``go.mod``
+points to the user's modules and to the kit by ``replace``, and repeats the user's own replacements.
+`complete_skeleton` finishes an adapter that does not use the kit.
 """
 
 from __future__ import annotations
