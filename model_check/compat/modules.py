@@ -149,7 +149,7 @@ MOVED: dict[str, Homes] = {
         "model_check.stepped.play.similarity: * Likeness=Similarity closest=most_similar"
     ),
     "model_check.conformance.node": (
-        "model_check.stepped.exploring.foreign_node: * ForeignWatch=AdapterMonitor",
+        "model_check.stepped.exploring.foreign_node: * ForeignWatch=ForeignMonitor",
         "model_check.stepped.protocol.observed: ForeignReplay=AdapterReplay",
         "model_check.stepped.setup: judgeable",
     ),

@@ -57,6 +57,10 @@ def play(tmp_path, capsys):
             "expect vote 3 = 3",
         ),
         (
+            f"{LAZY},term-not-stored-for-refusal",
+            f"{SENDS}; timeout 3 x2; deliver 3 -> 2 term=2; crash 2; expect term 2 = 1",
+        ),
+        (
             "keeps-its-vote",  # which stops progress, but is no vote that would reset the timer
             "timeout 1; deliver 1 -> 2; timeout 1; deliver 1 -> 2 term=2; expect vote 2 = 1",
         ),
@@ -76,11 +80,6 @@ def test_a_legal_run_passes(play, habits, steps):
             f"{LEADS}; heartbeat 1; deliver AppendEntries 1 -> 3; deliver RequestVote 1 -> 3; "
             "crash 3",
             "VoteOncePerTerm",
-        ),
-        (
-            f"{LAZY},term-not-stored-for-refusal",
-            f"{SENDS}; timeout 3 x2; deliver 3 -> 2 term=2; crash 2",
-            "MonotonicTerm",
         ),
         (f"{LAZY},ack-not-stored", f"{SENDS}; crash 2", "RESTART-LOG"),
         (f"{LATE},commit-not-stored", f"{COMMITS}; crash 1", "CommitStability"),

@@ -28,9 +28,9 @@ LEGAL = {
     "noop": "a new leader appends an entry",
     "commits-on-heartbeat": "a leader counts acknowledgements only when its timer fires",
     "asks-again": "a candidate repeats its requests",
+    "term-not-stored-for-refusal": "a refusal carries a term that is not stored",
 }
 BUGS = {
-    "term-not-stored-for-refusal": "a refusal carries a term that is not stored",
     "grant-not-stored": "a vote is granted before it is stored",
     "ack-not-stored": "entries are acknowledged before they are stored",
     "commit-not-stored": "with leader-stores-late, a leader counts entries that it has not stored",
