@@ -435,8 +435,8 @@ class Run(Generic[MessageT]):
         return step
 
     def _with_acknowledged(self, stepped: Stepped[MessageT]) -> MonitoredStep:
-        """Update the changes that a crash may undo. Return the step; a restart with the state that
-        the crash had to leave."""
+        """Update the changes that a crash may undo. Return the step, and add to a restart the
+        state that the crash had to leave."""
         step = stepped.step
         if stepped.failure is not None:
             return step

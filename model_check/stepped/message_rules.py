@@ -41,11 +41,14 @@ def core_kinds(sent: Iterable[str]) -> frozenset[str]:
 @cache
 def kinds_read_by(rule_id: str) -> tuple[str, ...]:
     """Return the kinds of messages that a breach of a rule needs; empty if it needs none."""
+    # A rule's concerns are the aspects of a step that it reads, such as "log" or
+    # "sends_RequestVote".
     concerns = RULES_BY_ID[rule_id].concerns
     aspects = {
         kind: {"Send", f"sends_{message_type.__name__}", f"receives_{message_type.__name__}"}
         for kind, message_type in MESSAGE_TYPES.items()
     }
+    # A rule that reads more than messages can be broken without any, unless the table lists it.
     if concerns.difference(*aspects.values()):
         return _ABOUT_STATE.get(rule_id, ())
     return tuple(kind for kind, words in aspects.items() if words & concerns)

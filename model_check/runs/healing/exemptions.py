@@ -1,7 +1,9 @@
 """The reasons why a cluster that misses a progress goal is not reported.
 
-`exemption` returns the reason, one of the sentences below, that explains a missed goal. In the
-`NOT_OWED` cases, such as a missing quorum, Raft itself promises no progress. In the cases of
+Each reason is one of the sentences below. `exemption` finds the reasons that the cluster's state
+shows. The rest of this package finds the others, with `possibly_pulling` and `silent_learners`.
+
+In the `NOT_OWED` cases, such as a missing quorum, Raft itself promises no progress. In the cases of
 `REMEDIES`, the checker cannot tell whose fault the stall is, so the check is inconclusive. For
 example, a leader may wait for its application to report that a snapshot was lost.
 

@@ -90,6 +90,7 @@ def _directory_tree(text: str, project: Project, omissions: Omissions) -> Tree:
         raise TargetError(
             f"--against {text} is the project itself: for its last commit, write HEAD"
         )
+    # If the text names the project's folder in a whole checkout, read that checkout from its root.
     if below.parts and other.parts[-len(below.parts) :] == below.parts:
         other, below = other.parents[len(below.parts) - 1], Path()
     elif not (other / PROJECT_FILE).exists():
