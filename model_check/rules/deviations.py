@@ -187,8 +187,6 @@ def _scopes_of(deviation: Deviation) -> Iterator[SearchScope]:
     """The scopes in which the deviation can have the consequence that its rule prevents."""
     own = [scope for need in sorted(deviation.keeps.needs) for scope in _BY_NEED.get(need, ())]
     scopes = own or [*NECESSITY[deviation.rule.id].searches]
-    if "pairs" in deviation.keeps.needs:  # a quorum may hold an entry of an earlier term in vain
-        scopes += NECESSITY[commit_current_term.id].searches
     if deviation.rule.id == "READ-ROUND":  # a leader of two terms uses each round's number twice
         scopes.append(_two_readers(candidates=(1, 1)))
     return (

@@ -343,11 +343,6 @@ def _require_explorable(deviations: list[Deviation], variant: frozenset[str] | N
             "commit.is_on_all is only for fixed members: otherwise, a server that is no voter for "
             "the leader may be elected, and overwrite the entry"
         )
-    if variant and "pairs" in needs:
-        raise ValueError(
-            "request.pair_is_quorum is only for fixed members: otherwise, the two servers may "
-            "count by different configurations"
-        )
     for need, (quantity, promised) in _PROMISE_BY_NEED.items():
         if need in needs and StepCondition(promised, "==", "true") not in _promises(deviations):
             raise ValueError(f'{quantity} needs promises = ["{promised} == true"] to be safe')

@@ -42,7 +42,6 @@ class Quantity(NamedTuple):
             "configurations",
             "joint",
             "fixed_members",
-            "pairs",
             "true_snapshots",
             "read_commits",
             "late_applying",
@@ -135,19 +134,6 @@ def _request_sender(step: ObservedStep) -> Iterator[object]:
     request = step.received(AppendEntries) or step.received(InstallSnapshot)
     if request is not None and request.term == step.after.state.current_term:
         yield request.source
-
-
-def _pair_is_quorum(step: ObservedStep) -> Iterator[bool]:
-    """Whether the server and the sender of its request are a quorum that may commit by itself.
-
-    With asynchronous disks they may not: a leader may send entries that it has not written
-    (dissertation §10.2.1), and no step of the receiver shows whether it has. Nor may they with
-    reads that bypass the log, which rely on the leader knowing of every commit in its term (§8).
-    """
-    request, own = step.received(AppendEntries), step.after
-    if request is not None and request.term == own.state.current_term:
-        is_plain = own.disk is None and not (own.evidence.reads or own.evidence.lease)
-        yield is_plain and own.members.is_quorum(frozenset({request.source, own.id}))
 
 
 def _commit_term(step: ObservedStep) -> Iterator[int]:
@@ -299,7 +285,6 @@ QUANTITIES: Mapping[str, Quantity] = {
     "request.last_index": _of_request(
         "index", lambda each: each.prev_log_index + len(each.entries)
     ),
-    "request.pair_is_quorum": Quantity("truth", "current_term log", _pair_is_quorum, "pairs"),
     "evidence.confirmed_index": Quantity(
         "index",
         "current_term log",

@@ -142,10 +142,6 @@ def test_one_exploration_stands_for_another_only_if_that_allows_no_more(
             'membership = ["joint_consensus"]\nincludes = ["commits-what-all-hold"]',
             "only for fixed",
         ),
-        (
-            'membership = ["joint_consensus"]\nincludes = ["follower-commits-what-it-stores"]',
-            "only for fixed",
-        ),
         ('includes = ["moves-its-vote-to-the-leader", "follower-sends-its-snapshot"]', "no leader"),
         (
             '[departure.x]\nrule = "READ-INDEX"\nreason = "x"\n'

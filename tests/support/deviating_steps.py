@@ -171,10 +171,6 @@ STEPS = {
         )
         for others in (((3, 1),), ())
     ],
-    "follower-commits-what-it-stores": [
-        step(server(term), append(A, term=term), server(term, log=(A,), commit=1))
-        for term in (1, 2)
-    ],
     "confirms-a-read-as-it-began": answers_late(server(2, 1, LEADER)),
     "confirms-a-read-after-its-term": answers_late(server(2)),
     "keeps-the-index-of-a-read": answers_late(server(2, 1, LEADER, (A,))),

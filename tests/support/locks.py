@@ -26,12 +26,10 @@ LOCKED = [profile for profile in PROFILES.values() if profile.safety_deviations]
 
 def can_apply(deviation: Deviation, scope: SearchScope) -> bool:
     """Whether a step within ``scope`` may use the deviation: its rule binds the servers, and the
-    scope has the disks, changes, quorums or messages that its conditions are about."""
+    scope has the disks, the changes or the messages that its conditions are about."""
     needs = deviation.keeps.needs
     lacks_changes = needs & {"configurations", "joint"} and not scope.configurations
     if deviation.rule.group == "disk" and not scope.asynchronous_disks:
-        return False
-    if "pairs" in needs and scope.servers > 3 and not scope.configurations:
         return False
     lacks_replies = "read_commits" in needs and not scope.requests
     return matters(deviation.rule, scope) and not (lacks_changes or lacks_replies)

@@ -55,7 +55,6 @@ ALLOWED: Mapping[str, str] = {
     "confirms-a-read-as-it-began": _LATE_READ,
     "counts-a-late-pre-vote": "counting late pre-votes",
     "empty-request-truncates": "truncating the log on a heartbeat",
-    "follower-commits-what-it-stores": "a follower committing what it and the leader store",
     "follower-sends-its-snapshot": "followers sending snapshots",
     "half-commits": "committing with exactly half of the servers",
     "half-confirms-a-read": "confirming reads with exactly half",
