@@ -189,7 +189,7 @@ def _answer_cause(cause: Cause[FindingGroup], outcome: ThreadedOutcome) -> Answe
     seen = f"in {group.runs:,} of {outcome.result.runs:,} runs"
     needs = " and ".join(sorted(group.signature.needs))
     rows: list[AnswerRow] = [
-        ("harm", effect),
+        ("consequence", effect),
         *shown.rows,
         ("seen", f"{seen}, all with: {needs}" if needs else seen),
         ("known", known),
