@@ -51,7 +51,7 @@ class SteppedOutcome(CheckOutcome[Finding]):
     """The outcome of a check through an adapter."""
 
     setup: AdapterSetup
-    """What was checked, with all deviations that the check has allowed."""
+    """The setup of the check, with all deviations that the check has allowed."""
     searched: PlanRun | SingleSearch | RepeatedRun | None = None
     """The work that was done; None if the adapter has failed before there was a result."""
     name: str = "the adapter"

@@ -1,4 +1,4 @@
-"""Each command takes up the built-in deviations that a run needs, and names them."""
+"""Each command enables the built-in deviations that a run needs, and names them."""
 
 from __future__ import annotations
 

@@ -32,7 +32,7 @@ SHAPES = [
 ]
 TOTAL_STEPS, FIRST_SEED = 5_000_000, 1000
 STEPS = 3_000, 11_000, 11_000
-"""The batches of a trial. The first has three servers, and takes up deviations."""
+"""The batches of a trial. The first has three servers, and enables deviations."""
 HEALED = 5
 """One of so many trials has healing phases. Their steps are not judged, and not counted."""
 

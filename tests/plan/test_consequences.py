@@ -1,4 +1,4 @@
-"""What the findings of a plan cost, and how reports say it."""
+"""The consequences of a plan's findings, and their wording in reports."""
 
 from __future__ import annotations
 

@@ -48,7 +48,7 @@ from raft_ref.files.text import listed
 
 
 def text_of(outcome: SteppedOutcome) -> VerdictText:
-    """Return the grounds of the verdict: what was searched, and what has limited or excused it."""
+    """Return the reasons for the verdict: the searches, their limits and the accepted findings."""
     if outcome.verdict == "adapter-failed":
         assert outcome.failure is not None
         return text_of_failure(outcome.setup, outcome.failure)

@@ -86,7 +86,7 @@ class ExplainedRun:
     and those that it does not need (``needless``).
     """
     consequence: Consequence | None = None
-    """What all runs of the cause have shown, and how far the search for worse got; None without
+    """The consequence of the cause, with the extent of the search for a worse one; None without
     such a search. `consequence_text` is about this run alone.
     """
     harmful: Collection[str] = ()

@@ -22,7 +22,7 @@ from model_check.stepped.self_test.visibility import Visibility
 from model_check.targets.target import target_of
 
 _HIDDEN_WITHOUT = {"answers": "wrong answers to clients' writes"}
-"""What goes unseen without an optional field, for fields on which no mutant depends."""
+"""The behaviour that is unchecked without each optional field on which no mutant depends."""
 _LACKING = {
     "answers": "reports of answers to clients (answers)",
     "applied": "reports of applied entries (applied)",
