@@ -17,7 +17,7 @@ from raft_ref.aio.files import Files
 from raft_ref.aio.messages import VOTE, Message
 from raft_ref.aio.process import Process
 from raft_ref.aio.sandbox.randomness import reseed
-from raft_ref.aio.server import AsyncioServer
+from raft_ref.aio.server import Server
 from raft_ref.aio.states import INITIAL, Snapshot
 from raft_ref.aio.traits import Traits
 
@@ -31,7 +31,7 @@ _UNSYNCED = "this file loses writes that had no flush and fsync; power_loss = Fa
 class Setup:
     """The configuration that all servers of a cluster share."""
 
-    server_type: type[AsyncioServer]
+    server_type: type[Server]
     nodes: list[int]
     options: dict[str, str]
     traits: Traits = field(default_factory=Traits)

@@ -1,4 +1,4 @@
-"""One start of a server, from `AsyncioServer.start` to its crash."""
+"""One start of a server, from `Server.start` to its crash."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from raft_ref.aio.network.interface import Network
 from raft_ref.aio.network.outbox import Outbox
 from raft_ref.aio.races import race_note
 from raft_ref.aio.sandbox.variables import Variables
-from raft_ref.aio.server import AsyncioServer
+from raft_ref.aio.server import Server
 from raft_ref.aio.states import Snapshot
 from raft_ref.aio.steps import StepRecorder
 from raft_ref.aio.traits import Traits
@@ -40,7 +40,7 @@ class Process:
     steps: StepRecorder
 
     def __init__(
-        self, server: AsyncioServer, files: Files, traits: Traits, tokens: Counter[str], now: float
+        self, server: Server, files: Files, traits: Traits, tokens: Counter[str], now: float
     ) -> None:
         self.server, self.files, self.traits = server, files, traits
         self.loop = VirtualLoop(now, traits.sleeps)
@@ -118,19 +118,35 @@ class Process:
 
     def propose(self, command: str) -> None:
         """Submit a command. An exception is a refusal, unless it shows a mistake."""
+        leads = self.state.role == "leader"
 
-        async def submit() -> None:
-            leads = self.state.role == "leader"
+        def done(_: object, error: Exception | None) -> None:
+            is_precondition = isinstance(error, AssertionError) and not leads
+            if error and ((is_mistake(error) and not is_precondition) or self.traits.is_learning):
+                raise error
+
+        self.spawn_client(self.server.propose, command, done=done)
+        self.settle()
+
+    def spawn_client(
+        self,
+        function: Callable[..., object],
+        *args: object,
+        done: Callable[[Any, Exception | None], None],
+    ) -> None:
+        """Start a method of the user's that may wait. At its end, ``done`` gets its result and its
+        exception. An exception of ``done`` is uncaught."""
+
+        async def client() -> None:
             try:
-                await _awaited(self.server.propose, command)
+                result = await _awaited(function, *args)
             except Exception as error:
                 note_denial(error)
-                is_precondition = isinstance(error, AssertionError) and not leads
-                if (is_mistake(error) and not is_precondition) or self.traits.is_learning:
-                    raise
+                done(None, error)
+            else:
+                done(result, None)
 
-        self.loop.create_task(submit())
-        self.settle()
+        self.loop.create_task(client())
 
     def deliver(self, message: Message) -> None:
         """Deliver a message."""
@@ -234,6 +250,6 @@ class Process:
             self.steps.observe(state, messages)
 
 
-async def _awaited(function: Callable[..., object], *args: object) -> None:
-    if inspect.isawaitable(result := function(*args)):
-        await result
+async def _awaited(function: Callable[..., object], *args: object) -> object:
+    result = function(*args)
+    return await result if inspect.isawaitable(result) else result

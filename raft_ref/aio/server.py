@@ -20,7 +20,7 @@ class State(NamedTuple):
 
     current_term: int
     voted_for: Any
-    """A server's number, `AsyncioServer.node_id` or address; or None."""
+    """A server's number, `Server.node_id` or address; or None."""
     role: Any
     """A string, enum or object whose name has ``follower``, ``candidate`` or ``leader`` in it."""
     log: Any
@@ -28,8 +28,11 @@ class State(NamedTuple):
     commit_index: int | None
 
 
-class AsyncioServer(ABC):
-    """One start of one server. The kit makes a new instance for each restart."""
+class Server(ABC):
+    """One start of one server. The kit makes a new instance for each restart.
+
+    Subclass `AsyncioServer`, which adds the methods that may wait.
+    """
 
     id: int
     """This server's number, from 1."""
@@ -54,13 +57,9 @@ class AsyncioServer(ABC):
     split_frames: ClassVar[bool] = False
     """Whether each frame of a connection arrives in two pieces, as a long one may in TCP."""
 
-    @abstractmethod
-    async def start(self) -> None:
-        """Create and start the Raft. This may return, or run for ever."""
-
-    @abstractmethod
-    async def propose(self, command: str) -> object:
-        """Submit a command, in any role. This may wait for the commit, or raise a refusal."""
+    start: Callable[..., Any]
+    propose: Callable[..., Any]
+    handle: Callable[..., Any]
 
     @abstractmethod
     def state(self) -> State:
@@ -75,13 +74,6 @@ class AsyncioServer(ABC):
     def node_id(self, server: int) -> Any:
         """The Raft's own name for a server."""
         return server
-
-    async def handle(self, method: str, /, *args: Any, **kwargs: Any) -> Any:
-        """Answer another server's `call` or `send`."""
-        if not hasattr(getattr(self, "node", None), method):
-            refuse(f"self.node has no method {method}: set self.node in start(), or write handle()")
-        result = getattr(self.node, method)(*args, **kwargs)
-        return await result if inspect.isawaitable(result) else result
 
     def decode(self, data: bytes) -> Any:
         """The message in one frame, datagram or HTTP body, as a dict or object. If the frame is
@@ -101,25 +93,9 @@ class AsyncioServer(ABC):
 
     # --- to use ----------------------------------------------------------------------------------
 
-    async def call(self, to: Any, method: str, /, *args: Any, **kwargs: Any) -> Any:
-        """Call `handle` at another server with a copy of the arguments, and return its result.
-
-        Raises:
-            CallFailed: if the call times out.
-        """
-        return await running().network.calls.call(to, method, args, kwargs)
-
     def send(self, to: Any, method: str, /, *args: Any, **kwargs: Any) -> None:
         """As `call`, without a reply."""
         running().network.calls.send(to, method, args, kwargs)
-
-    def stub(self, to: Any) -> Any:
-        """An object on which every method is a `call` of that server."""
-        return _Stub(partial(self.call, to))
-
-    async def serve_asgi(self, app: Any) -> None:
-        """Start an ASGI application, such as FastAPI's, at this server's address."""
-        await running().network.serve_asgi(app, self.address(self.id)[1])
 
     def import_fresh(self, name: str) -> ModuleType:
         """Import a module that keeps the Raft in global variables. This server gets its own copy,
@@ -133,6 +109,44 @@ class AsyncioServer(ABC):
             if new.partition(".")[0] == package or not (is_ours(file) or is_installed(file)):
                 running().modules[new] = sys.modules[new]
         return module
+
+    def _handler(self, method: str) -> Any:
+        if not hasattr(getattr(self, "node", None), method):
+            refuse(f"self.node has no method {method}: set self.node in start(), or write handle()")
+        return getattr(self.node, method)
+
+
+class AsyncioServer(Server):
+    """A server whose Raft runs on asyncio."""
+
+    @abstractmethod
+    async def start(self) -> None:
+        """Create and start the Raft. This may return, or run for ever."""
+
+    @abstractmethod
+    async def propose(self, command: str) -> object:
+        """Submit a command, in any role. This may wait for the commit, or raise a refusal."""
+
+    async def handle(self, method: str, /, *args: Any, **kwargs: Any) -> Any:
+        """Answer another server's `call` or `send`."""
+        result = self._handler(method)(*args, **kwargs)
+        return await result if inspect.isawaitable(result) else result
+
+    async def call(self, to: Any, method: str, /, *args: Any, **kwargs: Any) -> Any:
+        """Call `handle` at another server with a copy of the arguments, and return its result.
+
+        Raises:
+            CallFailed: if the call times out.
+        """
+        return await running().network.calls.call(to, method, args, kwargs)
+
+    def stub(self, to: Any) -> Any:
+        """An object on which every method is a `call` of that server."""
+        return _Stub(partial(self.call, to))
+
+    async def serve_asgi(self, app: Any) -> None:
+        """Start an ASGI application, such as FastAPI's, at this server's address."""
+        await running().network.serve_asgi(app, self.address(self.id)[1])
 
 
 class _Stub:

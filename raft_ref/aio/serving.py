@@ -29,7 +29,7 @@ from raft_ref.aio.sandbox import (
     wall,
 )
 from raft_ref.aio.sandbox.variables import record_initial_values
-from raft_ref.aio.server import AsyncioServer
+from raft_ref.aio.server import Server
 
 _TEST_RUNNERS = "_pytest.", "unittest.loader", "unittest.case"
 _LOADED_FILES = "RAFT_REF_LOADED"
@@ -70,12 +70,12 @@ def _confine() -> None:
         patching.rebind()
 
 
-def serve(server_type: type[AsyncioServer]) -> None:
+def serve(server_type: type[Server]) -> None:
     """Answer raft-ref's requests on standard input, in a process that does nothing else.
 
     The Raft's prints and logging are dropped, unless ``--option output=FILE`` names a file.
     """
-    if AsyncioServer not in getattr(server_type, "__mro__", ()):
+    if Server not in getattr(server_type, "__mro__", ()):
         raise TypeError(f"serve() takes a subclass of AsyncioServer, not {server_type!r}")
     _confine()
     Files.current = None
@@ -99,7 +99,7 @@ def serve(server_type: type[AsyncioServer]) -> None:
 class _Starter:
     """Makes the servers of an adapter."""
 
-    def __init__(self, server_type: type[AsyncioServer]) -> None:
+    def __init__(self, server_type: type[Server]) -> None:
         self._type, self.fixed_servers = server_type, server_type.fixed_servers
         self._setups: dict[str, Setup] = {}
 

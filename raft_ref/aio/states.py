@@ -10,7 +10,7 @@ from typing import Any, NamedTuple, TypeAlias
 
 from raft_ref.adapter import Json
 from raft_ref.aio.errors import refuse
-from raft_ref.aio.server import AsyncioServer
+from raft_ref.aio.server import Server
 from raft_ref.aio.traits import Traits
 from raft_ref.aio.values import as_json, fields_of, first, normalized
 
@@ -48,7 +48,7 @@ INITIAL = Snapshot(0, None, "follower", [], 0)
 class StateReader:
     """Reads the state of ``server``."""
 
-    def __init__(self, server: AsyncioServer, traits: Traits) -> None:
+    def __init__(self, server: Server, traits: Traits) -> None:
         self._server, self._traits = server, traits
         self.renamed = {normalized(old): normalized(new) for old, new in server.field_names.items()}
         self._raw: tuple[Any, ...] = ()
@@ -143,7 +143,7 @@ class StateReader:
 
 
 def _command_in(value: Any) -> str | None:
-    """The checker's command, wherever `AsyncioServer.propose` has put it."""
+    """The checker's command, wherever `Server.propose` has put it."""
     if value is None:
         return None
     for each in value.values() if type(value) is dict else ():

@@ -58,7 +58,7 @@ def class_command(server: type) -> tuple[str, ...]:
 
 
 def _is_asyncio(server: object) -> bool:
-    kit = getattr(sys.modules.get("raft_ref.aio"), "AsyncioServer", ())
+    kit = getattr(sys.modules.get("raft_ref.aio.server"), "Server", ())
     if not (isinstance(server, type) and issubclass(server, (AdapterServer, kit))):
         raise TypeError(
             "give a subclass of raft_ref.aio.AsyncioServer or raft_ref.adapter.AdapterServer, "

@@ -13,7 +13,7 @@ from typing import Any, NamedTuple, TypeAlias
 from urllib.parse import parse_qsl
 
 from raft_ref.aio.errors import refuse_here
-from raft_ref.aio.server import AsyncioServer
+from raft_ref.aio.server import Server
 
 Frame: TypeAlias = tuple[int, Any]
 """The length of a frame, and its message."""
@@ -57,13 +57,13 @@ def parse_http(data: bytes) -> HttpMessage | None:
 
 
 class Decoder:
-    """Decodes with `AsyncioServer.decode`, or else as JSON, pickle or MessagePack."""
+    """Decodes with `Server.decode`, or else as JSON, pickle or MessagePack."""
 
-    def __init__(self, server: AsyncioServer) -> None:
-        is_custom = type(server).decode is not AsyncioServer.decode
+    def __init__(self, server: Server) -> None:
+        is_custom = type(server).decode is not Server.decode
         self._custom: Callable[[bytes], Any] | None = server.decode if is_custom else None
         self.error: Exception | None = None
-        """The last exception of `AsyncioServer.decode`."""
+        """The last exception of `Server.decode`."""
 
     def whole(self, data: bytes) -> Any:
         """The message in a datagram or body; the bytes themselves if they cannot be decoded."""

@@ -11,7 +11,7 @@ from raft_ref.adapter import Json
 from raft_ref.aio.errors import refuse_here
 from raft_ref.aio.loop import VirtualLoop
 from raft_ref.aio.messages import Message, MessageReader
-from raft_ref.aio.server import AsyncioServer
+from raft_ref.aio.server import Server
 from raft_ref.aio.states import StateReader
 from raft_ref.aio.traits import Traits
 
@@ -21,7 +21,7 @@ class Outbox:
 
     def __init__(
         self,
-        server: AsyncioServer,
+        server: Server,
         loop: VirtualLoop,
         traits: Traits,
         tokens: Counter[str],
