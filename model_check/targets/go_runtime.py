@@ -20,7 +20,7 @@ from pathlib import Path
 from model_check.adapters.libraries import SHIPPED
 from model_check.targets.toolchain import CompileError
 
-STEERING = SHIPPED / "steering"
+STEERING = SHIPPED.parent / "kits" / "goroutines" / "steering"
 """The folder of the Go files that record a run and inject its faults."""
 
 _RUNTIME_PATCHES = (

@@ -182,7 +182,8 @@ class _ModuleCopy:
 
     def _add_shipped_package(self, folder: Path, name: str) -> None:
         for source in folder.iterdir():
-            self._write(f"{name}/{source.name}", source.read_text("utf-8"))
+            text = source.read_text("utf-8").replace("\npackage steering\n", f"\npackage {name}\n")
+            self._write(f"{name}/{source.name}", text)
 
     def _add_package(self, directory: Path) -> str:
         """Copy a package and its imports, unless that is done, and return its name in the copy.

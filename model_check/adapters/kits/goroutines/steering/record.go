@@ -2,15 +2,16 @@
 // has a line of JSON for each event, such as a sent message or a crash. The notes have all else, such
 // as findings. This file also reads the run's settings, and draws random numbers from its seed.
 //
-// The files of this directory are compiled into each program that tests a Raft with goroutines: a
-// library's test harness, or a student's solution under raft-ref lab. For the latter, they use no
-// language feature newer than Go 1.13.
+// Each program that tests a Raft with goroutines uses the files of this directory. The world imports
+// them. They are copied into a library's test harness, and into a student's solution under raft-ref
+// lab. For the latter, they use no language feature newer than Go 1.13.
 //
-//	record.go  writes the wire, and the notes for raft-ref
-//	faults.go  the network, and the faults of a run
-//	pauses.go  delays goroutines
+//	record.go    writes the wire, and the notes for raft-ref
+//	faults.go    the network, and the faults of a run
+//	pauses.go    delays goroutines
+//	exported.go  what the world uses of these
 
-package raftrefhook
+package steering
 
 import (
 	"fmt"
@@ -63,16 +64,30 @@ func number(name string) int64 {
 	return value
 }
 
-// open opens the file that a setting names, for appending.
-func open(name string) *os.File {
-	file, err := os.OpenFile(setting(name), os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0644)
+// A recordFile is the wire or the notes.
+type recordFile struct {
+	*os.File
+	pending []byte
+}
+
+// bufferSize is the number of bytes that may wait for a write. It is 0 if the Raft runs in this
+// process, since a panic or a failing test then ends the process at once.
+var bufferSize int
+
+// open opens the file that a setting names, for appending. Without the setting, nothing is kept.
+func open(name string) *recordFile {
+	path := setting(name)
+	if path == "" {
+		path = os.DevNull
+	}
+	file, err := os.OpenFile(path, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0644)
 	if err != nil {
 		giveUp(err)
 	}
-	return file
+	return &recordFile{File: file}
 }
 
-func sizeOf(file *os.File) int64 {
+func sizeOf(file *recordFile) int64 {
 	info, err := file.Stat()
 	if err != nil {
 		giveUp(err)
@@ -94,11 +109,17 @@ func beginning() time.Time {
 	return time.Unix(0, number("BEGAN"))
 }
 
-// put writes a line to a file. It does not buffer, since a panic or a failing test ends the process
-// at once.
-func put(file *os.File, line string) {
-	data := []byte(line)
-	if runtime.GOOS == "linux" {
+// put writes a line to a file.
+func put(file *recordFile, line string) {
+	if file.pending = append(file.pending, line...); len(file.pending) > bufferSize {
+		file.flush()
+	}
+}
+
+func (file *recordFile) flush() {
+	data := file.pending
+	file.pending = data[:0]
+	if runtime.GOOS == "linux" && len(data) > 0 {
 		// The scheduler does not learn of a raw call, so a slow disk cannot reorder goroutines.
 		n, _, errno := syscall.RawSyscall(
 			syscall.SYS_WRITE, file.Fd(), uintptr(unsafe.Pointer(&data[0])), uintptr(len(data)))
@@ -155,13 +176,33 @@ func locked(do func()) {
 	do()
 }
 
-// chance returns true with the given probability. The caller holds mu, as for between and pick.
-func chance(probability float64) bool { return probability > 0 && random.Float64() < probability }
-
-// between returns a random duration from least to most.
-func between(least, most time.Duration) time.Duration {
-	return least + time.Duration(random.Int63n(int64(most-least)+1))
+// A Source is a stream of random numbers.
+type Source interface {
+	Float64() float64
+	Int63n(n int64) int64
+	Intn(n int) int
 }
 
-// pick returns one of the values at random. Repeating a value makes it likelier.
-func pick(values ...float64) float64 { return values[random.Intn(len(values))] }
+// Dice make random choices.
+type Dice struct{ Source }
+
+// Chance returns true with the given probability.
+func (d Dice) Chance(probability float64) bool { return probability > 0 && d.Float64() < probability }
+
+// Between returns a random duration from least to most.
+func (d Dice) Between(least, most time.Duration) time.Duration {
+	return least + time.Duration(d.Int63n(int64(most-least)+1))
+}
+
+// Pick returns one of the values at random. Repeating a value makes it likelier.
+func (d Dice) Pick(values ...float64) float64 { return values[d.Intn(len(values))] }
+
+// Units returns a random duration between least and most times a unit.
+func (d Dice) Units(unit time.Duration, least, most float64) time.Duration {
+	return d.Between(time.Duration(least*float64(unit)), time.Duration(most*float64(unit)))
+}
+
+// chance, between and pick draw from the run's seed. The caller holds mu.
+func chance(probability float64) bool                 { return Dice{random}.Chance(probability) }
+func between(least, most time.Duration) time.Duration { return Dice{random}.Between(least, most) }
+func pick(values ...float64) float64                  { return Dice{random}.Pick(values...) }

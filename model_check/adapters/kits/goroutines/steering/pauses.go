@@ -2,7 +2,7 @@
 // in which goroutines run. Forced sleeps keep a busy loop from stopping the virtual clock, which
 // advances only while all goroutines sleep.
 
-package raftrefhook
+package steering
 
 import "time"
 

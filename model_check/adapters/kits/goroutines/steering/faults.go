@@ -3,7 +3,7 @@
 // several phases, each with its own random rates of faults. Some faults are aimed at the moment
 // just after a vote or an acknowledgement, when a server that has not stored its state is exposed.
 
-package raftrefhook
+package steering
 
 import "time"
 
@@ -37,6 +37,8 @@ type network struct {
 	newest    map[route]int64 // the last request with entries that has arrived
 	leader    int             // the last server whose entries or heartbeat were accepted
 	firstSend time.Time
+	// onIsolate is for a caller that carries the messages itself, and so must enforce partitions.
+	onIsolate func(servers []int, lasts time.Duration)
 }
 
 func newNetwork(members servers, count int, unit time.Duration) network {
@@ -46,7 +48,7 @@ func newNetwork(members servers, count int, unit time.Duration) network {
 
 // units returns a random duration between least and most election timeouts.
 func (n *network) units(least, most float64) time.Duration {
-	return between(time.Duration(least*float64(n.unit)), time.Duration(most*float64(n.unit)))
+	return Dice{random}.Units(n.unit, least, most)
 }
 
 func (n *network) side(server int) int {
@@ -63,18 +65,25 @@ func (n *network) isolate(servers ...int) {
 	for _, server := range servers {
 		n.sides[server], n.until[server] = n.lastSide, until
 	}
+	if n.onIsolate != nil {
+		n.onIsolate(servers, time.Until(until))
+	}
 }
 
-// delay draws the travel time of a message: a few milliseconds, or with the probability late up to
-// four election timeouts. Votes have a further chance to be late.
-func (n *network) delay(isVote bool, late float64) time.Duration {
+// TravelTime draws the delay of a message: a few milliseconds, or with the probability late up to
+// four election timeouts. A vote has the further probability lateVote to be late.
+func (d Dice) TravelTime(unit time.Duration, isVote bool, late, lateVote float64) time.Duration {
 	switch {
-	case isVote && chance(n.lateVote):
-		return n.units(0.3, 3)
-	case chance(late):
-		return n.units(0, pick(0.3, 1, 4))
+	case isVote && d.Chance(lateVote):
+		return d.Units(unit, 0.3, 3)
+	case d.Chance(late):
+		return d.Units(unit, 0, d.Pick(0.3, 1, 4))
 	}
-	return between(200*time.Microsecond, 5*time.Millisecond)
+	return d.Between(200*time.Microsecond, 5*time.Millisecond)
+}
+
+func (n *network) delay(isVote bool, late float64) time.Duration {
+	return Dice{random}.TravelTime(n.unit, isVote, late, n.lateVote)
 }
 
 // canSpare reports whether a majority would still be up and connected after losing one more server.
@@ -151,11 +160,15 @@ func (n *network) reaches(sent flight) bool { return n.isUp(sent.to) && n.side(s
 // isolates a follower that has just accepted a request that a newer request overtook. That follower
 // starts an election, and its RequestVote shows whether it has wrongly truncated its log.
 func (n *network) injectAfterReply(sent flight, isAccepted bool) {
-	sender, receiver := sent.from, sent.to
 	isOvertaken := !sent.isVote && sent.id < n.newest[sent.route]
 	if sent.hasEntries && !isOvertaken {
 		n.newest[sent.route] = sent.id
 	}
+	n.aimAtReply(sent, isAccepted, isOvertaken)
+}
+
+func (n *network) aimAtReply(sent flight, isAccepted, isOvertaken bool) {
+	sender, receiver := sent.from, sent.to
 	if isAccepted && !sent.isVote {
 		n.leader = sender
 	}
