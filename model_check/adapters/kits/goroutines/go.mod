@@ -1,0 +1,3 @@
+module raftref/goroutines
+
+go 1.26

@@ -1,0 +1,48 @@
+// This file calls package scheduler at each point where a goroutine may be paused.
+
+package runtime
+
+// The kinds of points.
+const (
+	RaftrefSwitch = iota // a channel, a select, a go statement, or the moment after an unlock
+	RaftrefLock          // the moment before a lock
+	RaftrefPoll          // a call that only busy loops make often
+	RaftrefClock         // a reading of the clock
+)
+
+// A RaftrefGoroutine is the state that package scheduler keeps for each goroutine.
+type RaftrefGoroutine struct {
+	Quiet    bool   // its points are ignored
+	Observes bool   // it gives up rather than wait for its first lock
+	Locks    int32  // the number of locks that it holds or waits for
+	Turns    int32  // the number of points that it has passed since it last waited for the clock
+	Limit    int32  // the number of turns after which it must sleep, or 0 for the default
+	Instant  uint32 // the instant of its latest turn
+}
+
+// RaftrefHook is called at each point, on the goroutine that passes it.
+var RaftrefHook func(kind int, state *RaftrefGoroutine)
+
+// RaftrefSelf returns the state of the calling goroutine.
+func RaftrefSelf() *RaftrefGoroutine { return &getg().raftref }
+
+// RaftrefHold counts a lock or an unlock. One goroutine may unlock what another has locked.
+func RaftrefHold(change int32) {
+	state := &getg().raftref
+	state.Locks = max(state.Locks+change, 0)
+}
+
+// RaftrefPoint calls the hook. It returns whether the goroutine must not wait for a lock.
+func RaftrefPoint(kind int) bool {
+	gp := getg()
+	state, mp := &gp.raftref, gp.m
+	if RaftrefHook == nil || state.Quiet {
+		return state.Observes && state.Locks == 0
+	}
+	if gp == mp.curg && mp.locks == 0 && mp.mallocing == 0 && mp.preemptoff == "" {
+		state.Quiet = true
+		RaftrefHook(kind, state)
+		state.Quiet = false
+	}
+	return false
+}

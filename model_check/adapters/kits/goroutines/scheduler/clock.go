@@ -1,0 +1,104 @@
+// This file has the functions of the driver, the one goroutine that moves the virtual clock.
+
+package scheduler
+
+import (
+	"math"
+	"runtime"
+	"runtime/debug"
+	"runtime/metrics"
+	"time"
+)
+
+// Never is the time of the next timer if there is none.
+const Never = time.Duration(math.MaxInt64)
+
+const (
+	// A loop that sleeps for less than shortStep is all but busy. After shortSteps such steps in a
+	// row, timers fire up to longStep late, as they may on any machine.
+	shortStep  = 100 * time.Microsecond
+	shortSteps = 100
+	longStep   = time.Millisecond
+)
+
+var (
+	// instant counts the moves of the clock.
+	instant uint32
+	// hurried counts the latest moves in a row that were due after less than shortStep.
+	hurried int
+)
+
+// Now returns the virtual time since the start of the run.
+func Now() time.Duration { return time.Duration(now()) }
+
+// Drive starts the driver, which runs f and is never paused.
+func Drive(f func()) {
+	debug.SetGCPercent(-1)
+	go func() {
+		self().Quiet = true
+		f()
+	}()
+}
+
+// KeepTime is the driver of a program that is alone. It returns when no timer is left.
+func KeepTime() {
+	for Settle(); NextTimer() != Never; Settle() {
+		Advance(NextTimer())
+	}
+}
+
+// Settle returns when all goroutines but the driver are blocked.
+func Settle() {
+	waitIdle()
+	if collect() {
+		waitIdle()
+	}
+}
+
+// NextTimer returns the time at which a goroutine next wakes by itself, or Never.
+func NextTimer() time.Duration {
+	next, exists := nextTimer()
+	if !exists {
+		return Never
+	}
+	if hurried >= shortSteps {
+		return max(time.Duration(next), Now().Truncate(longStep)+longStep)
+	}
+	return time.Duration(next)
+}
+
+// Advance moves the clock, unless it is already past that time.
+func Advance(to time.Duration) {
+	if to <= Now() {
+		return
+	}
+	if next, exists := nextTimer(); exists && rest != 0 && time.Duration(next)-Now() < shortStep {
+		hurried++
+	} else {
+		hurried = 0
+	}
+	instant++
+	advance(int64(to))
+}
+
+var (
+	heap = []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
+	// live is the size of the heap after the latest collection.
+	live    uint64
+	settled int
+)
+
+// collect runs the garbage collector if the heap has grown to twice its live size plus 24 MiB. All
+// goroutines are blocked. At any other moment, a collection would reorder them.
+func collect() bool {
+	if settled++; settled%256 != 0 {
+		return false
+	}
+	if metrics.Read(heap); heap[0].Value.Uint64() < 2*live+(24<<20) {
+		return false
+	}
+	runtime.GC()
+	metrics.Read(heap)
+	live = heap[0].Value.Uint64()
+	return true
+}
