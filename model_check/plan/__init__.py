@@ -21,6 +21,7 @@ The modules, in the order of a check, which `checking` runs:
 
 1. The plan. `search` has a type for each kind of search, and `plan` selects and orders them. `runs`
    and `large` list the single runs; `explorations`, `membership` and `features` the explorations.
+   `shares` shortens a plan.
 2. Running it. `execution` spreads the searches over workers. Each goes to the `subject`: a `core`,
    or an implementation behind an `adapter`. `guided` turns a search's runs into `results`.
 3. Findings. `grouping` sorts them by presumed bug, and `consequences` looks for the worst

@@ -4,9 +4,9 @@ There is one plan for a core, one for an adapter, and one for an adapter that si
 simulations replace most other random runs. A plan does not depend on the clock, so a pass means the
 same on every machine. ``raft-ref check rungs`` prints the plans.
 
-`plan_of` filters one of these fixed lists by depth and features. `with_servers`, `trimmed` and
-`likeliest_first` then adjust it to a fixed cluster size, a shipped library or ``--stop-at-first``.
-`estimated_seconds` predicts its time.
+`plan_of` filters one of these fixed lists by depth and features. `with_servers` and
+`likeliest_first` then adjust it to a fixed cluster size or ``--stop-at-first``, and `shares` makes
+it shorter. `estimated_seconds` predicts its time.
 
 Each depth adds to the one before. For example, ``quick`` gives a core four small explorations, six
 batches of guided runs and one batch of large runs. An adapter plays the recorded runs of the
@@ -18,7 +18,6 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from functools import cache
-from math import ceil
 from typing import TypeGuard
 
 from model_check.plan.detection import matrix
@@ -38,7 +37,6 @@ from model_check.plan.search import (
     DEPTHS,
     Depth,
     ExhaustiveSearch,
-    GuidedRuns,
     LargeRuns,
     LastingFaultRuns,
     OldClusterRuns,
@@ -108,8 +106,6 @@ _MOST_ADAPTER_STEPS_BESIDE_SIMULATIONS = 20_000
 certainty, so the time is better spent on simulation."""
 _MOST_WALKS_BESIDE_SIMULATIONS = 100
 """The limit on the played random runs of each kind in one search, for an adapter that simulates."""
-_GUIDED_SHARE = 0.15
-"""The share of its guided steps that ``quick`` takes on a shipped library."""
 
 
 def _limited(search: ExhaustiveSearch) -> ExhaustiveSearch:
@@ -129,7 +125,7 @@ def _limited(search: ExhaustiveSearch) -> ExhaustiveSearch:
     )
 
 
-def _has_step_limit(search: PlannedSearch) -> TypeGuard[ExhaustiveSearch]:
+def has_step_limit(search: PlannedSearch) -> TypeGuard[ExhaustiveSearch]:
     """Return whether ``search`` is an exploration of ``deep`` behind an adapter."""
     return isinstance(search, ExhaustiveSearch) and search.max_adapter_steps is not None
 
@@ -138,7 +134,7 @@ def _beside_simulations(search: PlannedSearch) -> PlannedSearch:
     """Return ``search`` with the lower limit that it has if the adapter simulates."""
     if isinstance(search, PlayedSchedules):
         return replace(search, walks=min(search.walks, _MOST_WALKS_BESIDE_SIMULATIONS))
-    if not _has_step_limit(search):
+    if not has_step_limit(search):
         return search
     # One server has few states, so a higher limit may let its exploration finish.
     factor = 3 if search.bounds.servers == 1 else 1
@@ -228,37 +224,6 @@ def with_servers(searches: Sequence[PlannedSearch], servers: int) -> tuple[Plann
         search if search.bounds.servers == servers else resized(search)
         for search in searches
         if search.bounds.servers == servers or can_resize(search)
-    )
-
-
-def trimmed(
-    searches: Sequence[PlannedSearch], depth: Depth, quick_share: float
-) -> tuple[PlannedSearch, ...]:
-    """Return the plan for a target that declares a ``quick_share``, as the shipped libraries do.
-
-    Their adapters check promises in each simulated step, so most of their real bugs show early.
-    ``quick`` therefore takes only ``quick_share`` of the simulated steps, and few guided steps.
-    ``deep`` adds only explorations of one server: its larger ones have too many states to finish.
-    """
-
-    def reduced(search: PlannedSearch) -> PlannedSearch:
-        match search:
-            case SimulatedRuns() if search.bounds.servers > 3:
-                # Its runs are long, and so the costliest to replay and to shorten. All servers
-                # vote, since a short search would seldom add the spare servers.
-                bounds = replace(search.bounds, voters=None)
-                return replace(search.scaled(quick_share / 2), bounds=bounds)
-            case SimulatedRuns():
-                return search.scaled(quick_share)
-            case GuidedRuns():
-                return replace(search, steps=ceil(search.steps * _GUIDED_SHARE), is_resized=True)
-            case _:
-                return search
-
-    if depth == "quick":
-        return tuple(map(reduced, searches))
-    return tuple(
-        search for search in searches if not _has_step_limit(search) or search.bounds.servers == 1
     )
 
 

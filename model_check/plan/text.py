@@ -420,11 +420,19 @@ def text_of_adapter_plan(result: PlanResult[Finding], subject: AdapterSubject) -
         remarks=tuple(implementation_notes(result, subject)),
         scope="only the self-test" if subject.why_unsearchable else scope,
         effort=_describe_effort(result),
-        limits=tuple(_limit_caveats(result)),
+        limits=(*_share_caveats(result, subject), *_limit_caveats(result)),
         advice=_advice_after_pass(result),
         advice_if_undecided=advice,
         tolerance=_describe_tolerance(result),
     )
+
+
+def _share_caveats(result: PlanResult[Finding], subject: AdapterSubject) -> Iterator[Caveat]:
+    """Yield the row on a shorter plan, unless the check has failed anyway."""
+    share = subject.share_at(result.depth)
+    if share < 1 and result.planned and (result.is_tolerated or not result.search_findings):
+        brief = f"{100 * share:.3g} % of the usual random steps"
+        yield "limits", f"only {brief}; quick_share = 1 takes all", f"only {brief}"
 
 
 def _describe_drawn_settings(subject: AdapterSubject) -> str:

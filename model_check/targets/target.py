@@ -52,8 +52,8 @@ class Target(ABC):
     limits: str = ""
     """The parts of it that its harness leaves out."""
     quick_share: float | None = None
-    """The share of the usual simulated steps that ``--depth quick`` takes, if it declares that a
-    trimmed plan finds its bugs. None asks for the whole plan."""
+    """The share of the usual random steps that ``--depth quick`` takes; see
+    `model_check.plan.shares`. None leaves that to its adapter."""
     implied_profile: str | None = PAPER.name
     """The profile that a command line need not name; None if it must name each profile."""
     profile_is_complete: bool = False

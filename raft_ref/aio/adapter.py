@@ -45,6 +45,7 @@ class AsyncioAdapter(AdapterServer):
 
     def __init__(self, setup: Setup, node: int) -> None:
         self._setup, self._node, self._machine = setup, node, Machine(setup, node)
+        self.quick_share = setup.server_type.quick_share
         self._history: election_timer.History | None = ()
         """The events so far, while they are few."""
         self._digest = blake2b(digest_size=12)

@@ -7,13 +7,14 @@ import pytest
 from model_check.kernel.deadline import Deadline
 from model_check.plan.execution import run_plan
 from model_check.plan.features import ALL_FEATURES
-from model_check.plan.plan import likeliest_first, plan_of, trimmed, with_servers
+from model_check.plan.plan import likeliest_first, plan_of, with_servers
 from model_check.plan.results import SearchFinding
 from model_check.plan.search import (
     ExhaustiveSearch,
     GuidedRuns,
     SimulatedRuns,
 )
+from model_check.plan.shares import trimmed
 from tests.plan.test_plan import Prepared
 
 

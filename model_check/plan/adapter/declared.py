@@ -6,8 +6,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
 
-from model_check.plan.plan import trimmed
 from model_check.plan.search import Depth, PlannedSearch
+from model_check.plan.shares import shortened, trimmed
 from model_check.plan.subject import Subject
 from model_check.raft.bounds import ASYNC_DISK
 from model_check.stepped.confirming.finding import Finding
@@ -53,11 +53,19 @@ class DeclaredSubject(Subject[Finding]):
             )
 
     def plan(self, depth: Depth) -> tuple[PlannedSearch, ...]:
-        """Return the searches of its check at ``depth``; fewer, if the target declares that."""
-        searches, share = super().plan(depth), target_of(self.given.adapter).quick_share
-        if share is None or not self.simulates:
-            return searches
-        return trimmed(searches, depth, share)
+        """Return the searches of its check at ``depth``; shorter, if a share is declared."""
+        searches, target = super().plan(depth), target_of(self.given.adapter)
+        if target.quick_share and not target.has_own_adapter and self.simulates:
+            return trimmed(searches, depth, target.quick_share)
+        return shortened(searches, self.share_at(depth))
+
+    def share_at(self, depth: Depth) -> float:
+        """Return the share of the usual random steps that the user's project file, or else the
+        adapter, asks for at ``depth``."""
+        target = target_of(self.given.adapter)
+        if depth != "quick" or not target.has_own_adapter:
+            return 1
+        return target.quick_share or self.init.quick_share
 
     def refuse_undeclared_size(self) -> None:
         """Search nothing if the Raft ignores the size of its cluster: findings would be false."""

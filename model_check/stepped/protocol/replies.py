@@ -151,6 +151,8 @@ class InitOk(AdapterReply, frozen=True, kw_only=True, tag="init_ok"):
     """About how many steps ``simulate`` takes in a second; 0 without that request."""
     fixed_servers: Annotated[int, Meta(ge=1)] | None = None
     """The only size of cluster that the implementation supports."""
+    quick_share: Annotated[float, Meta(gt=0, le=1)] = 1
+    """The share of the usual random steps that ``--depth quick`` takes."""
     election_timeouts: tuple[tuple[float, ...], ...] = ()
     """For each server, its election timeouts after many fresh starts, in any unit."""
     states: list[InitialState]
