@@ -1,0 +1,218 @@
+package disk
+
+import (
+	"maps"
+	"slices"
+	"syscall"
+
+	"raftref/goroutines/wall"
+)
+
+// A descriptor is a file or directory that the server has opened by its path.
+type descriptor struct {
+	path      string
+	isPrivate bool
+	// file is nil unless the descriptor can write a private regular file.
+	file  *file
+	flags int
+}
+
+var descriptors = map[int]*descriptor{}
+
+const keepSize = 1 // FALLOC_FL_KEEP_SIZE
+
+func interceptDescriptors() {
+	on := func(trap uintptr, handler func(wall.Call, *descriptor) (uintptr, syscall.Errno), pointers ...int) {
+		intercept(trap, wall.OnDescriptor(func(c wall.Call) (uintptr, syscall.Errno) {
+			if d := descriptors[c.Int(0)]; d != nil {
+				return handler(c, d)
+			}
+			return c.Kernel()
+		}), pointers...)
+	}
+	for _, trap := range []uintptr{syscall.SYS_WRITE, syscall.SYS_WRITEV, syscall.SYS_PWRITE64, syscall.SYS_PWRITEV} {
+		on(trap, write, 1)
+	}
+	on(syscall.SYS_FSYNC, fsync)
+	on(syscall.SYS_FDATASYNC, fsync)
+	on(syscall.SYS_FTRUNCATE, ftruncate)
+	on(syscall.SYS_FALLOCATE, fallocate)
+	on(syscall.SYS_CLOSE, closeDescriptor)
+	on(syscall.SYS_DUP, duplicate)
+	on(syscall.SYS_FCNTL, fcntl, 2)
+	on(syscall.SYS_FCHDIR, func(_ wall.Call, d *descriptor) (uintptr, syscall.Errno) { return changeDir(d.path) })
+	on(syscall.SYS_FSTAT, fstat, 1)
+	on(syscall.SYS_FSTATFS, func(c wall.Call, _ *descriptor) (uintptr, syscall.Errno) { return statfs(c) }, 1)
+	on(syscall.SYS_GETDENTS64, list, 1)
+	on(syscall.SYS_FCHMOD, changeAttribute)
+	on(syscall.SYS_FCHOWN, changeAttribute)
+	on(syscall.SYS_FSETXATTR, changeAttribute, 1, 2)
+	on(syscall.SYS_FREMOVEXATTR, changeAttribute, 1)
+	for _, trap := range duplicatingTraps {
+		intercept(trap, duplicateOnto)
+	}
+	intercept(syscall.SYS_SYNC, syncAll)
+	intercept(sysSyncfs, syncAll)
+	// It promises nothing about metadata or the disk's cache.
+	intercept(syscall.SYS_SYNC_FILE_RANGE, func(wall.Call) (uintptr, syscall.Errno) { return 0, 0 })
+	// Package os, like other callers, then falls back to plain writes.
+	for _, trap := range []uintptr{sysCopyFileRange, sysPwritev2, syscall.SYS_SENDFILE, syscall.SYS_SPLICE} {
+		intercept(trap, func(wall.Call) (uintptr, syscall.Errno) { return 0, syscall.ENOSYS })
+	}
+}
+
+// mayChange pauses before a change, and returns whether the descriptor is then an open private file.
+func (d *descriptor) mayChange(c wall.Call) bool {
+	if d.file == nil {
+		return false
+	}
+	pause()
+	return descriptors[c.Int(0)] == d
+}
+
+func write(c wall.Call, d *descriptor) (uintptr, syscall.Errno) {
+	isTracked := d.mayChange(c)
+	count, errno := c.Kernel()
+	if !isTracked || errno != 0 || count == 0 {
+		return count, errno
+	}
+	var end int64
+	switch {
+	case d.flags&syscall.O_APPEND != 0:
+		end = d.file.live.size()
+	case c.Trap == syscall.SYS_WRITE || c.Trap == syscall.SYS_WRITEV:
+		end = must(syscall.Seek(c.Int(0), 0, 1))
+	default:
+		end = int64(c.Args[3] + count)
+	}
+	start := end - int64(count)
+	d.file.wrote(span{start, end})
+	changed(Change{Write, d.path, start/sector != (end-1)/sector})
+	if d.flags&syscall.O_DSYNC != 0 && descriptors[c.Int(0)] == d { // O_SYNC includes this bit
+		d.file.sync(d.path, span{})
+	}
+	return count, 0
+}
+
+func fsync(c wall.Call, d *descriptor) (uintptr, syscall.Errno) {
+	// A sync holds for the file, even by a descriptor that cannot write.
+	if d.isPrivate && files[status(c.Int(0)).Ino] != nil && isRegular(c.Int(0)) {
+		f := track(c.Int(0), false)
+		pause()
+		f.sync(d.path, everything)
+		f.release()
+	}
+	return 0, 0
+}
+
+func syncAll(wall.Call) (uintptr, syscall.Errno) {
+	syncing("all files", func() {
+		for _, inode := range slices.Sorted(maps.Keys(files)) {
+			if f := files[inode]; f.users > 0 {
+				f.keep(everything)
+			} else { // a file without a copy is durable
+				syscall.Unlink(syncedPath(inode))
+				delete(files, inode)
+			}
+		}
+	})
+	return 0, 0
+}
+
+func ftruncate(c wall.Call, d *descriptor) (uintptr, syscall.Errno) {
+	if !d.mayChange(c) {
+		return c.Kernel()
+	}
+	return 0, d.resize(c.Int(0), int64(c.Args[1]))
+}
+
+func (d *descriptor) resize(number int, size int64) syscall.Errno {
+	before := d.file.live.size()
+	if err := syscall.Ftruncate(number, size); err != nil || size == before {
+		return errnoOf(err)
+	}
+	d.file.resized(before, size)
+	changed(Change{Kind: Truncate, File: d.path})
+	return 0
+}
+
+// fallocate reserves no memory, so a large file stays cheap.
+func fallocate(c wall.Call, d *descriptor) (uintptr, syscall.Errno) {
+	const punchHole, zeroRange = 0x02, 0x10
+	mode, s := c.Int(1), span{int64(c.Args[2]), int64(c.Args[2] + c.Args[3])}
+	if !d.mayChange(c) || s.from < 0 || s.to <= s.from {
+		return c.Kernel()
+	}
+	if mode&^(keepSize|punchHole|zeroRange) != 0 {
+		return 0, syscall.EOPNOTSUPP
+	}
+	if mode&(punchHole|zeroRange) != 0 {
+		for _, extent := range d.file.live.extents(s) {
+			d.file.wrote(extent)
+		}
+		if err := syscall.Fallocate(c.Int(0), punchHole|keepSize, s.from, s.to-s.from); err != nil {
+			return 0, errnoOf(err)
+		}
+	}
+	if mode&keepSize == 0 && s.to > d.file.live.size() {
+		return 0, d.resize(c.Int(0), s.to)
+	}
+	return 0, 0
+}
+
+func closeDescriptor(c wall.Call, _ *descriptor) (uintptr, syscall.Errno) {
+	setDescriptor(c.Int(0), nil)
+	return c.Kernel()
+}
+
+func setDescriptor(number int, d *descriptor) {
+	if d != nil && d.file != nil {
+		d.file.users++
+	}
+	if old := descriptors[number]; old != nil && old.file != nil {
+		old.file.release()
+	}
+	if descriptors[number] = d; d == nil {
+		delete(descriptors, number)
+	}
+}
+
+func duplicate(c wall.Call, d *descriptor) (uintptr, syscall.Errno) {
+	number, errno := c.Kernel()
+	if errno == 0 {
+		setDescriptor(int(number), d)
+	}
+	return number, errno
+}
+
+// duplicateOnto keeps the standard output and error, which carry the text of a crash to the world.
+func duplicateOnto(c wall.Call) (uintptr, syscall.Errno) {
+	if target := c.Int(1); target == syscall.Stdout || target == syscall.Stderr {
+		return uintptr(target), 0
+	}
+	return duplicate(c, descriptors[c.Int(0)])
+}
+
+func fcntl(c wall.Call, d *descriptor) (uintptr, syscall.Errno) {
+	switch c.Int(1) {
+	case syscall.F_DUPFD, syscall.F_DUPFD_CLOEXEC:
+		return duplicate(c, d)
+	case syscall.F_SETFL:
+		d.flags = d.flags&^syscall.O_APPEND | c.Int(2)&syscall.O_APPEND
+	}
+	return c.Kernel()
+}
+
+func changeAttribute(c wall.Call, d *descriptor) (uintptr, syscall.Errno) {
+	if !d.isPrivate {
+		refuseChange(d.path)
+	}
+	return c.Kernel()
+}
+
+func isRegular(descriptor int) bool { return status(descriptor).Mode&syscall.S_IFMT == syscall.S_IFREG }
+
+func errnoOf(err error) syscall.Errno {
+	errno, _ := err.(syscall.Errno)
+	return errno
+}

@@ -1,0 +1,188 @@
+// Package disk gives each server private files, of which a power loss takes what was not synced.
+//
+// The files are real, so locks and memory maps need no model. A server's process runs in the
+// directory of its Disk, which holds:
+//
+//	files/    each path that the server has written, such as files/tmp/raft-1/log
+//	synced/   for each file that this life may have changed, its content at the last sync
+//	removed   the real paths that the server believes it has removed
+//
+// The model reports no store that is correct on ext4, XFS or Btrfs. Sectors are atomic, and an
+// append leaves no holes. Names are durable at once, so no directory needs a sync. A killed process
+// loses nothing, not even by a later power loss.
+package disk
+
+import (
+	"encoding/json"
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"raftref/goroutines/link"
+)
+
+// Dir is a directory for a server's data. It is empty in the first life.
+const Dir = "/raft-ref/data"
+
+const (
+	temporaryDir, homeDir = "/raft-ref/tmp", "/raft-ref/home"
+
+	filesDir, syncedDir, removedFile = "files", "synced", "removed"
+)
+
+// Settings describe the disk during one life.
+type Settings struct {
+	Seed uint64
+	// Sync is the mean duration of a sync.
+	Sync time.Duration
+}
+
+// A Kind is a kind of Change.
+type Kind byte
+
+const (
+	Write Kind = iota
+	Truncate
+	Create
+	Rename
+	Remove
+	// Sync is the start of a sync, and Synced is the moment from which it holds.
+	Sync
+	Synced
+)
+
+// A Change is a step of a server's work on its files. At least a microsecond passes before the
+// goroutine goes on, so the world can crash the server right there.
+type Change struct {
+	Kind Kind
+	File string
+	// IsTearable says that a write covers several sectors.
+	IsTearable bool
+}
+
+// control is what the world tells a server, at its start and later.
+type control struct {
+	Settings
+	WorkingDir string
+	IsWatched  bool
+}
+
+// A Disk is the world's handle of one server's files.
+type Disk struct {
+	// OnChange is called for each change while the disk is watched. It must not block.
+	OnChange func(Change)
+
+	root          string
+	control       control
+	usualSync     time.Duration
+	writes, syncs bool
+}
+
+// New makes an empty disk, below $RAFT_REF_LAB_SCRATCH or else in the temporary directory.
+func New(name string) (*Disk, error) {
+	workingDir, err := os.Getwd()
+	if err != nil {
+		return nil, err
+	}
+	root, err := os.MkdirTemp(os.Getenv("RAFT_REF_LAB_SCRATCH"), "disk-"+name+"-")
+	if err != nil {
+		return nil, err
+	}
+	for _, dir := range []string{filesDir + Dir, filesDir + temporaryDir, filesDir + homeDir, syncedDir} {
+		err = errors.Join(err, os.MkdirAll(filepath.Join(root, dir), 0o700))
+	}
+	return &Disk{root: root, control: control{WorkingDir: workingDir}}, err
+}
+
+// Remove deletes the disk.
+func (d *Disk) Remove() error { return os.RemoveAll(d.root) }
+
+// Connect gives the disk to the life that the options will start.
+func (d *Disk) Connect(options *link.Options, settings Settings) {
+	d.control.Settings, d.control.IsWatched, d.usualSync = settings, false, settings.Sync
+	options.Dir = d.root
+	options.Env = slices.DeleteFunc(slices.Clone(options.Env), func(variable string) bool {
+		name, _, _ := strings.Cut(variable, "=")
+		return name == "PWD" || name == "TMPDIR" || name == "HOME"
+	})
+	options.Env = append(options.Env, "TMPDIR="+temporaryDir, "HOME="+homeDir)
+	options.Start[link.Disk] = d.control.encoded()
+	options.Receive[link.Disk] = d.receive
+}
+
+// Watch turns the calls of OnChange on or off. Each costs an exchange, but none changes the run.
+func (d *Disk) Watch(p *link.Process, isWatched bool) {
+	d.control.IsWatched = isWatched
+	p.Deliver(link.Disk, d.control.encoded())
+}
+
+// SetSync changes the mean duration of a sync. With 0, it is that of the Settings again.
+func (d *Disk) SetSync(p *link.Process, mean time.Duration) {
+	if d.control.Sync = mean; mean == 0 {
+		d.control.Sync = d.usualSync
+	}
+	p.Deliver(link.Disk, d.control.encoded())
+}
+
+// Writes returns whether any life has written a file.
+func (d *Disk) Writes() bool { return d.writes }
+
+// Syncs returns whether any life has synced a file.
+func (d *Disk) Syncs() bool { return d.syncs }
+
+// Files returns the names of the files that are not empty.
+func (d *Disk) Files() (names []string) {
+	d.walk(func(_, name string, info os.FileInfo) error {
+		if info.Size() > 0 {
+			names = append(names, name)
+		}
+		return nil
+	})
+	return names
+}
+
+// Kill makes all files durable, after a life has ended without a power loss.
+func (d *Disk) Kill() error {
+	synced := filepath.Join(d.root, syncedDir)
+	return errors.Join(os.RemoveAll(synced), os.Mkdir(synced, 0o700))
+}
+
+// walk visits each regular file in the order of the paths, with its real path and its name.
+func (d *Disk) walk(visit func(path, name string, info os.FileInfo) error) error {
+	files := filepath.Join(d.root, filesDir)
+	return filepath.Walk(files, func(path string, info os.FileInfo, err error) error {
+		if err != nil || !info.Mode().IsRegular() {
+			return err
+		}
+		return visit(path, d.shortened(path[len(files):]), info)
+	})
+}
+
+func (d *Disk) shortened(path string) string {
+	return strings.TrimPrefix(strings.TrimPrefix(path, Dir+"/"), d.control.WorkingDir+"/")
+}
+
+func (d *Disk) receive(data []byte) {
+	change := Change{Kind(data[0]), d.shortened(string(data[2:])), data[1] != 0}
+	d.writes = d.writes || change.Kind == Write || change.Kind == Truncate
+	d.syncs = d.syncs || change.Kind == Sync
+	if d.control.IsWatched && d.OnChange != nil {
+		d.OnChange(change)
+	}
+}
+
+func (c Change) encoded() []byte {
+	data := append([]byte{byte(c.Kind), 0}, c.File...)
+	if c.IsTearable {
+		data[1] = 1
+	}
+	return data
+}
+
+func (c control) encoded() []byte {
+	data, _ := json.Marshal(c) // which cannot fail for this type
+	return data
+}

@@ -1,0 +1,140 @@
+package disk
+
+import (
+	"math"
+	"strconv"
+	"syscall"
+)
+
+// A file is a private regular file that this life has opened for writing.
+type file struct {
+	inode uint64
+	// live is the kit's own descriptor. It is open while the file has users.
+	live content
+	// users counts the server's descriptors and mappings.
+	users    int
+	header   header
+	unsynced []span
+	// isOpaque says that it may have changed anywhere, as by a mapping.
+	isOpaque bool
+	// isNew says that it has never been synced.
+	isNew bool
+}
+
+// files has the files by their inodes.
+var files = map[uint64]*file{}
+
+var everything = span{0, math.MaxInt64}
+
+// track returns the file that a descriptor has opened, which has not changed yet. Call release.
+func track(descriptor int, isCreated bool) *file {
+	inode := status(descriptor).Ino
+	f, isKnown := files[inode]
+	if !isKnown || isCreated { // a removed file may have had this inode
+		f, isKnown = &file{inode: inode, isNew: isCreated}, false
+		files[inode] = f
+	}
+	if f.users++; f.users == 1 {
+		f.live = reopen(descriptor)
+	}
+	if !isKnown {
+		synced := openContent(syncedPath(inode), syscall.O_RDWR|syscall.O_CREAT|syscall.O_TRUNC, contentOffset)
+		defer synced.close()
+		synced.replaceBy(f.live)
+	}
+	return f
+}
+
+// reopen returns a descriptor that can read, and has a position and locks of its own.
+func reopen(descriptor int) content {
+	path := "/proc/self/fd/" + strconv.Itoa(descriptor)
+	if mode := status(descriptor).Mode; mode&syscall.S_IRUSR == 0 {
+		check(syscall.Fchmod(descriptor, mode|syscall.S_IRUSR))
+		defer syscall.Fchmod(descriptor, mode)
+	}
+	return openContent(path, syscall.O_RDONLY, 0)
+}
+
+func (f *file) release() {
+	if f.users--; f.users == 0 {
+		f.live.close()
+	}
+}
+
+func (f *file) openSynced() content {
+	return openContent(syncedPath(f.inode), syscall.O_RDWR|syscall.O_CREAT, contentOffset)
+}
+
+func (f *file) wrote(s span) {
+	if last := len(f.unsynced) - 1; last >= 0 && f.unsynced[last].from <= s.from && s.from <= f.unsynced[last].to {
+		f.unsynced[last].to = max(f.unsynced[last].to, s.to)
+	} else {
+		f.unsynced = append(f.unsynced, s)
+	}
+	touch(f.live.descriptor)
+}
+
+// resized records a change of size other than by a write.
+func (f *file) resized(from, to int64) {
+	synced := f.openSynced()
+	defer synced.close()
+	h := &f.header
+	if !h.IsResized {
+		h.IsResized, h.Kept, h.Allocated = true, synced.size(), synced.size()
+	}
+	h.Kept, h.Allocated = min(h.Kept, to), min(h.Allocated, to)
+	if to > from {
+		h.Allocated = to
+	}
+	content{synced.descriptor, 0}.write(h.bytes(), 0)
+	touch(f.live.descriptor)
+}
+
+// replaces records that this new file was renamed over the one of a descriptor. Common file systems
+// write its content before the rename, so a power loss leaves the old content or the new.
+func (f *file) replaces(descriptor int) {
+	old := content{descriptor, 0}
+	if replaced := files[status(descriptor).Ino]; replaced != nil {
+		old = replaced.openSynced()
+		defer old.close()
+	}
+	synced := f.openSynced()
+	defer synced.close()
+	synced.replaceBy(old)
+	f.header = header{IsResized: true, IsAtomic: true}
+	content{synced.descriptor, 0}.write(f.header.bytes(), 0)
+}
+
+// keep makes the size and the writes durable, and what mappings have changed within a span.
+func (f *file) keep(mapped span) {
+	synced, size := f.openSynced(), f.live.size()
+	defer synced.close()
+	if f.header.IsResized {
+		synced.resize(f.header.Kept)
+		f.header = header{}
+		content{synced.descriptor, 0}.write(f.header.bytes(), 0)
+	}
+	synced.resize(size)
+	for _, s := range f.unsynced {
+		synced.copyFrom(f.live, span{s.from, min(s.to, size)})
+	}
+	if f.isOpaque {
+		synced.copyFrom(f.live, f.live.extents(span{mapped.from, min(mapped.to, size)})...)
+	}
+	f.unsynced, f.isNew = f.unsynced[:0], false
+}
+
+// sync makes the file durable, and takes the time for that.
+func (f *file) sync(path string, mapped span) {
+	f.users++ // another goroutine may close it meanwhile
+	syncing(path, func() { f.keep(mapped) })
+	f.release()
+}
+
+// forget frees the copy of a file whose last name is gone.
+func forget(status *syscall.Stat_t) {
+	if f := files[status.Ino]; f != nil && status.Nlink == 1 {
+		syscall.Unlink(syncedPath(status.Ino))
+		delete(files, status.Ino)
+	}
+}

@@ -1,0 +1,149 @@
+package disk
+
+import (
+	"os"
+	"path"
+	"slices"
+	"strings"
+	"syscall"
+
+	"raftref/goroutines/wall"
+)
+
+// A path becomes private when the server writes it. Until then it is read from the real file system,
+// as a configuration file must be. The real working directory is that of the Disk, so its random
+// name appears nowhere.
+
+const atWorkingDir = -100 // AT_FDCWD
+
+var (
+	// workingDir is the working directory that the server sees.
+	workingDir string
+	// removed has the real paths that are gone for this server.
+	removed []string
+	// readReally has the real files that this life has opened.
+	readReally = map[string]bool{}
+	// writableDevices are the DEVICES of raft_ref.files.landlock.
+	writableDevices = []string{"/dev/null", "/dev/zero", "/dev/full", "/dev/tty", "/dev/stdout", "/dev/stderr"}
+	probesFile      = os.Getenv("RAFT_REF_PROBES")
+)
+
+func private(name string) string { return filesDir + name }
+
+func isWithin(name, dir string) bool {
+	rest, found := strings.CutPrefix(name, dir)
+	return found && (rest == "" || rest[0] == '/')
+}
+
+// isShared returns whether a path is always the real one.
+func isShared(name string) bool {
+	isDevice := isWithin(name, "/dev") && !isWithin(name, "/dev/shm")
+	return isDevice || isWithin(name, "/proc") || isWithin(name, "/sys") || name == probesFile
+}
+
+// isReal returns whether a server that reads a path gets the real one.
+func isReal(name string) bool {
+	var status syscall.Stat_t
+	return isShared(name) || syscall.Lstat(private(name), &status) == syscall.ENOENT && !isRemoved(name)
+}
+
+func isRemoved(name string) bool {
+	return slices.ContainsFunc(removed, func(gone string) bool { return isWithin(name, gone) })
+}
+
+// realType returns the type of the real file, such as S_IFDIR, or 0 if the server can see none.
+func realType(name string) uint32 {
+	var status syscall.Stat_t
+	if isRemoved(name) || syscall.Stat(name, &status) != nil {
+		return 0
+	}
+	return status.Mode & syscall.S_IFMT
+}
+
+// toRead returns the path for a call that changes nothing.
+func toRead(name string) string {
+	if isReal(name) {
+		return name
+	}
+	return private(name)
+}
+
+// toCreate returns the path for a call that may create a file. A real file of that name is the data
+// of a real server, so it does not count.
+func toCreate(name string) string {
+	if isShared(name) || readReally[name] {
+		refuseChange(name)
+	}
+	adoptDir(path.Dir(name))
+	return private(name)
+}
+
+// toChange returns the path for a call that changes an existing file.
+func toChange(name string) string {
+	if isReal(name) && !adoptDir(name) && realType(name) != 0 {
+		refuseChange(name)
+	}
+	return private(name)
+}
+
+// adoptDir makes a private directory in place of a real one, and returns whether it did.
+func adoptDir(name string) bool {
+	return !isShared(name) && isReal(name) && realType(name) == syscall.S_IFDIR && os.MkdirAll(private(name), 0o755) == nil
+}
+
+// hide lets a real path seem removed, in later lives too. It returns whether there was one.
+func hide(name string) bool {
+	if realType(name) == 0 {
+		return false
+	}
+	removed = append(removed, name)
+	list := openContent(removedFile, syscall.O_WRONLY|syscall.O_CREAT, 0)
+	defer list.close()
+	list.write([]byte(name+"\x00"), list.size())
+	return true
+}
+
+func loadRemoved() {
+	data, _ := os.ReadFile(removedFile) // which is missing until something is removed
+	removed = strings.FieldsFunc(string(data), func(r rune) bool { return r == 0 })
+}
+
+func refuseChange(name string) {
+	advice := "The file is unchanged. If it is left from a real run, move it away; otherwise give the server a copy in its own directory"
+	if isShared(name) {
+		advice = "Nothing is changed. A server can write only ordinary files, of which it gets private ones"
+	}
+	wall.Refuse("changes "+name+", which exists outside the server's own files", advice)
+}
+
+// A pathArgument is the position of a path in a call, and that of its directory's descriptor.
+type pathArgument struct{ dir, name int }
+
+// noDir is the position of the descriptor in a call that has none.
+const noDir = -1
+
+// resolve returns the absolute path as the server sees it. An empty one means the descriptor.
+func (a pathArgument) resolve(c *wall.Call) (name string, errno syscall.Errno) {
+	name, dir := c.Text(a.name), workingDir
+	if name == "" {
+		return "", syscall.ENOENT
+	}
+	if path.IsAbs(name) {
+		dir = "/"
+	} else if a.dir != noDir && c.Int(a.dir) != atWorkingDir {
+		d := descriptors[c.Int(a.dir)]
+		if d == nil {
+			return "", syscall.EBADF
+		}
+		dir = d.path
+	}
+	return path.Join(dir, name), 0
+}
+
+// set replaces the path by one that is absolute, or relative to the real working directory.
+func (a pathArgument) set(c *wall.Call, name string) {
+	c.SetText(a.name, name)
+	if dir := atWorkingDir; a.dir != noDir {
+		c.Args[a.dir] = uintptr(dir)
+	}
+}

@@ -1,0 +1,157 @@
+package disk
+
+import (
+	"bytes"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+)
+
+// A Loss is what a power loss has taken from one file.
+type Loss struct {
+	File string
+	// Bytes counts the bytes that have changed, vanished or come back.
+	Bytes int64
+	// IsTorn says that other unsynced bytes have survived.
+	IsTorn bool
+}
+
+// Losses are the losses of one disk.
+type Losses []Loss
+
+// String returns a text such as "41 unsynced bytes of raft.log", or "" if nothing is lost.
+func (losses Losses) String() string {
+	var parts []string
+	for _, loss := range losses {
+		part := fmt.Sprintf("%d unsynced bytes of %s", loss.Bytes, loss.File)
+		if loss.Bytes == 1 {
+			part = "1 unsynced byte of " + loss.File
+		}
+		if loss.IsTorn {
+			part += " (a torn write)"
+		}
+		parts = append(parts, part)
+	}
+	return strings.Join(parts, " and ")
+}
+
+// PowerLoss takes none, all or a part of each file's unsynced changes. The life must have ended.
+func (d *Disk) PowerLoss(seed uint64) (losses Losses, err error) {
+	defer onIOError(func(problem error) { err = problem })
+	random := rand.New(rand.NewPCG(seed, 0))
+	check(d.walk(func(path, name string, info os.FileInfo) error {
+		copied := filepath.Join(d.root, syncedPath(info.Sys().(*syscall.Stat_t).Ino))
+		if _, err := os.Stat(copied); err != nil { // unchanged, or a further link
+			return nil
+		}
+		check(os.Chmod(path, 0o600))
+		live, synced := openContent(path, syscall.O_RDWR, 0), openContent(copied, syscall.O_RDWR, contentOffset)
+		defer live.close()
+		defer synced.close()
+		if loss := loseUnsynced(live, synced, random); loss.Bytes > 0 {
+			loss.File = name
+			losses = append(losses, loss)
+		}
+		check(os.Chmod(path, info.Mode()))
+		check(os.Chtimes(path, info.ModTime(), info.ModTime()))
+		return os.Remove(copied)
+	}))
+	return losses, d.Kill()
+}
+
+func loseUnsynced(live, synced content, random *rand.Rand) Loss {
+	var h header
+	content{synced.descriptor, 0}.read(h.bytes(), 0)
+	size, syncedSize := live.size(), synced.size()
+	changed := differences(live, synced, min(size, syncedSize))
+	if size == syncedSize && len(changed) == 0 {
+		return Loss{}
+	}
+	// A new file is not torn, since even bbolt does not survive that.
+	mayTear := syncedSize > 0 && !h.IsAtomic
+	switch way := random.IntN(5); {
+	case way == 0:
+		return Loss{}
+	case way > 2 && mayTear:
+		if !h.IsResized {
+			h.Kept, h.Allocated = syncedSize, syncedSize
+		}
+		return tear(live, synced, h, random)
+	}
+	live.resize(syncedSize)
+	live.copyFrom(synced, synced.extents(span{size, syncedSize})...)
+	return Loss{Bytes: revert(live, synced, changed) + max(size-syncedSize, syncedSize-size)}
+}
+
+// tear keeps the truncations, some of the overwritten sectors, and a prefix of the appended ones.
+func tear(live, synced content, h header, random *rand.Rand) Loss {
+	size := live.size()
+	end := min(h.Allocated, size)
+	synced.resize(h.Kept)
+	changed := differences(live, synced, end)
+	lost := changed[random.IntN(len(changed)+1):]
+	if random.IntN(2) == 0 { // out of order
+		lost = slices.DeleteFunc(slices.Clone(changed), func(difference) bool { return random.IntN(2) == 0 })
+	}
+	isTorn := len(lost) < len(changed)
+	// The first appended bytes share their sector with the last allocated ones.
+	sharesLostSector := len(lost) > 0 && lost[len(lost)-1].from/sector == end/sector
+	if boundaries := (size-1)/sector - end/sector; boundaries > 0 && !sharesLostSector {
+		end, isTorn = (end/sector+1+random.Int64N(boundaries))*sector, true
+	}
+	live.resize(end)
+	return Loss{Bytes: revert(live, synced, lost) + size - end, IsTorn: isTorn}
+}
+
+// A difference is a sector in which two contents differ, and the number of bytes that do.
+type difference struct {
+	span
+	bytes int64
+}
+
+// differences compares two contents up to an offset.
+func differences(a, b content, end int64) (found []difference) {
+	extents := append(a.extents(span{0, end}), b.extents(span{0, end})...)
+	slices.SortFunc(extents, func(x, y span) int { return int(x.from - y.from) })
+	left, right := buffer[:len(buffer)/2], buffer[len(buffer)/2:]
+	at := int64(0)
+	for _, extent := range extents {
+		for at = max(at, extent.from/sector*sector); at < extent.to; at += int64(len(left)) {
+			a.read(left, at)
+			b.read(right, at)
+			length := min(int64(len(left)), end-at)
+			for from := int64(0); from < length; from += sector {
+				to := min(from+sector, length)
+				if count := differingBytes(left[from:to], right[from:to]); count > 0 {
+					found = append(found, difference{span{at + from, at + to}, count})
+				}
+			}
+		}
+	}
+	return found
+}
+
+func differingBytes(a, b []byte) (count int64) {
+	if bytes.Equal(a, b) {
+		return 0
+	}
+	for i := range a {
+		if a[i] != b[i] {
+			count++
+		}
+	}
+	return count
+}
+
+// revert restores sectors, and returns the number of bytes that this changes.
+func revert(live, synced content, sectors []difference) (count int64) {
+	for _, d := range sectors {
+		live.copyFrom(synced, d.span)
+		count += d.bytes
+	}
+	return count
+}

@@ -1,0 +1,80 @@
+package disk
+
+import (
+	"encoding/json"
+	"math/rand/v2"
+	"syscall"
+	"time"
+
+	"raftref/goroutines/link"
+	"raftref/goroutines/scheduler"
+	"raftref/goroutines/wall"
+)
+
+// The state of a server's process.
+var (
+	settings   control
+	random     *rand.Rand
+	isReported [Synced + 1]bool
+	waiting    int
+)
+
+func init() {
+	link.Handle(link.Disk, configure)
+	link.OnStart(link.Disk, func(data []byte) {
+		if len(data) == 0 { // a world without disks
+			return
+		}
+		configure(data)
+		random = rand.New(rand.NewPCG(settings.Seed, 0))
+		workingDir = settings.WorkingDir
+		wall.Directly(loadRemoved)
+		interceptPaths()
+		interceptDescriptors()
+		interceptMappings()
+	})
+}
+
+func configure(data []byte) {
+	if err := json.Unmarshal(data, &settings); err != nil {
+		panic(err)
+	}
+}
+
+// Busy returns whether a goroutine of this server waits in a call on a file.
+func Busy() bool { return waiting > 0 }
+
+// intercept is wall.Intercept for a handler that may panic with an ioError.
+func intercept(trap uintptr, handler wall.Handler, pointers ...int) {
+	wall.Intercept(trap, func(c wall.Call) (uintptr, syscall.Errno) {
+		defer onIOError(func(err error) {
+			link.Fail("cannot keep a server's files: " + err.Error() + ". Check the free space in /dev/shm, and the limit on open files")
+		})
+		return handler(c)
+	}, pointers...)
+}
+
+// pause lets the scheduler delay the goroutine before a change.
+func pause() { wall.Wait(scheduler.Pause) }
+
+// changed tells the world of a change, and gives it time for a crash.
+func changed(change Change) { changedFor(change, time.Microsecond) }
+
+func changedFor(change Change, duration time.Duration) {
+	if settings.IsWatched || !isReported[change.Kind] {
+		isReported[change.Kind] = true
+		link.Send(link.Disk, change.encoded())
+	}
+	waiting++
+	wall.Wait(func() { time.Sleep(max(duration, time.Microsecond)) })
+	waiting--
+}
+
+// syncing takes the time of a sync. That holds from its middle on, so a crash can come before or
+// after that, and what other goroutines write in the second half stays unsynced.
+func syncing(path string, keep func()) {
+	half := time.Duration((0.25 + random.Float64()/2) * float64(settings.Sync))
+	changedFor(Change{Kind: Sync, File: path}, half)
+	keep()
+	changedFor(Change{Kind: Synced, File: path}, half)
+}

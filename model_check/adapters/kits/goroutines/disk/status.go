@@ -1,0 +1,78 @@
+package disk
+
+import (
+	"bytes"
+	"encoding/binary"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+	"unsafe"
+
+	"raftref/goroutines/wall"
+)
+
+// What the real file system reports about a private file must not differ between two runs.
+
+// touch sets a file's time of modification to the virtual time.
+func touch(descriptor int) {
+	now := syscall.NsecToTimespec(time.Now().UnixNano())
+	times := [2]syscall.Timespec{now, now}
+	syscall.Syscall6(syscall.SYS_UTIMENSAT, uintptr(descriptor), 0, uintptr(unsafe.Pointer(&times)), 0, 0, 0)
+}
+
+// hideRealTimes replaces the times that the kernel has set. The time of the last change of status is
+// always one of these, and so reveals the others.
+func hideRealTimes(status *syscall.Stat_t) {
+	const day = 24 * 60 * 60
+	if age := status.Ctim.Sec - status.Mtim.Sec; -day < age && age < day {
+		status.Mtim = syscall.Timespec{} // of a directory, or after a store into a mapping
+	}
+	status.Atim, status.Ctim = status.Mtim, status.Mtim
+}
+
+func fstat(c wall.Call, d *descriptor) (uintptr, syscall.Errno) {
+	_, errno := c.Kernel()
+	if errno == 0 && d.isPrivate {
+		hideRealTimes((*syscall.Stat_t)(c.Pointers[1]))
+	}
+	return 0, errno
+}
+
+func fstatat(c wall.Call) (uintptr, syscall.Errno) {
+	_, errno := c.Kernel()
+	if errno == 0 && strings.HasPrefix(c.Text(1), filesDir) {
+		hideRealTimes((*syscall.Stat_t)(c.Pointers[2]))
+	}
+	return 0, errno
+}
+
+// statfs reports a disk of a terabyte, of which half is free.
+func statfs(c wall.Call) (uintptr, syscall.Errno) {
+	const blocks = 1 << 28
+	_, errno := c.Kernel()
+	if status := (*syscall.Statfs_t)(c.Pointers[1]); errno == 0 {
+		status.Bsize, status.Frsize = 4096, 4096
+		status.Blocks, status.Bfree, status.Bavail = blocks, blocks/2, blocks/2
+		status.Files, status.Ffree = blocks, blocks/2
+	}
+	return 0, errno
+}
+
+// list sorts each batch of a directory's entries by name.
+func list(c wall.Call, _ *descriptor) (uintptr, syscall.Errno) {
+	const lengthAt, nameAt = unsafe.Offsetof(syscall.Dirent{}.Reclen), unsafe.Offsetof(syscall.Dirent{}.Name)
+	count, errno := c.Kernel()
+	if errno != 0 {
+		return 0, errno
+	}
+	batch := unsafe.Slice((*byte)(c.Pointers[1]), count)
+	var entries [][]byte
+	for rest := bytes.Clone(batch); len(rest) > 0; {
+		length := binary.NativeEndian.Uint16(rest[lengthAt:])
+		entries, rest = append(entries, rest[:length]), rest[length:]
+	}
+	slices.SortFunc(entries, func(a, b []byte) int { return bytes.Compare(a[nameAt:], b[nameAt:]) })
+	copy(batch, bytes.Join(entries, nil))
+	return count, 0
+}

@@ -1,0 +1,5 @@
+//go:build !faketime
+
+package wall
+
+func hook(uintptr, uint8) {}
