@@ -9,7 +9,6 @@ import errno
 import os
 import shutil
 import sys
-import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from functools import cache
@@ -19,6 +18,7 @@ from typing import Any, ClassVar
 from weakref import WeakSet
 
 from raft_ref.files.landlock import SHARED_MEMORY
+from raft_ref.files.scratch import claim_directory
 
 WRITING = os.O_WRONLY | os.O_RDWR | os.O_CREAT | os.O_TRUNC
 """The flags with which opening a file may change it."""
@@ -29,17 +29,7 @@ _LONGEST_PATH = 1024
 @cache
 def temporary_directory() -> str:
     """Return the directory with the private files of this process."""
-    import fcntl  # Windows lacks it, and must still be able to collect a test that imports the kit
-
-    parent = SHARED_MEMORY if os.access(SHARED_MEMORY, os.W_OK) else tempfile.gettempdir()
-    for old in Path(parent).glob("raft-ref-files-*"):  # a killed adapter leaves its directory
-        with suppress(OSError), open(old / "lock", "rb") as lock:
-            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
-            shutil.rmtree(old)
-    path = os.path.realpath(tempfile.mkdtemp(prefix="raft-ref-files-", dir=parent))
-    fcntl.flock(os.open(f"{path}/new", os.O_CREAT, 0o600), fcntl.LOCK_EX)
-    os.rename(f"{path}/new", f"{path}/lock")
-    return path
+    return claim_directory()[0]
 
 
 def absolute(path: Any, directory: int | None = None) -> str:

@@ -10,6 +10,7 @@ It knows nothing of Raft, and is not part of the core.
 - `syntax`: why a text is no JSON.
 - `documents`: files that are read whole, as text, JSON or TOML.
 - `landlock`: how a process gives up the right to change them. `refusals` reports an attempt.
+- `scratch`: a directory for the private files of simulated servers.
 - `packages`: which source files belong to installed packages.
 - `text`: makes text from these files safe to print.
 """

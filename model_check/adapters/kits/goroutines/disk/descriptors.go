@@ -57,7 +57,7 @@ func interceptDescriptors() {
 	intercept(syscall.SYS_SYNC_FILE_RANGE, func(wall.Call) (uintptr, syscall.Errno) { return 0, 0 })
 	// Package os, like other callers, then falls back to plain writes.
 	for _, trap := range []uintptr{sysCopyFileRange, sysPwritev2, syscall.SYS_SENDFILE, syscall.SYS_SPLICE} {
-		intercept(trap, func(wall.Call) (uintptr, syscall.Errno) { return 0, syscall.ENOSYS })
+		intercept(trap, func(wall.Call) (uintptr, syscall.Errno) { return 0, syscall.EINVAL })
 	}
 }
 

@@ -102,6 +102,11 @@ func (c *Call) SetText(position int, text string) {
 }
 
 func dispatch(trap uintptr, args [6]uintptr, pointers [6]unsafe.Pointer) (r1, r2 uintptr, errno syscall.Errno) {
+	for i, argument := range args {
+		if argument < 4096 { // a number, as in fcntl, which would crash the runtime as a pointer
+			pointers[i] = nil
+		}
+	}
 	c := Call{trap, args, pointers}
 	if isHandling {
 		return c.kernel()
