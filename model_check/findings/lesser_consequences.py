@@ -36,6 +36,7 @@ from raft_ref import (
 from spec.extensions.disk.evidence import disk_at_crash, disk_of, from_durable_state
 from spec.monitor.run import MonitoredStep
 from spec.observation.events import UnknownMessage
+from spec.observation.key_value import ReadValue
 from spec.properties import LeaderCompleteness
 from spec.properties.figure_3 import RaftStep, newly_committed
 
@@ -125,6 +126,8 @@ def _of_read(steps: Sequence[MonitoredStep]) -> LesserConsequence | None:
         written.update(index for index, entry in entries if _is_command(entry, asked))
         committed = max(committed, step.after.commit_index, step.after.log.snapshot_index)
     answers = [output for output in last.outputs if isinstance(output, ReadReady)]
+    if any(isinstance(output, ReadValue) for output in last.outputs):
+        return None  # the value itself was judged
     # While writes are outstanding, the state machine may not have loaded the snapshot yet.
     if (disk := disk_of(last.after)) is None or not disk.writes:
         applied = max(applied, last.after.log.snapshot_index)
@@ -192,7 +195,7 @@ def _has_visible_leader(
         event, after = step.event, step.after
         if step.node != besides and isinstance(after.role, Leader) and after.current_term == term:
             leads[step.node] = True
-            has_answered = any(isinstance(output, ReadReady) for output in step.outputs)
+            has_answered = any(isinstance(it, ReadReady | ReadValue) for it in step.outputs)
             if has_answered or after.commit_index > step.before.commit_index:
                 return True
         elif step.node in leads:

@@ -25,8 +25,11 @@ from model_check.raft.monitored import monitored_system, rule_properties
 from model_check.raft.mutants.node import MutantNode
 from model_check.raft.own_core import core_named, mutant_named
 from model_check.raft.system import RaftNetwork, RaftNode, RaftSystem
+from raft_ref.features import all_events_of
 from spec.monitor.profiles import PAPER, Profile, profile_named, with_defaults
 from spec.properties import PROPERTY_NAMES, RUN_PROPERTIES, WITHOUT_REDIRECTS, properties_of
+from spec.properties.key_value.history import ANSWERS, ORDER, READS
+from spec.properties.key_value.properties import store_properties
 from spec.property_forms import Property
 
 NetworkName: TypeAlias = Literal["replayable", "once", "fifo"]
@@ -84,6 +87,8 @@ class Setup:
     it in a note. Otherwise these are in force from the start."""
     age: ClusterAge | None = None
     """That of the cluster at the start; by default, it is new. ``bounds`` still count from 0."""
+    key_value: bool = False
+    """Whether the servers are observed as a key-value store; see `spec.properties.key_value`."""
 
     def __post_init__(self) -> None:
         check_least(self)
@@ -111,6 +116,8 @@ class Setup:
         if self.rules:
             profile = profile_named(self.profile)
             names = (names | profile.needed_properties) - profile.replaced_properties - self.ignored
+        if self.key_value:
+            names -= {READS}
         return tuple(item for item in properties_of(self.bounds.features) if item.name in names)
 
     @property
@@ -118,8 +125,14 @@ class Setup:
         """The `chosen_properties`, and those that no exploration can check. The default choice
         includes these."""
         named = PROPERTY_NAMES if self.properties == WITHOUT_REDIRECTS else self.properties
-        names = {*named} - self.ignored
-        return (*self.chosen_properties, *(item for item in RUN_PROPERTIES if item.name in names))
+        names, of_runs = {*named}, RUN_PROPERTIES
+        if self.key_value:
+            # An adapter's setup never names ORDER, for which it usually has rules.
+            names |= {ORDER} if ANSWERS in names else set()
+            names -= set() if "read" in all_events_of(self.bounds.features) else {READS}
+            of_runs = store_properties(self.bounds.servers)
+        names -= self.ignored
+        return (*self.chosen_properties, *(item for item in of_runs if item.name in names))
 
     @property
     def tolerated(self) -> Profile:
@@ -166,7 +179,7 @@ class Setup:
         named = asdict(self)
         named["ignored"] = sorted(self.ignored)
         named["profile"] = self.tolerated.name
-        del named["any_events"], named["has_fallbacks"]
+        del named["any_events"], named["has_fallbacks"], named["key_value"]
         if self.age is None:
             del named["age"]
         bounds = named.pop("bounds")

@@ -18,7 +18,7 @@ from raft_ref import NodeState
 from spec.extensions.disk.evidence import from_durable_state
 from spec.monitor.run import MonitoredStep
 from spec.observation.changed import shallow_copy
-from spec.properties import ClientAnswers, RaftStep
+from spec.properties import RaftStep
 from spec.properties.changes import Changes, changes_in, is_affected
 from spec.property_forms import HistoryProperty, PairProperty, Property, StepProperty
 
@@ -77,7 +77,9 @@ class RunChecker:
         """Like `violated`, but check only the answers to clients. That property, `CLIENT_ANSWERS`,
         is the last of the properties if it is enabled."""
         item = self._properties[-1] if self._properties else None
-        if not isinstance(item, ClientAnswers) or not (fact := item.fact(cast("RaftStep", step))):
+        if not isinstance(item, HistoryProperty) or item.name != CLIENT_ANSWERS:
+            return None
+        if not (fact := item.fact(cast("RaftStep", step))):
             return None
         memory = self._memories[item] = item.remember(self._memories[item], fact)
         return CLIENT_ANSWERS if item.violation(memory) else None

@@ -78,6 +78,7 @@ from spec.extensions.disk.evidence import Acknowledged, Released, disk_of
 from spec.extensions.pulling.messages import IMPLIED_FIELDS
 from spec.extensions.timers.evidence import TimerUnobserved
 from spec.observation.answers import ClientAnswer
+from spec.observation.key_value import AppliedCommands, Contents, KeyWrite, ReadValue
 
 _T = TypeVar("_T")
 
@@ -384,14 +385,14 @@ def describe_output(output: Output | AdapterOutput | Released) -> str:
             return f"restores its state machine from the snapshot up to index {index}"
         case ReadReady(read, index):
             return f"answers read {read} with the entries up to index {index}"
+        case KeyWrite() | ReadValue() | AppliedCommands() | Contents() | BrokenPromise():
+            return str(output)
         case ReadLost(read):
             return f"drops read {read}"
         case ChangeRefused(reason):
             return f"refuses the change: {reason.replace('_', ' ')}"
-        case ClientAnswer():
-            return f"answers: {output}"
         case (
-            BrokenPromise()
+            ClientAnswer()
             | Continued()
             | Acknowledged()
             | Appended()
@@ -399,6 +400,6 @@ def describe_output(output: Output | AdapterOutput | Released) -> str:
             | TimerUnobserved()
             | Released()
         ):
-            return str(output) if isinstance(output, BrokenPromise) else ""
+            return f"answers: {output}" if isinstance(output, ClientAnswer) else ""
         case _:
             assert_never(output)

@@ -35,6 +35,7 @@ from spec.describe import DISCARDED
 from spec.monitor.checker import RuleChecker
 from spec.monitor.fallbacks import FallbackChoice
 from spec.monitor.profiles import PAPER, Profile
+from spec.observation.key_value import KEY_VALUE
 from spec.properties import RUN_PROPERTIES, WITHOUT_REDIRECTS
 from spec.property_forms import Property
 from spec.rule_forms import Rule
@@ -109,7 +110,8 @@ class AdapterSetup:
     def declaring(self, features: Collection[str]) -> AdapterSetup:
         """The setup once the adapter has started, and has declared these features."""
         bounds = with_features(self.space.bounds, features)
-        return replace(self, space=replace(self.space, bounds=bounds))
+        space = replace(self.space, bounds=bounds, key_value=KEY_VALUE in features)
+        return replace(self, space=space)
 
     @property
     def features(self) -> frozenset[str]:
@@ -190,6 +192,8 @@ def unjudged(space: Setup, hidden: frozenset[str]) -> dict[str, tuple[str, ...]]
     _, properties = judgeable(space.run_properties, hidden)
     rules = reported_rules(space.bounds.features) if space.rules else ()
     lacking = {rule.id: tuple(sorted(rule.observes & hidden)) for rule in rules}
+    if space.key_value:  # its reads have values, and no indexes
+        lacking |= {rule.id: ("read_ready",) for rule in rules if rule.group == "read"}
     return properties | {rule_id: fields for rule_id, fields in lacking.items() if fields}
 
 

@@ -3,6 +3,7 @@
 Importing this package patches nothing. From the top down:
 
 - `adapter` speaks the protocol. `calibration` and `election_timer` experiment on spare servers.
+- `clients` calls the optional methods for writes and reads; `client_trial` tries them first.
 - `machine` is one server across its restarts, and `timers` lets its time pass.
 - `process` is one start of a server. `steps` and `races` observe it between callbacks.
 - `network` carries its messages. `messages`, `states` and `values` translate them and its state.
@@ -10,8 +11,8 @@ Importing this package patches nothing. From the top down:
 - `loop` is the event loop, and `server` the class that the user writes.
 """
 
-from raft_ref.aio.errors import CallFailed
+from raft_ref.aio.errors import CallFailed, WriteRefused
 from raft_ref.aio.server import AsyncioServer, State
 from raft_ref.aio.serving import install, serve
 
-__all__ = ["AsyncioServer", "CallFailed", "State", "install", "serve"]
+__all__ = ["AsyncioServer", "CallFailed", "State", "WriteRefused", "install", "serve"]

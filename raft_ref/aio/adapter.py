@@ -10,7 +10,10 @@ from hashlib import blake2b
 from typing import Any
 
 from raft_ref.adapter import AdapterServer, Json, event, sent
-from raft_ref.aio import election_timer, timers
+from raft_ref.aio import client_events, election_timer, timers
+from raft_ref.aio.client_reports import ClientReports
+from raft_ref.aio.clients import defines, shows_clients
+from raft_ref.aio.leases import Lease
 from raft_ref.aio.machine import Machine, Setup, deliver, finish_job
 from raft_ref.aio.messages import APPEND_REPLY, OTHER, REQUESTS, VOTE, Message
 from raft_ref.aio.process import Process
@@ -38,6 +41,25 @@ _POWER_LOSS = {
     "description": "it restarts, and its files lose what had no fsync",
     "like": "restart",
 }
+_SHORT_WAIT = {
+    "name": "ShortWait",
+    "description": "a short time passes for tasks that poll",
+    "listed_only": True,
+}
+_LATE_READ = {
+    "name": "LateRead",
+    "description": "a client reads after an election timeout, when no lease may be left",
+    "like": "read",
+    "roles": ["leader"],
+    "weight": 4,
+}
+_FOR_COMPACTIONS = ["last_included", "take_snapshot"]
+_REQUESTS_OF_CLIENTS = (
+    Process.propose,
+    client_events.read,
+    client_events.late_read,
+    client_events.take_snapshot,
+)
 
 
 class AsyncioAdapter(AdapterServer):
@@ -50,6 +72,7 @@ class AsyncioAdapter(AdapterServer):
         """The events so far, while they are few."""
         self._digest = blake2b(digest_size=12)
         self._is_repeating = False
+        self._shows_clients = shows_clients(setup.server_type, setup.traits.clients)
         self._begin()
 
     def _begin(self) -> None:
@@ -60,6 +83,10 @@ class AsyncioAdapter(AdapterServer):
         self._stored: Snapshot | None = self._process.state
         """The state before the unfinished jobs; None once one of them has finished."""
         self._promised: Snapshot | None = None
+        self._clients = ClientReports(self._process)
+        self._lease = Lease(self._process) if self._setup.traits.clients.has_lease else None
+        self._answers: list[Json] = []
+        self._report: Json = {}
 
     # --- events ----------------------------------------------------------------------------------
 
@@ -73,7 +100,14 @@ class AsyncioAdapter(AdapterServer):
         return self._timeout(timers.request_timeout)
 
     def propose(self, command: str) -> list[Json]:
+        self._clients.effect = self._process.clients.effect(command)
         return self._run(Process.propose, command)
+
+    def read(self, read: int) -> list[Json]:
+        return self._run(client_events.read, read, self._lease and self._lease.term())
+
+    def compact(self, index: int) -> list[Json]:
+        return self._run(client_events.take_snapshot)
 
     def deliver(self, source: int, payload: str) -> list[Json]:
         history, process = self._history, self._process
@@ -97,6 +131,7 @@ class AsyncioAdapter(AdapterServer):
         self._history = None
         self._begin()
         self._step.notes = notes
+        self._report_clients()
         return []
 
     def custom_event(self, name: str, argument: int, like: Json | None) -> list[Json]:
@@ -107,6 +142,16 @@ class AsyncioAdapter(AdapterServer):
         if name == _EXECUTOR_DONE["name"]:
             self._stored = self._promised = None
             return self._run(finish_job, argument)
+        if name == _SHORT_WAIT["name"]:
+            if self._due() or not self._clients.awaits_time():
+                return self._show(is_next=False)
+            self._clients.note_wait()
+            self._record(name)
+            return self._run(client_events.short_wait)
+        if name == _LATE_READ["name"] and like:
+            if self._due():  # no time passes while tasks are ready
+                return self.read(like["read"])
+            return self._run(client_events.late_read, like["read"])
         self._record(name)
         return self._show(is_next=True)
 
@@ -120,8 +165,12 @@ class AsyncioAdapter(AdapterServer):
                     self._run(deliver, each["from"], each["payload"])
                 case "propose":
                     self.propose(each["command"])
+                case "read":
+                    self.read(each["read"])
+                case "compact":
+                    self.compact(each["index"])
                 case "custom":
-                    self.custom_event(each["name"], each.get("argument", 0), None)
+                    self.custom_event(each["name"], each.get("argument", 0), each.get("like"))
                 case name:
                     getattr(self, name)()
         self._show(is_next=False)
@@ -143,7 +192,11 @@ class AsyncioAdapter(AdapterServer):
         if not process.loop.jobs:
             self._stored, self._promised = process.state, None
         jobs = [*process.loop.jobs]
+        if self._lease and event is deliver:
+            self._lease.receive(Message.parse(*args))
         self._machine.run(event, *args)
+        if self._lease:
+            self._lease.mark_sent()
         if jobs != process.loop.jobs[: len(jobs)]:  # a sleep also ends when time passes
             self._stored = self._promised = None
         if process.loop.callbacks > callbacks:
@@ -158,12 +211,22 @@ class AsyncioAdapter(AdapterServer):
 
     def _show(self, event: object = None, *, is_next: bool) -> list[Json]:
         """Report the next step as that of ``event``, or else an empty one."""
+        messages = self._next_step(event, is_next=is_next)
+        self._report_clients()
+        return messages
+
+    def _report_clients(self) -> None:
+        if self._shows_clients:
+            self._answers = self._clients.take_answers()
+            self._report = self._clients.take_report(is_idle=not self._due())
+
+    def _next_step(self, event: object, *, is_next: bool) -> list[Json]:
         steps, state = self._process.steps.finished, self._step.after
         self._step, self._continues, self._was_reset = Step(state, state), None, None
         if not steps or not is_next:
             return []
         continues = self._earlier_cause(steps[0], event)
-        if continues and event in (deliver, Process.propose, timers.call_timeout):
+        if continues and event in (deliver, timers.call_timeout, *_REQUESTS_OF_CLIENTS):
             return []  # the rules must see this event, too
         step = self._step = steps.popleft()
         self._continues = continues
@@ -192,6 +255,12 @@ class AsyncioAdapter(AdapterServer):
         state = self._step.after._asdict()
         if state["role"] == "pre_candidate":
             state["role"] = "follower"
+        if not state["snapshot_index"]:
+            del state["snapshot_index"], state["snapshot_term"]
+        if self.provides("read"):
+            state["reads"] = {"pending": self._clients.pending_reads(), "round": 0}
+        if self._clients.awaits_time():
+            state["due"] = [_listed(_SHORT_WAIT, 0)]
         if due := self._due():
             state["due"] = due
             # During a write, memory and disk may differ, unless the server has said otherwise.
@@ -210,6 +279,15 @@ class AsyncioAdapter(AdapterServer):
     def fingerprint(self) -> str:
         """A digest of the events so far, since the state of a coroutine cannot be read."""
         return self._digest.hexdigest()
+
+    def read_ready(self) -> list[Json]:
+        return []  # reads have values, and no indexes
+
+    def write_answers(self) -> list[Json]:
+        return self._answers
+
+    def key_value_report(self) -> Json:
+        return self._report
 
     def continues(self) -> Json | None:
         return self._continues
@@ -231,19 +309,32 @@ class AsyncioAdapter(AdapterServer):
             return self._setup.traits.stores if restarts is None else restarts
         if method == "request_timeout":
             return self._setup.traits.awaits_replies
+        if method == "write_answers":
+            return self._shows_clients
+        if needed := {"read": ["client_read"], "compact": _FOR_COMPACTIONS}.get(method):
+            return all(defines(self._setup.server_type, each) for each in needed)
         return super().provides(method)
 
     def custom_events(self) -> list[Json]:
         timeouts = [_CALL_TIMEOUT] if self.provides("request_timeout") else []
         crashes = [_POWER_LOSS] if self._loses_power() else []
-        return [*timeouts, _EXECUTOR_DONE, _NEXT_TASK, *crashes]
+        clients = self._setup.traits.clients
+        waits = [_SHORT_WAIT] if clients.applies_late or clients.answers_late else []
+        reads = [_LATE_READ] if clients.has_lease else []
+        return [*timeouts, _EXECUTOR_DONE, _NEXT_TASK, *crashes, *waits, *reads]
 
     def _loses_power(self) -> bool:
         is_wanted = self._setup.server_type.power_loss and self.provides("restart")
         return is_wanted and self._setup.traits.writes_files
 
     def features(self) -> list[str]:
-        return ["noop"] if self._setup.traits.appends_noop else []
+        has_feature = {
+            "noop": self._setup.traits.appends_noop,
+            "snapshots": defines(self._setup.server_type, "last_included"),
+            "read_index": self.provides("read"),
+            "key_value": self._shows_clients,
+        }
+        return [name for name in has_feature if has_feature[name]]
 
     def progress_capabilities(self) -> list[str]:
         return ["partial_fingerprints", "no_unknown_fetches"]
@@ -259,7 +350,7 @@ class AsyncioAdapter(AdapterServer):
             "a missing fsync": restarts and not self._loses_power(),
             "frames that arrive in pieces": has_whole_frames,
         }
-        return [fault for fault, is_left_out in faults.items() if is_left_out]
+        return [*self._clients.left_out(), *(fault for fault in faults if faults[fault])]
 
 
 def _listed(event: Json, argument: int) -> Json:
@@ -278,5 +369,5 @@ def _promises(message: Message, stored: Snapshot, state: Snapshot) -> bool:
     if message.kind != APPEND_REPLY:
         return state.log == stored.log
     has_no_new_vote = state.voted_for is None or state[:2] == stored[:2]
-    is_whole = state.log != stored.log and message.fields["match_index"] == len(state.log)
+    is_whole = state.log != stored.log and message.fields["match_index"] == state.last_index
     return has_no_new_vote and is_whole

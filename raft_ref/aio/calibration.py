@@ -7,6 +7,8 @@ from contextlib import ExitStack
 
 from raft_ref.adapter import Unsupported
 from raft_ref.aio import timers
+from raft_ref.aio.client_trial import try_clients
+from raft_ref.aio.clients import shows_clients
 from raft_ref.aio.files import Files
 from raft_ref.aio.machine import Machine, Setup, deliver, spare_machine
 from raft_ref.aio.messages import APPEND, OTHER, REQUESTS, VOTE, VOTE_REPLY, Message
@@ -32,6 +34,8 @@ def calibrate(setup: Setup) -> None:
         try:
             _measure_timeouts(setup)
             _classify_sleeps(setup)
+            if shows_clients(setup.server_type, setup.traits.clients):
+                try_clients(setup, _exchange)
         except Unsupported:
             if isolated == _isolated():
                 raise
@@ -154,7 +158,7 @@ def _correct_commit_offset(leader: Snapshot, setup: Setup) -> None:
     """Notice a commit index that begins at 0, but then counts a sentinel as the other indexes do.
     The ``leader`` has committed its whole log. A commit index that alone is too high is a bug."""
     offsets = shown = setup.traits.offsets
-    if offsets.get("commit_index") or leader.commit_index != len(leader.log) + 1:
+    if offsets.get("commit_index") or leader.commit_index != leader.last_index + 1:
         return
     if len(setup.nodes) == 1 and not setup.server_type.fixed_servers:  # it sends no other index
         calibrate(cluster := Setup(setup.server_type, [1, 2, 3], setup.options))
@@ -169,9 +173,9 @@ def _crash_after_a_command(leader: Machine) -> None:
     if traits.stores and server.restarts is not False:
         leader.run(Process.propose, "v2")
         leader.run(Process.finish_jobs)
-        log = leader.process.state.log
+        last = leader.process.state.last_index
         leader.restart()
-        traits.stores_commands_late = len(leader.process.first_state.log) < len(log)
+        traits.stores_commands_late = leader.process.first_state.last_index < last
         # A sole server has no replies by which its other writes could be timed.
         traits.answers_late |= traits.stores_commands_late and not server.peers
 

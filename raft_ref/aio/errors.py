@@ -34,6 +34,10 @@ class CallFailed(TimeoutError, ConnectionResetError):
     """A call got no reply. A handler of timeouts catches it, as does one of connection errors."""
 
 
+class WriteRefused(Exception):
+    """Raise it from ``client_write`` if the Raft promises that the write will never be applied."""
+
+
 class Refused(SystemExit):
     """Unwinds code that the kit cannot run. Tasks and ``except Exception`` let it through."""
 

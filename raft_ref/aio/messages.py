@@ -18,8 +18,10 @@ from raft_ref.aio.traits import Traits
 from raft_ref.aio.values import SCALARS, as_json, fields_of, first, normalized
 
 VOTE, PRE_VOTE, APPEND, OTHER = "RequestVote", "raft.PreVote", "AppendEntries", "Other"
-REQUESTS = VOTE, PRE_VOTE, APPEND
-VOTE_REPLY, PRE_VOTE_REPLY, APPEND_REPLY = REPLIES = tuple(f"{kind}Reply" for kind in REQUESTS)
+SNAPSHOT = "raft.InstallSnapshot"
+LEADER_REQUESTS = APPEND, SNAPSHOT
+REQUESTS = VOTE, PRE_VOTE, *LEADER_REQUESTS
+VOTE_REPLY, PRE_VOTE_REPLY, APPEND_REPLY = REPLIES = tuple(f"{kind}Reply" for kind in REQUESTS[:3])
 
 
 def _names(*parts: str) -> tuple[str, ...]:
@@ -29,12 +31,15 @@ def _names(*parts: str) -> tuple[str, ...]:
 _LAST = "lastlog|last|lastentry|log|candidatelastlog|candidatelog"
 _PREVIOUS = "prevlog|prev|previouslog|previous|preventry|prelog|prefix"
 _INDEX = "index|idx|ind|length|len"
+_INCLUDED = "lastincluded|lastinclude|included|snapshot|snap|lastsnapshot|snapshotlast|snaplast"
 _FIELDS = {
     "term": _names("|current|curr|cur|candidate|leader|sender|voter|follower", "term|termnumber"),
     "last_log_index": _names(_LAST, _INDEX),
     "last_log_term": _names(_LAST, "term"),
     "prev_log_index": _names(_PREVIOUS, _INDEX),
     "prev_log_term": _names(_PREVIOUS, "term"),
+    "last_included_index": _names(_INCLUDED, _INDEX),
+    "last_included_term": _names(_INCLUDED, "term"),
     "last": _names("last|lastlog"),
     "prev": _names("prev|prevlog|previous"),
     "entries": _names("entries|logentries|newentries|suffix|logs|entry|log"),
@@ -50,6 +55,7 @@ _MEANINGS = {
 }
 _TYPE_FIELDS = frozenset(_names("|msg|message|rpc", "|type|kind|method|name|action|op|cmd|class"))
 _IS_REPLY = re.compile(r"reply|resp|result|ack\b|res\b|answer")
+_SNAPSHOT_FIELDS = frozenset({"snapshot", "snap", "meta", "metadata", "snapshotmeta"})
 _MOST_UNANSWERED = 256
 _COMPACT = json.JSONEncoder(separators=(",", ":"))
 
@@ -78,7 +84,9 @@ class Message:
 
     @property
     def last_index(self) -> int:
-        """The index at which the entries of an AppendEntries end."""
+        """The index at which the entries of an AppendEntries, or a snapshot, end."""
+        if self.kind == SNAPSHOT:
+            return int(self.fields["last_included_index"])
         return int(self.fields["prev_log_index"]) + len(self.fields["entries"])
 
     def payload(self) -> str:
@@ -124,6 +132,14 @@ class _Content:
 
     def _collect_field(self, name: str, value: Any, depth: int) -> None:
         meaning, rank = _MEANINGS.get(name, ("", 0))
+        if name in _SNAPSHOT_FIELDS and self._states.has_snapshots and (fields := fields_of(value)):
+            # Its own "term" is not that of the message, and its data are no fields.
+            named = {self._states.name(each): fields[each] for each in fields}
+            for part in "index", "term":
+                if type(number := first(named, _names(f"{_INCLUDED}|{_LAST}|", part))) is int:
+                    self.fields.setdefault(f"last_included_{part}", number)
+            if self.has("last_included_index") and self.has("term"):
+                return
         is_scalar = type(value) in SCALARS
         if meaning in ("entries", "tag") or (meaning and isinstance(value, int | None)):
             if rank < self._ranks.get(meaning, len(_MEANINGS)):
@@ -147,12 +163,25 @@ class _Content:
                 "from decode()"
             )
 
+    def is_snapshot(self) -> bool:
+        """Whether it is an InstallSnapshot, or a part of one."""
+        if not self._states.has_snapshots or self.is_reply() or self.has("entries"):
+            return False
+        if "snap" in self.label:
+            for part in "index", "term":
+                if (number := self.fields.get(f"last_log_{part}")) is not None:
+                    self.fields.setdefault(f"last_included_{part}", number)
+            return self.has("term")
+        return self.has("last_included_term") and not self.has("prev_log_index", "last_log_term")
+
     def family(self) -> str | None:
         """The request that the message is or answers, if it shows that."""
         if "prevote" in self.label or self.fields.get("pre_vote"):
             return PRE_VOTE
         if "vote" in self.label:
             return VOTE
+        if "snap" in self.label and self._states.has_snapshots:
+            return APPEND  # for the rules, the reply is the same
         if "append" in self.label or "heartbeat" in self.label:
             return APPEND
         if self.has("entries", "prev_log_index", "match_index"):
@@ -194,8 +223,10 @@ class MessageReader:
         content = _Content(body, self._states)
         family, tag = content.family(), content.fields.get("tag")
         tag = tag if isinstance(tag, int | str) else None
-        if "snapshot" in content.label and content.has("term"):
-            refuse("the Raft sends a snapshot, which the kit cannot check: turn compaction off")
+        if "snapshot" in content.label and content.has("term") and not self._states.has_snapshots:
+            refuse("the Raft sends a snapshot: return its index and term from last_included()")
+        if content.is_snapshot() and not self._answers_snapshot(to, content, channel):
+            return Message(to, SNAPSHOT, self._snapshot(content), tag)
         if content.is_reply() or family is None or isinstance(body, bool):
             request = self._request(to, content, channel)
             is_direct = bool(request and channel is not None and request.channel == channel)
@@ -206,6 +237,9 @@ class MessageReader:
                 family or content.has("term") or (is_direct and not content.is_receipt())
             ):
                 self.unanswered.remove(request)
+                if request.kind == SNAPSHOT:
+                    fields = self._snapshot_reply(content, request)
+                    return Message(to, APPEND_REPLY, fields, request=request)
                 fields = self._reply(request.kind, content, request, is_direct)
                 return Message(to, f"{request.kind}Reply", fields, request=request)
             if family and content.has("term") and has_verdict:
@@ -225,7 +259,7 @@ class MessageReader:
         if direct or isinstance(channel, Message) or self._traits.replies_on_connection:
             requests = direct
         elif family:
-            requests = [each for each in requests if (each.kind == APPEND) == (family == APPEND)]
+            requests = [each for each in requests if _is_of(each, family, content.label)]
         return min(
             requests,
             key=lambda each: (
@@ -245,7 +279,7 @@ class MessageReader:
         content.require(VOTE, "term", "last_log_index", "last_log_term")
         fields, state = content.fields, self._states.read()
         if content.has("last_log_index"):
-            self._traits.learn_offset("last_log_index", len(state.log) - fields["last_log_index"])
+            self._traits.learn_offset("last_log_index", state.last_index - fields["last_log_index"])
         index, term = self._index(content, "last_log_index"), fields["term"]
         if content.family() == PRE_VOTE:
             self._traits.learn_offset("pre_vote", state.current_term + 1 - term)
@@ -265,7 +299,8 @@ class MessageReader:
             if content.has("leader_commit"):
                 learn("leader_commit", state.commit_index - fields["leader_commit"])
             if entries and entries[0] in state.log and content.has("prev_log_index"):
-                learn("prev_log_index", state.log.index(entries[0]) - fields["prev_log_index"])
+                previous = state.snapshot_index + state.log.index(entries[0])
+                learn("prev_log_index", previous - fields["prev_log_index"])
         index = self._index(content, "prev_log_index", "last_log_index")
         if index:
             content.require(APPEND, "prev_log_term")
@@ -276,6 +311,35 @@ class MessageReader:
             "entries": entries,
             "leader_commit": self._index(content, "leader_commit"),
         }
+
+    def _answers_snapshot(self, peer: int, content: _Content, channel: Hashable) -> bool:
+        """Whether a message that looks like a snapshot only repeats the fields of one."""
+        request = self._request(peer, content, channel)
+        if request is None or request.kind != SNAPSHOT:
+            return False
+        is_direct = channel is not None and request.channel == channel
+        return is_direct or not content.has("last_included_term") or request is self.arriving
+
+    def _snapshot(self, content: _Content) -> Json:
+        content.require(SNAPSHOT, "term", "last_included_index", "last_included_term")
+        fields = content.fields
+        return {
+            "term": fields["term"],
+            "last_included_index": fields["last_included_index"] + self._states.snapshot_offset(),
+            "last_included_term": fields["last_included_term"],
+        }
+
+    def _snapshot_reply(self, content: _Content, request: Message) -> Json:
+        """Many replies have only a term, and look the same for each chunk. So the server's state
+        shows whether one acknowledges the snapshot."""
+        state, asked = self._states.read(), request.fields
+        term = content.fields["term"] if content.has("term") else state.current_term
+        agrees = bool(first(content.fields, ["success"], default=True)) and term == asked["term"]
+        is_whole = agrees and state.holds(request.last_index, asked["last_included_term"])
+        match = request.last_index if is_whole else 0
+        if is_whole and type(content.fields.get("match_index")) is int:
+            match = self._index(content, "match_index", "prev_log_index")
+        return {"term": term, "success": agrees, "match_index": match}
 
     def _reply(
         self, family: str, content: _Content, request: Message | None, is_direct: bool
@@ -300,3 +364,10 @@ class MessageReader:
                 self._traits.learn_offset("match_index", match - fields["match_index"])
             match = self._index(content, "match_index", "prev_log_index")
         return {"term": term, "success": agrees, "match_index": match}
+
+
+def _is_of(request: Message, family: str, label: str) -> bool:
+    """Whether a reply of this ``family``, with these names of types, may answer ``request``."""
+    if request.kind == SNAPSHOT:
+        return family == APPEND
+    return (request.kind == APPEND) == (family == APPEND) and "snap" not in label

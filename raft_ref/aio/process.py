@@ -13,6 +13,7 @@ from itertools import count
 from typing import Any
 
 from raft_ref.adapter import Unsupported
+from raft_ref.aio.clients import Clients
 from raft_ref.aio.errors import is_mistake, note_denial, raise_refusal, refuse
 from raft_ref.aio.files import Files
 from raft_ref.aio.loop import VirtualLoop, current
@@ -51,6 +52,9 @@ class Process:
         self.asked: set[tuple[int, int]] = set()
         """The terms and receivers of the requests for votes so far."""
         self._uncaught, self._variables = Uncaught(self.loop), Variables()
+        self.clients = Clients(self)
+        self._proposed: list[str] = []
+        """The commands of a sole leader that its log has not shown yet."""
         self._unobserved: list[Message] = []
         self._has_started = self._is_on_timer = False
 
@@ -109,7 +113,9 @@ class Process:
         first = state = self.state
         has_campaigned = state[:2] == (before.current_term + 1, self.server.id)
         if has_campaigned and state.role != "follower":
-            first = Snapshot(*before[:2], "follower", state.log[: len(before.log)], 0)
+            kept = before if state.snapshot_index > before.last_index else state
+            log, base = kept.between(0, before.last_index), kept[5:]
+            first = Snapshot(*before[:2], "follower", log, base[0], *base)
         elif state[:2] == (before.current_term, self.server.id) and before.voted_for is None:
             first = state._replace(voted_for=None)
         self.first_state = self.state = first
@@ -119,14 +125,24 @@ class Process:
     def propose(self, command: str) -> None:
         """Submit a command. An exception is a refusal, unless it shows a mistake."""
         leads = self.state.role == "leader"
+        if leads and not self.server.peers and self.outbox.states.has_snapshots:
+            self._proposed.append(command)
 
         def done(_: object, error: Exception | None) -> None:
             is_precondition = isinstance(error, AssertionError) and not leads
             if error and ((is_mistake(error) and not is_precondition) or self.traits.is_learning):
                 raise error
 
-        self.spawn_client(self.server.propose, command, done=done)
+        if effect := self.clients.effect(command):
+            self.clients.write(command, effect)
+        else:
+            self.spawn_client(self.server.propose, command, done=done)
         self.settle()
+
+    def forget_command(self, command: str) -> None:
+        """Expect no entry for a proposed command."""
+        if command in self._proposed:
+            self._proposed.remove(command)
 
     def spawn_client(
         self,
@@ -244,7 +260,24 @@ class Process:
         except Exception:  # the Raft may be replacing a part of itself; `end_event` reads again
             return self.state
 
+    def _observe_new_entries(self, state: Snapshot) -> None:
+        """A sole server can append, commit and discard entries within one callback. Those are its
+        own entries, and then the latest commands."""
+        old = self.state
+        if (hidden := state.snapshot_index - old.last_index) > 0 and state.role == "leader":
+            for entry in state.log:
+                self.forget_command(entry["command"])
+            commands = ([None] * hidden + self._proposed)[-hidden:]
+            entries = [{"term": state.snapshot_term, "command": each} for each in commands]
+            log = [*old.log, *entries, *state.log]
+            self.steps.observe(Snapshot(*state[:3], log, state.commit_index, *old[5:]), [])
+            self._proposed.clear()
+        for entry in state.between(old.last_index, state.last_index):
+            self.forget_command(entry["command"])
+
     def _observe(self, state: Snapshot) -> None:
+        if state is not self.state and not self.server.peers and self.outbox.states.has_snapshots:
+            self._observe_new_entries(state)
         if state is not self.state or self._unobserved:
             messages, self._unobserved, self.state = self._unobserved, [], state
             self.steps.observe(state, messages)

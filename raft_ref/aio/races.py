@@ -17,7 +17,7 @@ _VARIABLE = re.compile(r"term(?!in)|vote|role|leader|(next|match|commit)_?index"
 def race_note(task: Task, now: Snapshot) -> str | None:
     """A sentence on a task that is about to resume, if other code has changed the state since."""
     then: Snapshot | None = task.last_seen
-    if then is None or then is now or then[:4] == now[:4]:
+    if then is None or then is now or (then[:4], then[5:]) == (now[:4], now[5:]):
         return None
     # The stale values are in the code of the Raft, not in that of its transport or storage.
     frames = [each for each in task.frames() if _uses_state(each.f_code)]
@@ -30,10 +30,12 @@ def race_note(task: Task, now: Snapshot) -> str | None:
         changes.append("the vote changed")
     if then.role != now.role:
         changes.append(f"the role changed from {then.role} to {now.role}")
-    if then.log != now.log[: len(then.log)]:
+    if then.between(now.snapshot_index, then.last_index) != now.between(0, then.last_index):
         changes.append("the log lost entries")
-    elif then.log != now.log:
-        changes.append(f"the log changed from {len(then.log)} to {len(now.log)} entries")
+    elif then.last_index != now.last_index:
+        changes.append(f"the log changed from {then.last_index} to {now.last_index} entries")
+    if then.snapshot_index != now.snapshot_index:
+        changes.append(f"the log was compacted up to entry {now.snapshot_index}")
     deciding = [each for each in frames if _decides(each.f_code)] or frames
     return f"{place(deciding[-1])}: {' and '.join(changes)} across `{source_line(deciding[-1])}`"
 

@@ -60,8 +60,32 @@ class Server(ABC):
     """Whether each frame of a connection arrives in two pieces, as a long one may in TCP."""
 
     start: Callable[..., Any]
-    propose: Callable[..., Any]
     handle: Callable[..., Any]
+
+    # --- optional methods, to check more; those that take a key may wait -------------------------
+
+    client_write: Callable[..., Any]
+    """``(key, value)``: write as a client does, in any role. This replaces `propose`. Return True
+    if the Raft acknowledges the write. False, None and exceptions promise nothing, except for
+    `WriteRefused`."""
+    client_delete: Callable[..., Any]
+    """``(key)``: as `client_write`. It shows whether a snapshot replaces the old keys."""
+    client_read: Callable[..., Any]
+    """``(key)``: read linearizably, in any role. Return the value, or None if the key has none.
+    Raise an exception if the Raft refuses."""
+    applied_state: Callable[..., Any]
+    """``()``: the state machine, as a dict by key, or as a list of all applied commands. It must
+    change nothing."""
+    last_included: Callable[..., Any]
+    """``()``: the index and the term of the last entry in the snapshot, or None. The log in
+    `state` has the later entries. It may have earlier ones, too, if each has its index."""
+    take_snapshot: Callable[..., Any]
+    """``()``: compact the log now. Needed unless the Raft does so after every few entries."""
+    _note_applied: Callable[[object], None]
+
+    def propose(self, command: str) -> Any:
+        """Submit a command, in any role. This may wait for the commit, or raise a refusal."""
+        refuse(f"{type(self).__name__} needs propose(command) or client_write(key, value)")
 
     @abstractmethod
     def state(self) -> State:
@@ -95,6 +119,11 @@ class Server(ABC):
 
     # --- to use ----------------------------------------------------------------------------------
 
+    def report_applied(self, command: object) -> None:
+        """Call this with each command or entry that the Raft applies. Unlike a dict in
+        `applied_state`, it shows a write that is applied twice in a row."""
+        self._note_applied(command)
+
     def send(self, to: Any, method: str, /, *args: Any, **kwargs: Any) -> None:
         """As `call`, without a reply."""
         running().network.calls.send(to, method, args, kwargs)
@@ -125,10 +154,6 @@ class AsyncioServer(Server):
     async def start(self) -> None:
         """Create and start the Raft. This may return, or run for ever."""
 
-    @abstractmethod
-    async def propose(self, command: str) -> object:
-        """Submit a command, in any role. This may wait for the commit, or raise a refusal."""
-
     async def handle(self, method: str, /, *args: Any, **kwargs: Any) -> Any:
         """Answer another server's `call` or `send`."""
         result = self._handler(method)(*args, **kwargs)
@@ -136,6 +161,7 @@ class AsyncioServer(Server):
 
     async def call(self, to: Any, method: str, /, *args: Any, **kwargs: Any) -> Any:
         """Call `handle` at another server with a copy of the arguments, and return its result.
+        ``to`` is that server's `node_id` or address.
 
         Raises:
             CallFailed: if the call times out.

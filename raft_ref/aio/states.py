@@ -9,17 +9,19 @@ from contextlib import suppress
 from typing import Any, NamedTuple, TypeAlias
 
 from raft_ref.adapter import Json
+from raft_ref.aio.clients import defines
 from raft_ref.aio.errors import refuse
 from raft_ref.aio.server import Server
 from raft_ref.aio.traits import Traits
-from raft_ref.aio.values import as_json, fields_of, first, normalized
+from raft_ref.aio.values import COMMAND, commands_in, fields_of, first, normalized, text_of
 
 Log: TypeAlias = list[Json]
 
-_COMMAND = re.compile(r"v[1-9]\d*")
+_OWN_KEY = re.compile(r"(?<![a-zA-Z0-9])k([1-9]\d*)(?![a-zA-Z0-9])")
 _ADDRESS = re.compile(r"(?:\w+:/+)?(.*):(\d+)(?:/.*)?")
 _ENTRY_TERM = "term", "termnumber", "termnum", "termid", "logterm", "entryterm"
 _ENTRY_COMMAND = "command", "cmd", "data", "value", "payload", "op", "operation", "msg", "item"
+_ENTRY_INDEX = "index", "idx", "logindex", "entryindex"
 _ROLES = {"follow": "follower", "pre": "pre_candidate", "candid": "candidate", "lead": "leader"}
 
 
@@ -30,7 +32,15 @@ class Snapshot(NamedTuple):
     voted_for: int | None
     role: str
     log: Log
+    """The entries after `snapshot_index`."""
     commit_index: int
+    snapshot_index: int = 0
+    snapshot_term: int = 0
+
+    @property
+    def last_index(self) -> int:
+        """The index of the last entry, which the snapshot may hold."""
+        return self.snapshot_index + len(self.log)
 
     @property
     def persistent(self) -> tuple[int, int | None, Log]:
@@ -38,8 +48,26 @@ class Snapshot(NamedTuple):
         return self.current_term, self.voted_for, self.log
 
     def term_at(self, index: int) -> int | None:
-        """The term of an entry: 0 before the log, and None after it."""
-        return None if index > len(self.log) else self.log[index - 1]["term"] if index > 0 else 0
+        """The term of an entry: 0 before the log, and None after it or within the snapshot."""
+        if index <= 0 or index == self.snapshot_index:
+            return self.snapshot_term if index > 0 else 0
+        return next((each["term"] for each in self.between(index - 1, index)), None)
+
+    def between(self, after: int, last: int) -> Log:
+        """The entries that the log has after the index ``after``, up to ``last``."""
+        base = self.snapshot_index
+        return self.log[max(after - base, 0) : max(last - base, 0)]
+
+    def holds(self, index: int, term: int) -> bool:
+        """Whether it has this entry, or has committed and discarded one at that index."""
+        return index < self.snapshot_index or self.term_at(index) == term
+
+    def has_other_entries(self, earlier: Snapshot) -> bool:
+        """Whether the log or the commit index has changed, other than by a compaction."""
+        base = self.snapshot_index
+        if base <= earlier.snapshot_index or earlier.term_at(base) != self.snapshot_term:
+            return self[3:] != earlier[3:]
+        return self[3:5] != (earlier.between(base, earlier.last_index), earlier.commit_index)
 
 
 INITIAL = Snapshot(0, None, "follower", [], 0)
@@ -51,6 +79,8 @@ class StateReader:
     def __init__(self, server: Server, traits: Traits) -> None:
         self._server, self._traits = server, traits
         self.renamed = {normalized(old): normalized(new) for old, new in server.field_names.items()}
+        self.has_snapshots = defines(server, "last_included")
+        self._deletes = defines(server, "client_delete")
         self._raw: tuple[Any, ...] = ()
         self._last = INITIAL
         self._names = {str(server.node_id(each)): each for each in server.servers}
@@ -59,24 +89,71 @@ class StateReader:
         """The state; the same object as before if nothing has changed. Only a thorough reading
         notices an entry that was changed in place."""
         term, vote, role, log, commit = self._server.state()
+        included, first_key = self._server.last_included() if self.has_snapshots else None, None
         if type(log) is not list and isinstance(log, Mapping):
+            first_key = min(map(int, log), default=None)
             log = [log[index] for index in sorted(log, key=int)]
-        raw = term, vote, role, [*log], commit
+        raw = term, vote, role, [*log], commit, included
         if raw == self._raw and not thoroughly:
             return self._last
         is_known = self._raw and raw[3] == self._raw[3] and not thoroughly
         is_like_ours = raw[3] and type(raw[3][0]) is dict and raw[3] == self._last.log
-        entries = self._last.log if is_known or is_like_ours else self.entries(raw[3])
+        if (is_known or is_like_ours) and self._raw and included == self._raw[5]:
+            entries, base = self._last.log, self._last[5:]
+        elif self.has_snapshots:
+            entries, base = self._after_snapshot(raw[3], included, first_key)
+        else:
+            entries, base = self.entries(raw[3]), (0, 0)
         if commit is not None:
             # A commit index that begins as None shows its offset with the first commit. Any other
             # begins before the log, or at an entry with which every server starts.
             is_first_commit = bool(self._raw) and self._raw[4] is None
-            meant = len(entries) if is_first_commit else min(max(commit, 0), len(entries))
+            last = base[0] + len(entries)
+            meant = last if is_first_commit else min(max(commit, 0), last)
             self._traits.learn_offset("commit_index", meant - commit)
         commit = 0 if commit is None else commit + self._traits.offsets.get("commit_index", 0)
-        state = Snapshot(int(term), self._vote(vote), _role(role), entries, max(commit, 0))
+        state = Snapshot(int(term), self._vote(vote), _role(role), entries, max(commit, 0), *base)
         self._raw, self._last = raw, self._last if state == self._last else state
         return self._last
+
+    def _after_snapshot(
+        self, raw: list[Any], included: Any, first_index: int | None
+    ) -> tuple[Log, tuple[int, int]]:
+        """The entries of a log that may be compacted, and the index and term before them."""
+        entries, traits = [self._entry(each) for each in raw], self._traits
+        index, term = included or (None, 0)
+        if index is not None:
+            traits.learn_offset("snapshot_index", -min(index, 0))
+        index = 0 if index is None else max(index + self.snapshot_offset(), 0)
+        if first_index is None and raw and (fields := fields_of(raw[0])):
+            first_index = first({self.name(it): fields[it] for it in fields}, _ENTRY_INDEX)
+        if not index:
+            has_sentinel = bool(entries) and entries[0]["term"] <= 0
+            traits.has_sentinel |= has_sentinel and traits.is_learning
+            if isinstance(first_index, int):
+                traits.learn_offset("entry_index", (not has_sentinel) - first_index)
+            return entries[has_sentinel:], (0, 0)
+        if isinstance(first_index, int) and entries and entries[0]["term"] > 0:
+            first_index += traits.offsets.get("entry_index", self.snapshot_offset())
+            if first_index == 1 and not traits.has_sentinel:
+                return entries, (0, 0)
+            if first_index < index:  # it keeps entries that the snapshot covers
+                return entries[1:], (first_index, entries[0]["term"])
+            return entries[first_index == index :], (index, term)
+        is_placeholder = traits.has_sentinel or (bool(entries) and entries[0]["term"] <= 0)
+        return entries[is_placeholder:], (index, term)
+
+    def snapshot_offset(self) -> int:
+        """The offset of the index of a snapshot. Without a snapshot, that index may be None."""
+        offsets = self._traits.offsets
+        return offsets.get("snapshot_index", offsets.get("commit_index", 0))
+
+    def client_command(self, value: Any) -> str | None:
+        """The checker's command in an entry or command. A deletion is named by its key."""
+        if (command := _command_in(value)) or not self._deletes:
+            return command
+        found = _OWN_KEY.search(text_of(value))
+        return f"v{found[1]}" if found else None
 
     def entries(self, raw: Any) -> Log:
         """The entries of a log or message, without a sentinel."""
@@ -100,8 +177,9 @@ class StateReader:
             term, command = entry if isinstance(entry[0], int) else entry[::-1]
         if not isinstance(term, int):
             refuse(f"no term is found in the entry {raw!r}: return (term, command) from entry()")
-        if type(command) is not str or not _COMMAND.fullmatch(command):
-            command = _command_in(command) or _command_in(entry) or _other_command(command)
+        if type(command) is not str or not COMMAND.fullmatch(command):
+            found = _command_in(command) or self.client_command(entry)
+            command = found or _other_command(command)
         return {"term": term, "command": command}
 
     def name(self, field: object) -> str:
@@ -147,11 +225,9 @@ def _command_in(value: Any) -> str | None:
     if value is None:
         return None
     for each in value.values() if type(value) is dict else ():
-        if type(each) is str and _COMMAND.fullmatch(each):
+        if type(each) is str and COMMAND.fullmatch(each):
             return each
-    text = re.sub(r"\\u....|\\.", " ", json.dumps(value, default=as_json, skipkeys=True))
-    found = re.search(rf"(?<![a-zA-Z0-9]){_COMMAND.pattern}(?![a-zA-Z0-9])", text)
-    return found[0] if found else None
+    return next(iter(commands_in(value)), None)
 
 
 def _other_command(command: Any) -> str | None:

@@ -12,7 +12,16 @@ from __future__ import annotations
 from collections import deque
 from dataclasses import dataclass, field, replace
 
-from raft_ref.aio.messages import APPEND, APPEND_REPLY, VOTE, VOTE_REPLY, Message, MessageReader
+from raft_ref.aio.messages import (
+    APPEND,
+    APPEND_REPLY,
+    LEADER_REQUESTS,
+    SNAPSHOT,
+    VOTE,
+    VOTE_REPLY,
+    Message,
+    MessageReader,
+)
 from raft_ref.aio.states import Snapshot
 
 
@@ -56,16 +65,18 @@ class Step:
         agrees = any(each.agrees for each in self.messages)
         if agrees and any(each.agrees for each in messages):
             return True
+        if before.last_index < min(after.last_index, state.snapshot_index):
+            return True  # no step would show the new entries
         if self.is_halfway() and state.current_term == after.current_term:
             return state.log != after.log
         leads = after.role == "leader"
         has_acted = (
             agrees
             or self.new_vote
-            or before[3:] != after[3:]
+            or after.has_other_entries(before)
             or (leads and before.role != "leader")
         )
-        moves_on = state.role != "leader" if leads else state[3:] != after[3:]
+        moves_on = state.role != "leader" if leads else state.has_other_entries(after)
         return bool(has_acted) and (moves_on or state[:2] != after[:2])
 
 
@@ -133,8 +144,8 @@ class StepRecorder:
         if step.new_vote not in (None, self._node):
             votes = (each for each in requests if each.kind == VOTE)
             return next((each for each in votes if each.peer == step.new_vote), None)
-        if after.role != "leader" and before[3:] != after[3:]:
-            appends = (each for each in requests if each.kind == APPEND)
+        if after.role != "leader" and after.has_other_entries(before):
+            appends = (each for each in requests if each.kind in LEADER_REQUESTS)
             return max(appends, key=lambda each: _fit(each, step), default=None)
         agreed = (each for each in answered if each in requests)
         return next(agreed, requests[0] if requests and step.raises_term else None)
@@ -144,10 +155,12 @@ class StepRecorder:
         others, that is only a delay in the network."""
         fields, kind = message.fields, message.kind
         term = fields.get("term", 0)
-        if role := {APPEND: "leader", VOTE: "candidate"}.get(kind):
+        if role := {APPEND: "leader", SNAPSHOT: "leader", VOTE: "candidate"}.get(kind):
             then = self._last_in_role.get((term, role))
             if then is None or (now.current_term, now.role) == (term, role):
                 return False
+            if kind == SNAPSHOT:
+                return _holds(then, message)
             if kind == APPEND:
                 return _holds(then, message) and fields["leader_commit"] <= then.commit_index
             return bool(then.term_at(fields["last_log_index"]) == fields["last_log_term"])
@@ -160,20 +173,29 @@ class StepRecorder:
 
 
 def _holds(state: Snapshot, append: Message) -> bool:
-    """Whether a log has the entries of an AppendEntries, and the one before them."""
-    start = append.fields["prev_log_index"]
-    found = state.term_at(start), state.log[start : append.last_index]
-    return found == (append.fields["prev_log_term"], append.fields["entries"])
+    """Whether a log has the entries of a leader's request, and the one before them."""
+    fields = append.fields
+    if append.kind == SNAPSHOT:
+        return state.holds(append.last_index, fields["last_included_term"])
+    start = fields["prev_log_index"]
+    kept = fields["entries"][max(state.snapshot_index - start, 0) :]
+    has_entries = state.between(start, append.last_index) == kept
+    return has_entries and state.holds(start, fields["prev_log_term"])
 
 
 def _fit(append: Message, step: Step) -> tuple[bool, ...]:
-    """How well an AppendEntries explains the change of a follower's log and commit index."""
-    old, new, start = step.before, step.after, append.fields["prev_log_index"]
+    """How well a leader's request explains the change of a follower's log and commit index."""
+    old, new = step.before, step.after
+    if append.kind == SNAPSHOT:
+        is_source = append.last_index in (new.snapshot_index, new.commit_index)
+        return (is_source and append.last_index > old.commit_index,) * 6
+    start = append.fields["prev_log_index"]
     claimed = min(append.fields["leader_commit"], append.last_index)
+    has_same_start = old.between(new.snapshot_index, start) == new.between(0, start)
     return (
-        old.term_at(start) == append.fields["prev_log_term"],
-        old.log == new.log or (old.log[:start] == new.log[:start] and not _holds(old, append)),
-        old.log == new.log or append.last_index >= len(new.log),
+        old.holds(start, append.fields["prev_log_term"]),
+        old.log == new.log or (has_same_start and not _holds(old, append)),
+        old.log == new.log or append.last_index >= new.last_index,
         _holds(new, append),
         old.commit_index == new.commit_index or claimed >= new.commit_index,
     )

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from functools import partial
 
 from raft_ref.aio.loop import Timer
-from raft_ref.aio.messages import APPEND, PRE_VOTE, VOTE
+from raft_ref.aio.messages import APPEND, LEADER_REQUESTS, PRE_VOTE, VOTE
 from raft_ref.aio.process import Process
 from raft_ref.aio.states import Snapshot
 
@@ -93,7 +93,7 @@ def heartbeat_timeout(process: Process) -> None:
 
 
 def _reached(process: Process) -> int:
-    return len({each.peer for each in process.sent if each.kind == APPEND})
+    return len({each.peer for each in process.sent if each.kind in LEADER_REQUESTS})
 
 
 def fail_calls(process: Process) -> None:
@@ -157,7 +157,7 @@ def await_storage(process: Process, before: Snapshot) -> None:
 def _has_gone_on(process: Process) -> bool:
     state = process.state
     return bool(process.loop.jobs) or any(
-        each.last_index == len(state.log)
+        each.last_index == state.last_index
         if each.kind == APPEND
         else each.agrees or each.kind == VOTE
         for each in process.sent

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
+from raft_ref.aio.clients import ClientTraits
 from raft_ref.aio.sleeps import Sleeps
 
 
@@ -35,6 +36,9 @@ class Traits:
     """Whether it waits for a timer between a change and its reply, as for a group commit."""
     stores_commands_late: bool = False
     """Whether a leader appends a command to its log before it begins to store it."""
+    has_sentinel: bool = False
+    """Whether its log begins with a placeholder, which later stands for the snapshot."""
+    clients: ClientTraits = field(default_factory=ClientTraits)
 
     def learn_offset(self, name: str, offset: int) -> None:
         """Keep the first plausible offset of a kind of index."""

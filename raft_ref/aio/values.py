@@ -4,11 +4,16 @@ from __future__ import annotations
 
 import dataclasses
 import enum
+import json
+import re
 from collections.abc import Iterable, Mapping
 from functools import lru_cache
 from typing import Any
 
 SCALARS = frozenset({int, bool, float, str, bytes, type(None)})
+COMMAND = re.compile(r"v[1-9]\d*")
+"""Matches the checker's commands."""
+_COMMANDS = re.compile(rf"(?<![a-zA-Z0-9])(?:{COMMAND.pattern})+(?![a-zA-Z0-9])")
 
 
 @lru_cache(maxsize=4096)
@@ -63,3 +68,19 @@ def first(fields: Mapping[str, Any], names: Iterable[str], default: Any = None) 
         if (value := fields.get(name)) is not None:
             return value
     return default
+
+
+def text_of(value: Any) -> str:
+    """The content of any value as text, with spaces in place of control characters."""
+    return re.sub(r"\\u....|\\.", " ", json.dumps(value, default=as_json, skipkeys=True))
+
+
+def commands_in(value: Any) -> list[str]:
+    """The checker's commands in any value, in their order.
+
+    >>> commands_in({"op": "SET x v12"}), commands_in(b"v1v3"), commands_in("ipv4")
+    (['v12'], ['v1', 'v3'], [])
+    """
+    if type(value) is str and COMMAND.fullmatch(value):
+        return [value]
+    return COMMAND.findall(" ".join(_COMMANDS.findall(text_of(value))))

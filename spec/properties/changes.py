@@ -25,6 +25,7 @@ from raft_ref.events import (
 from spec.observation.answers import ClientAnswer
 from spec.observation.aspects import changed_fields
 from spec.observation.events import TermlessHeartbeat
+from spec.observation.key_value import KEY_VALUE, AppliedCommands, Contents
 from spec.properties.figure_3 import RaftStep
 from spec.property_forms import Property
 
@@ -37,6 +38,7 @@ _OF_OUTPUTS = {
     "redirect": (NotLeader,),
     "read": (ReadReady, ReadLost),
     "answers": (Appended, NotLeader, ChangeRefused, ClientAnswer),
+    KEY_VALUE: (AppliedCommands, Contents),
 }
 _OF_EVENTS: dict[type, str] = {
     ReadRequest: "read",

@@ -66,6 +66,7 @@ from spec.extensions.pulling.messages import (
     PullMessage,
 )
 from spec.observation.answers import answers_in
+from spec.observation.key_value import AppliedCommands, Contents, ReadValue
 
 NOISE, MINOR, USUAL, MAJOR = 0, 2, 4, 7
 """The scale of weights. For example, a heartbeat is noise, a vote is minor, a leader's append is
@@ -258,8 +259,11 @@ def effect_clauses(moment: AnyMoment) -> Iterator[StepClause]:
         yield StepClause(f"commits {entries}", weight, "commit apply")
     elif applied := [output.index for output in outcome.outputs if isinstance(output, Apply)]:
         yield StepClause(f"applies {_entry_range(applied[0], applied[-1])}")
+    for output in outcome.outputs:
+        if isinstance(output, AppliedCommands | Contents):
+            yield StepClause(str(output), MINOR)
     answers = [
-        describe_output(output) for output in outcome.outputs if isinstance(output, ReadReady)
+        describe_output(it) for it in outcome.outputs if isinstance(it, ReadReady | ReadValue)
     ]
     if len(answers) > MOST_LISTED:
         yield StepClause(f"answers {len(answers):,} reads", MAJOR)

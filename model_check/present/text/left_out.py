@@ -14,6 +14,7 @@ from model_check.stepped.protocol.declarations import (
     ELECTION_TIMER,
     INITIAL_SNAPSHOT,
 )
+from spec.observation.key_value import KEY_VALUE
 
 FAULTS = {
     "restart": "restarts",
@@ -29,6 +30,8 @@ FAULTS = {
 def notes_on_left_out(provided: Collection[str], left_out: Collection[str]) -> Iterator[Note]:
     """Yield a note on the faults that the adapter lacks, and on its own list of omissions."""
     lacking = {name: fault for name, fault in FAULTS.items() if name not in provided}
+    if KEY_VALUE in provided:  # its own tasks apply, as late as they do
+        lacking.pop("apply_turn", None)
     with_names = (f"{fault} (no {name})" for name, fault in lacking.items())
     if whole := ", ".join([*with_names, *left_out]):
         brief = ", ".join([*lacking.values(), *left_out])

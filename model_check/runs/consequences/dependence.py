@@ -35,7 +35,9 @@ from model_check.runs.servers import Checks
 from raft_ref import Leader, NodeId, NodeState, Receive, Send
 from spec.monitor.checker import RuleChecker
 from spec.monitor.run import MonitoredStep, RuleViolation, rule_violations
+from spec.observation.key_value import StoreOutput
 from spec.properties import ALL_PROPERTIES, PROPERTY_NAMES
+from spec.properties.key_value.history import ORDER, READS
 from spec.rules import RULES_BY_ID
 
 SECONDARY_RULES = "TERM-ADOPT", "COMMIT-STABLE"
@@ -113,7 +115,7 @@ def needed_breaches(
         earlier = [fault for fault in faults if fault[0].action < len(steps)]
         needed = _needed_for(recorded, earlier, lambda it: (len(steps), name) in it.breaches)
         needed += [own] if own else []
-    elif name in PROPERTY_NAMES and name != CLIENT_ANSWERS:
+    elif name in PROPERTY_NAMES and not _concerns_clients(name, steps):
         needed = _needed_for_property(recorded, faults, name)
     elif corruption:
         needed = _needed_for_property(recorded, faults, corruption[1])
@@ -127,6 +129,14 @@ def needed_breaches(
         *_likeliest_first(firsts, recorded),
         *(breach for breach in own if breach not in firsts),
     ]
+
+
+def _concerns_clients(name: str, steps: Sequence[MonitoredStep | None]) -> bool:
+    """Whether the last step violates the property ``name`` by an answer or a value, which the rules
+    do not read."""
+    outputs: tuple[object, ...] = steps[-1].outputs if steps and steps[-1] else ()
+    is_by_value = name in (READS, ORDER) and any(isinstance(it, StoreOutput) for it in outputs)
+    return name == CLIENT_ANSWERS or is_by_value
 
 
 def _likeliest_first(

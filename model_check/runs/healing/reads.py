@@ -15,6 +15,7 @@ from model_check.runs.run import Run
 from raft_ref import Members, NodeId, ReadLost, ReadReady, ReadRequest
 from raft_ref.types import ReadId
 from spec.monitor.run import MonitoredStep
+from spec.observation.key_value import ReadValue
 
 MOST_READS = 3
 """The maximum number of new reads that wait at one server. A read is retried up to this limit,
@@ -62,9 +63,10 @@ class ReadGoals:
         for output in step.outputs:
             if isinstance(output, ReadReady | ReadLost) and output.id in waiting:
                 waiting -= {output.id}
-                if is_optional or (isinstance(output, ReadReady) and output.id == latest):
+                is_answer = isinstance(output, ReadReady | ReadValue)
+                if is_optional or (is_answer and output.id == latest):
                     served |= {reader}
-                is_late |= isinstance(output, ReadReady) and output.id != latest
+                is_late |= is_answer and output.id != latest
         self.asked = AskedReads(reader, waiting, served, latest, is_late)
 
     def pending(

@@ -57,6 +57,7 @@ def _as_reply(step: AdapterStep, decode: Callable[[str], object]) -> dict[str, o
         "restored": msgspec.to_builtins(step.restored),
         "read_ready": [{"read": answer.id, "index": answer.index} for answer in step.answers],
         "answers": [*map(_as_data, step.write_answers)],
+        "key_value": [*map(str, step.store)],
         "broken": [
             {"promise": broken.promise.name, "details": broken.details} for broken in step.broken
         ],

@@ -34,6 +34,7 @@ from model_check.stepped.protocol.reported_outputs import (
     late_messages,
     reported_continuation,
     reported_outputs,
+    reported_store,
     reported_timer,
 )
 from model_check.stepped.protocol.reported_state import observed_state
@@ -141,6 +142,7 @@ class StepReader:
             timer=reported_timer(reply, self._provided),
             continues=reported_continuation(reply, node),
             late=late_messages(reply),
+            store=reported_store(reply, self._provided),
         )
 
     def _interned(self, messages: list[AdapterMessage]) -> tuple[AdapterMessage, ...]:
@@ -225,6 +227,7 @@ def step_in(reply: EventReply, node: NodeId, cluster: Cluster) -> AdapterStep:
             timer=reported_timer(reply, provided),
             continues=reported_continuation(reply, node),
             late=late_messages(reply),
+            store=reported_store(reply, provided),
         )
     except AdapterProtocolError as error:
         raise cluster.failed(str(error), reply) from None

@@ -65,6 +65,7 @@ from spec.extensions.disk.evidence import Released, disk_of
 from spec.monitor.run import MonitoredStep, Ticked
 from spec.observation.answers import ClientAnswer
 from spec.observation.events import ForcedElection
+from spec.observation.key_value import ReadValue, StoreOutput
 from spec.observation.records import monitor_record
 from spec.property_forms import Step
 
@@ -91,6 +92,8 @@ class AdapterStep:
     """The earlier event whose handler the step resumes, as after an ``await``."""
     late: tuple[AdapterMessage, ...] = field(default=(), compare=False)
     """The `messages` that were created in an earlier state."""
+    store: tuple[StoreOutput, ...] = ()
+    """What it shows of a key-value store."""
 
 
 def without_fingerprint(step: AdapterStep) -> AdapterStep:
@@ -114,6 +117,7 @@ def step_in_outcome(outcome: AdapterOutcome) -> AdapterStep:
         tuple(broken_promises(outputs)),
         timer_effect(outputs),
         next((output for output in outputs if isinstance(output, Continued)), None),
+        store=tuple(output for output in outputs if isinstance(output, StoreOutput)),
     )
 
 
@@ -168,7 +172,8 @@ def outcome_of(
     """
     try:
         require_begun_rounds(learnt.state, learnt.messages)
-        lost = lost_reads(before, event, learnt.state, learnt.answers)
+        values = (each for each in learnt.store if isinstance(each, ReadValue))
+        lost = lost_reads(before, event, learnt.state, (*learnt.answers, *values))
     except AdapterProtocolError as error:
         raise AdapterFailed(str(error)) from None
     if learnt.continues and not isinstance(observed_event(event), _WITHOUT_CONTENT):
@@ -186,6 +191,7 @@ def outcome_of(
         *redirects,
         *learnt.answers,
         *lost,
+        *learnt.store,
         *learnt.write_answers,
         *learnt.broken,
     )

@@ -17,6 +17,7 @@ from model_check.encoding.decoding import AdapterProtocolError
 from raft_ref.event_kinds import EVENT_KINDS, EnvironmentEvent
 from raft_ref.events import ExtensionEvent
 from raft_ref.features import EXCLUSIVE, FEATURES, NEEDS, all_events_of, features_on, features_with
+from spec.observation.key_value import KEY_VALUE
 
 StateField: TypeAlias = Literal["current_term", "voted_for", "role", "log", "commit_index"]
 """The fields of a state that an adapter gives, unless it lists them as unobservable."""
@@ -100,6 +101,13 @@ _FEATURES_OF = {
 }
 """For each event, field or variant: the features of which it needs one, or no rule checks it."""
 _NEEDED_REPORTS = {"apply_turn": "applied", SPLIT_WRITES: "disk", STRICT_TIMER: ELECTION_TIMER}
+_OBSERVED = {name: (each.observes, each.observes_because) for name, each in FEATURES.items()} | {
+    KEY_VALUE: (
+        ("answers", "current_term", "role", "log", "commit_index"),
+        "values are judged by the committed entries",
+    )
+}
+"""For each feature: what an adapter must provide with it, and why."""
 
 
 def check_features(features: frozenset[str], provided: frozenset[str]) -> None:
@@ -119,12 +127,9 @@ def check_features(features: frozenset[str], provided: frozenset[str]) -> None:
             raise ValueError(f"init_ok lists {name!r}: add {report} to reports")
     if INITIAL_SNAPSHOT in provided and not provided >= {"current_term", "log"}:
         raise ValueError(f"init_ok lists {INITIAL_SNAPSHOT!r}: report current_term and log")
-    for name, feature in FEATURES.items():
-        if name in features and (missing := ", ".join(sorted({*feature.observes} - provided))):
-            raise ValueError(
-                f"init_ok lists {name!r}, but does not provide {missing}: "
-                f"{feature.observes_because}"
-            )
+    for name, (observed, reason) in _OBSERVED.items():
+        if name in features and (missing := ", ".join(sorted({*observed} - provided))):
+            raise ValueError(f"init_ok lists {name!r}, but does not provide {missing}: {reason}")
 
 
 def require_as_declared(name: str, part: Struct, provided: frozenset[str]) -> None:

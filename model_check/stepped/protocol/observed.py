@@ -54,6 +54,7 @@ from spec.observation.events import (
     TermlessHeartbeat,
     UnknownMessage,
 )
+from spec.observation.key_value import StoreOutput
 from spec.observation.records import monitor_record
 
 NO_READS = ReadProgress(pending=frozenset(), round=0)
@@ -166,6 +167,7 @@ AdapterOutput: TypeAlias = (
     | ReadReady
     | ReadLost
     | ClientAnswer
+    | StoreOutput
     | BrokenPromise
     | TimerOutput
     | Continued

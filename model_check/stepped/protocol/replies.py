@@ -45,6 +45,7 @@ from model_check.stepped.protocol.declarations import (
     StateField,
     check_features,
 )
+from model_check.stepped.protocol.key_value import KeyValuePart
 from model_check.stepped.protocol.settings import SettingPart, check_settings
 from model_check.stepped.protocol.simulation import ReturnedRun
 from model_check.stepped.protocol.states import StatePart
@@ -57,18 +58,19 @@ from raft_ref.event_kinds import (
 from raft_ref.features import MEMBERSHIP, WITH_RULES
 from spec.extensions.membership.unique_ids import UNIQUE_IDS
 from spec.observation.answers import WriteOutcome
+from spec.observation.key_value import KEY_VALUE
 
 _KNOWN_NAMES = {
     "unobservable": get_args(StateField),
     "unsupported": BASIC_EVENTS,
     "reports": (*get_args(OptionalName), *FEATURE_REPORTS, *CAPABILITIES),
-    "features": WITH_RULES,
+    "features": (*WITH_RULES, KEY_VALUE),
     "requires": (UNIQUE_IDS,),
 }
 _UnobservableName = Annotated[str, Meta(extra_json_schema={"enum": get_args(StateField)})]
 _UnsupportedName = Annotated[str, Meta(extra_json_schema={"enum": BASIC_EVENTS})]
 _ReportedName = Annotated[str, Meta(extra_json_schema={"enum": _KNOWN_NAMES["reports"]})]
-_DeclaredName = Annotated[str, Meta(extra_json_schema={"enum": WITH_RULES})]
+_DeclaredName = Annotated[str, Meta(extra_json_schema={"enum": _KNOWN_NAMES["features"]})]
 _RequiredName = Annotated[str, Meta(extra_json_schema={"enum": _KNOWN_NAMES["requires"]})]
 
 
@@ -109,8 +111,9 @@ class AnswerPart(ProtocolPart, frozen=True, kw_only=True):
         """
         if self.command is not None and self.members is not None:
             raise ValueError("an answer has both command and members: give that of its request")
-        needed = {"accepted": ("index", "term"), "committed": ("index",)}.get(self.outcome, ())
-        for name in needed:
+        is_named = self.command is not None  # see `reported_outputs`
+        needs = {"accepted": ("index", "term"), "committed": () if is_named else ("index",)}
+        for name in needs.get(self.outcome, ()):
             if getattr(self, name) is None:
                 raise ValueError(
                     f"an answer with the outcome {self.outcome!r} lacks {name!r}: add it, or "
@@ -194,6 +197,8 @@ class InitOk(AdapterReply, frozen=True, kw_only=True, tag="init_ok"):
     def provided(self) -> frozenset[str]:
         """The names of all fields that the adapter gives and all events that it can cause."""
         implied = [] if MEMBERSHIP.isdisjoint(self.features) else ["snapshot_members"]
+        if KEY_VALUE in self.features:
+            implied.append(KEY_VALUE)
         if self.election_timeouts:
             implied.append(ELECTION_TIMEOUTS)
         if majority_shares_timeout(self.election_timeouts):
@@ -221,6 +226,7 @@ class EventReply(AdapterReply, frozen=True, kw_only=True):
     restored: RestoredPart | None = None
     read_ready: tuple[AnsweredRead, ...] = ()
     answers: tuple[AnswerPart, ...] = ()
+    key_value: KeyValuePart | None = None
     broken: tuple[BrokenPromisePart, ...] = ()
     notes: tuple[str, ...] = ()
     """Remarks on the step, for the reader of a run."""

@@ -21,6 +21,7 @@ from model_check.stepped.protocol.declarations import (
     ELECTION_TIMER,
     require_as_declared,
 )
+from model_check.stepped.protocol.key_value import store_outputs
 from model_check.stepped.protocol.observed import (
     NO_READS,
     AdapterEvent,
@@ -51,6 +52,7 @@ from raft_ref import (
 )
 from raft_ref.messages import LeaderRequest
 from spec.observation.answers import ClientAnswer
+from spec.observation.key_value import KEY_VALUE, ReadValue, StoreOutput
 
 
 def reported_outputs(
@@ -84,7 +86,30 @@ def reported_outputs(
         raise AdapterProtocolError(
             "the reply has the field 'answers', which init_ok does not list in reports"
         )
+    if KEY_VALUE not in provided and any(
+        each.outcome == "committed" and each.index is None for each in reply.answers
+    ):
+        raise AdapterProtocolError(
+            "an answer with the outcome 'committed' lacks 'index': add it, or say 'unknown'"
+        )
     return applied, redirect, restored, tuple(answers), tuple(map(_answer, reply.answers))
+
+
+def reported_store(reply: EventReply, provided: frozenset[str]) -> tuple[StoreOutput, ...]:
+    """What the step shows of a key-value store.
+
+    Raises:
+        AdapterProtocolError: if the adapter has not declared one, or answers reads by index, too.
+    """
+    if KEY_VALUE in provided and reply.read_ready:
+        raise AdapterProtocolError(f"give the answers to reads in {KEY_VALUE}, not in read_ready")
+    if reply.key_value is None or isinstance(reply, (ResetOk, RepeatOk)):
+        return ()
+    if KEY_VALUE not in provided:
+        raise AdapterProtocolError(
+            f"the reply has the field {KEY_VALUE!r}, which init_ok does not list in features"
+        )
+    return tuple(store_outputs(reply.key_value))
 
 
 def reported_continuation(reply: EventReply, node: NodeId) -> Continued | None:
@@ -128,7 +153,10 @@ def _answer(part: AnswerPart) -> ClientAnswer:
 
 
 def lost_reads(
-    before: ObservedState, event: AdapterEvent, after: ObservedState, answers: Sequence[ReadReady]
+    before: ObservedState,
+    event: AdapterEvent,
+    after: ObservedState,
+    answers: Sequence[ReadReady | ReadValue],
 ) -> tuple[ReadLost, ...]:
     """The reads that a step has dropped without an answer, other than by a crash.
 

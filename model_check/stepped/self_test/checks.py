@@ -50,6 +50,7 @@ from raft_ref import (
 )
 from raft_ref.disk import WriteCompleted
 from spec.describe import members_text
+from spec.observation.key_value import KEY_VALUE, ReadValue
 
 SelfTestVerdict: TypeAlias = Literal["passed", "adapter-failed", "inconclusive"]
 
@@ -339,7 +340,10 @@ def _idle_events(result: SelfTest) -> Iterator[str]:
     if "read" not in result.events:
         return
     sent = (understood(message) for step in steps for message in step.result.messages)
-    if not any(step.result.answers for step in steps):
+    if result.init and KEY_VALUE in result.init.features:
+        if not any(isinstance(each, ReadValue) for step in steps for each in step.result.store):
+            yield "the adapter provides read, but no read returned a value"
+    elif not any(step.result.answers for step in steps):
         yield "the adapter provides read, but no server answered one in read_ready"
     elif not any(isinstance(message, AppendEntriesReply) and message.round for message in sent):
         yield "reads were answered, but no AppendEntriesReply had a round to confirm them"

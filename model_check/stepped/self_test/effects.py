@@ -122,9 +122,8 @@ def _without_effect(names: set[str], steps: Sequence[RecordedStep], servers: int
         type(step.history[-1])
         for step in steps
         if step.result.state != step.before
-        or any(
-            (step.result.messages, step.result.applied, step.result.restored, step.result.answers)
-        )
+        or any((step.result.messages, step.result.applied, step.result.restored))
+        or any((step.result.answers, step.result.store))
     }
 
     def has_effect(name: str) -> bool:

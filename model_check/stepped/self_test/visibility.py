@@ -30,6 +30,7 @@ from model_check.stepped.self_test.checks import SelfTest
 from model_check.stepped.setup import JUDGED_AS_RULES, judgeable
 from raft_ref.tracing import kind_name
 from spec.monitor.run import RuleViolation, rule_violations
+from spec.observation.key_value import KEY_VALUE
 from spec.properties import ALL_PROPERTIES
 from spec.rules import RULES_BY_ID
 
@@ -51,6 +52,8 @@ def visibility(provided: Collection[str], features: Collection[str] = ()) -> Vis
     """Return which mutants of these ``features`` are hidden from an adapter that has only the
     ``provided`` fields and events."""
     bugs = harmful_mutants(features)
+    if KEY_VALUE in provided:  # its state machine is checked by its contents
+        provided = {*provided, "applied"}
     lacking = BASIC_NAMES.union(get_args(OptionalName)).difference(provided)
     return Visibility(
         known=len(bugs),

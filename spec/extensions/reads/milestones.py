@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from raft_ref.events import Event, Output, ReadReady, ReadRequest
 from raft_ref.types import Leader, NodeState
+from spec.observation.key_value import ReadValue
 from spec.properties.figure_3 import RaftStep
 from spec.property_forms import Milestone
 
 
 def answers_read(step: RaftStep) -> bool:
     """Whether the step answers a read."""
-    return any(isinstance(each, ReadReady) for each in step.outputs)
+    return any(isinstance(each, ReadReady | ReadValue) for each in step.outputs)
 
 
 def _read_at_new_leader(step: RaftStep) -> bool:

@@ -110,7 +110,9 @@ class WriteHistory:
             self._origins = self._origins.put(appended, (node, clients.end))
         own = _take_own(answers, write, is_alone=not clients.unanswered, is_first=not old.total)
         is_refused = own is not None and own.outcome == "refused"
-        is_placed = own is not None and own.outcome in ("accepted", "committed")
+        is_placed = (
+            own is not None and own.outcome in ("accepted", "committed") and own.index is not None
+        )
         counts = old.refused + is_refused, old.placed + is_placed
         new = _WriteRequests(old.servers | {node}, old.total + 1, appended, old.committed, *counts)
         self._requests = self._requests.put(write, new)
@@ -174,8 +176,8 @@ class WriteHistory:
         """Note what ``answer`` says of an index; its request is known to be ``appended`` there."""
         if answer.outcome == "refused" and appended:
             answer = replace(answer, index=appended[0], term=appended[1])
-        elif answer.outcome in ("refused", "unknown"):
-            return
+        elif answer.outcome in ("refused", "unknown") or answer.index is None:
+            return  # `spec.properties.key_value` judges an acknowledgement without an index
         index = answer.index or 0
         promise = IndexPromise(step.node, answer, self._clients[step.node].crashes, is_new)
         if appended and (entry := _misplaced(answer, appended[0], step.after.log)):

@@ -1,0 +1,49 @@
+"""The field ``key_value`` of a reply, and its translation into the outputs of a step."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from model_check.encoding.values import Natural, ProtocolPart
+from spec.observation.key_value import AppliedCommands, Contents, KeyWrite, ReadValue, StoreOutput
+
+
+class KeyWritePart(ProtocolPart, frozen=True, kw_only=True):
+    """The effect of the command that is proposed in this step."""
+
+    key: str
+    deletes: bool = False
+
+
+class ReadValuePart(ProtocolPart, frozen=True, kw_only=True):
+    """A read that has returned a command, or null for a key without a value."""
+
+    read: Natural
+    key: str
+    value: str | None
+    lease: Natural | None = None
+    """The term of a leader whose lease may have justified the answer."""
+
+
+class KeyValuePart(ProtocolPart, frozen=True, kw_only=True):
+    """What a step shows of a key-value store."""
+
+    write: KeyWritePart | None = None
+    reads: tuple[ReadValuePart, ...] = ()
+    applied: tuple[str, ...] = ()
+    contents: dict[str, str] | tuple[str, ...] | None = None
+    """The state machine: the value of each key, or all commands in their order."""
+    covers_snapshot: bool = False
+
+
+def store_outputs(part: KeyValuePart) -> Iterator[StoreOutput]:
+    """The outputs that ``part`` describes."""
+    if part.write:
+        yield KeyWrite(part.write.key, part.write.deletes)
+    if part.applied:
+        yield AppliedCommands(part.applied)
+    if isinstance(part.contents, dict):
+        yield Contents(tuple(sorted(part.contents.items())), (), part.covers_snapshot)
+    elif part.contents is not None:
+        yield Contents(None, part.contents, part.covers_snapshot)
+    yield from (ReadValue(each.read, each.key, each.value, each.lease) for each in part.reads)

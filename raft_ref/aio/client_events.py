@@ -1,0 +1,37 @@
+"""The events that concern clients and the state machine, as functions for `Machine.run`."""
+
+from __future__ import annotations
+
+from raft_ref.aio import timers
+from raft_ref.aio.process import Process
+
+
+def read(process: Process, number: int, lease: int | None = None) -> None:
+    """A client reads. ``lease`` is the term of a lease that the server may hold."""
+    process.clients.read(number)
+    process.clients.reading[number] = lease
+    process.settle()
+
+
+def late_read(process: Process, number: int, timeouts: float = 1.0) -> None:
+    """A client reads after some election ``timeouts``, in which no message has arrived."""
+    end = process.loop.now + timeouts * process.traits.election_timeout
+    for _ in timers.ticks(process, end - process.loop.now):
+        if process.state.role != "leader":
+            break
+    else:
+        process.loop.advance(end)
+    read(process, number)
+
+
+def take_snapshot(process: Process) -> None:
+    """The application asks for a snapshot."""
+    process.clients.take_snapshot()
+    process.settle()
+
+
+def short_wait(process: Process) -> None:
+    """Let time pass for the tasks that poll the commit index, but less than an election takes."""
+    for _ in timers.ticks(process, process.traits.election_timeout / 2):
+        if process.sent or process.loop.jobs:
+            return

@@ -1,0 +1,90 @@
+"""Reports what the clients of a server see, in the terms of the adapter protocol.
+
+One event may cause several steps. Its results are reported with the last of them, so that the
+checker has seen the commit before the answer.
+"""
+
+from __future__ import annotations
+
+from raft_ref.adapter import Json
+from raft_ref.aio.clients import defines
+from raft_ref.aio.process import Process
+
+
+class ClientReports:
+    """The reports of one start of a server."""
+
+    def __init__(self, process: Process) -> None:
+        self._process, self._clients = process, process.clients
+        self._traits, self._server = process.traits.clients, process.server
+        self.effect: Json | None = None
+        """That of the command which the current event proposes."""
+        self._contents: object = None
+        self._waited_at = 0, 0
+        """The commit index and the snapshot's index, when time last passed for them."""
+
+    def left_out(self) -> list[str]:
+        """The parts of a Raft that are not checked, each with the method that would add it."""
+        server, traits = self._server, self._traits
+        remedy = "client_write never returned True"
+        remedy = remedy if defines(server, "client_write") else "add client_write"
+        is_checked = {
+            f"replies to writes ({remedy})": traits.acknowledges,
+            "reads (add client_read)": defines(server, "client_read"),
+            "applying (add applied_state)": (
+                defines(server, "applied_state") or traits.reports_applied
+            ),
+            "snapshots (add last_included)": defines(server, "last_included"),
+            "membership changes (write an adapter)": False,
+        }
+        if defines(server, "last_included"):
+            is_checked["snapshots' contents (add applied_state)"] = defines(server, "applied_state")
+        if traits.has_lease:
+            is_checked["elections during a lease"] = False
+        return [part for part in is_checked if not is_checked[part]]
+
+    def awaits_time(self) -> bool:
+        """Whether a task may be polling for a commit that has happened."""
+        traits, clients, state = self._traits, self._clients, self._process.state
+        polls = traits.applies_late or (
+            traits.answers_late and (clients.writing or clients.reading)
+        )
+        return bool(polls) and (state.commit_index, state.snapshot_index) != self._waited_at
+
+    def note_wait(self) -> None:
+        """Note that time passes now."""
+        self._waited_at = self._process.state.commit_index, self._process.state.snapshot_index
+
+    def pending_reads(self) -> list[int]:
+        """The reads whose answer may still be reported."""
+        return sorted([*self._clients.reading, *(each["read"] for each in self._clients.values)])
+
+    def take_answers(self) -> list[Json]:
+        """The answers to writes that can be reported now."""
+        if self._process.steps.finished:
+            return []
+        answers, self._clients.answers = self._clients.answers, []
+        return answers
+
+    def take_report(self, *, is_idle: bool) -> Json:
+        """The field ``key_value``. Unless the server ``is_idle``, a task may be halfway through a
+        change of the state machine."""
+        clients, effect, self.effect = self._clients, self.effect, None
+        report: Json = {"write": effect} if effect else {}
+        if self._process.steps.finished:
+            return report
+        if clients.values:
+            report["reads"], clients.values = clients.values, []
+        if clients.applied:
+            applied, clients.applied = clients.applied, []
+            report |= {"applied": applied} if self._traits.reports_applied else {}
+        if is_idle and defines(self._server, "applied_state"):
+            with self._process.entered():
+                self._server.activate()
+                contents = clients.contents()
+            if contents != self._contents:
+                # A state machine that is empty after a start may load its snapshot later.
+                is_current = not self._traits.applies_late and (contents or self._contents)
+                report |= {"contents": contents, "covers_snapshot": bool(is_current)}
+                self._contents = contents
+        return report

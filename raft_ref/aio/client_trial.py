@@ -1,0 +1,127 @@
+"""Learns the `ClientTraits` of a Raft from a few writes and reads on spare servers.
+
+It also stops a class that misreads its Raft, whose findings would be false. Two writes are tried,
+so that a bug which concerns only the first entry is left to the check.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from contextlib import ExitStack
+from typing import NoReturn, TypeAlias
+
+from raft_ref.adapter import Unsupported
+from raft_ref.aio import client_events, timers
+from raft_ref.aio.clients import SHARED_KEY, defines
+from raft_ref.aio.machine import Machine, Setup, spare_machine
+from raft_ref.aio.process import Process
+
+Exchange: TypeAlias = Callable[[dict[int, Machine], Machine], None]
+"""Delivers the messages of one machine, and all that follow from them."""
+
+_COMMANDS = "v1", "v3"
+"""Both write the shared key."""
+_HEARTBEATS, _LONGEST_LEASE = 4, 30
+
+
+def try_clients(setup: Setup, exchange: Exchange) -> None:
+    """Fill in ``setup.traits.clients``.
+
+    Raises:
+        Unsupported: if the optional methods of the user's class do not fit the Raft.
+    """
+    with ExitStack() as stack:
+        cluster = {each: stack.enter_context(spare_machine(setup, each)) for each in setup.nodes}
+        for machine in [*cluster.values()] * 2:
+            machine.run(timers.election_timeout)
+            exchange(cluster, machine)
+            if machine.process.state.role == "candidate":
+                machine.run(timers.await_poll)
+            if machine.process.state.role == "leader":
+                _Trial(cluster, machine, exchange).run()
+                return
+
+
+class _Trial:
+    def __init__(self, cluster: dict[int, Machine], leader: Machine, exchange: Exchange) -> None:
+        self._cluster, self._leader, self._exchange = cluster, leader, exchange
+        self._server, self._traits = leader.process.server, leader.setup.traits.clients
+        self._followers = [each for each in cluster.values() if each is not leader]
+
+    def run(self) -> None:
+        if defines(self._server, "client_read") and not defines(self._server, "client_write"):
+            self._refuse("client_read() needs client_write(key, value), too")
+        self._event(self._leader, timers.heartbeat_timeout)
+        if all([*map(self._write, _COMMANDS)]):
+            self._try_state_machines()
+            if defines(self._server, "client_read"):
+                self._try_reads()
+
+    def _event(self, machine: Machine, event: Callable[..., None], *args: object) -> None:
+        machine.run(event, *args)
+        self._exchange(self._cluster, machine)
+
+    def _write(self, command: str) -> bool:
+        """Return whether the leader has committed an entry for it."""
+        process = self._leader.process
+        before = process.state.last_index
+        self._event(self._leader, Process.propose, command)
+        appended = []
+        for _ in range(_HEARTBEATS):
+            appended += process.state.between(before, process.state.last_index)
+            is_committed = process.state.commit_index >= process.state.last_index > before
+            self._traits.answers_late |= is_committed and process.clients.writing > 0
+            self._event(self._leader, timers.heartbeat_timeout)
+        self._traits.acknowledges |= any(
+            each["outcome"] == "committed" for each in process.clients.answers
+        )
+        if defines(self._server, "client_write"):
+            if process.state.last_index == before and (error := process.clients.last_error):
+                self._refuse(f"client_write() raises {error!r} at a leader")
+            if appended and all(each["command"] != command for each in appended):
+                self._refuse(f"entry() must return (term, command): no entry shows {command!r}")
+        return process.state.commit_index >= process.state.last_index > before
+
+    def _try_state_machines(self) -> None:
+        machines = self._cluster.values()
+        before = [each.run(_shown) for each in machines]
+        for machine in self._followers:
+            self._event(machine, client_events.short_wait)
+        shown = [each.run(_shown) for each in machines]
+        # A sole server applies during its heartbeats, so nothing shows whether it has to wait.
+        self._traits.applies_late = shown != before or not self._followers
+        self._traits.lists_commands |= isinstance(shown[0][0], list)
+        if defines(self._server, "applied_state") and not any(contents for contents, _ in shown):
+            self._refuse(
+                f"applied_state() shows nothing of the committed writes {_COMMANDS}: return the "
+                f"dict that has the key {SHARED_KEY!r}, or a list of the applied commands"
+            )
+
+    def _try_reads(self) -> None:
+        leader, clients = self._leader, self._leader.process.clients
+        leader.run(client_events.read, 1)
+        is_local = bool(clients.values and self._followers)
+        self._exchange(self._cluster, leader)
+        for _ in range(_HEARTBEATS * bool(clients.reading)):
+            self._event(leader, timers.heartbeat_timeout)
+        if not clients.values and not clients.reading:
+            self._refuse(f"client_read() raises {clients.last_error!r} at a leader")
+        for machine in leader, *self._followers[:1]:
+            self._event(machine, client_events.read, 2)
+            values = [each["value"] for each in machine.process.clients.values]
+            if values and not any(values):
+                self._refuse(
+                    f"client_read({SHARED_KEY!r}) returns None at a {machine.process.state.role}, "
+                    "although the key has a value: raise an exception if the Raft refuses a read"
+                )
+        if is_local:  # without a lease, that is a bug for the check to find
+            clients.values.clear()
+            leader.run(client_events.late_read, 3, _LONGEST_LEASE)
+            self._traits.has_lease = not clients.values
+
+    def _refuse(self, problem: str) -> NoReturn:
+        raise Unsupported(f"{type(self._server).__name__}.{problem}")
+
+
+def _shown(process: Process) -> tuple[object, list[str]]:
+    return process.clients.contents(), [*process.clients.applied]

@@ -1,0 +1,167 @@
+"""The clients of one server: makes the calls of the user's class, and notes what they return.
+
+A command such as ``v3`` is also the value that it writes. Most commands write one key, which all
+reads ask for. The others keep a key of their own, so that a snapshot which loses them is noticed.
+The checker judges the results, in `spec.properties.key_value`.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import dataclass
+from functools import partial
+from typing import TYPE_CHECKING, Any, NoReturn
+
+from raft_ref.adapter import Json
+from raft_ref.aio.errors import WriteRefused, is_mistake, refuse
+from raft_ref.aio.server import Server
+from raft_ref.aio.values import COMMAND, commands_in
+
+if TYPE_CHECKING:
+    from raft_ref.aio.process import Process
+
+SHARED_KEY = "x"
+_KEY = re.compile(rf"{SHARED_KEY}|k\d+")
+
+
+@dataclass
+class ClientTraits:
+    """What `client_trial` has found out about a Raft."""
+
+    acknowledges: bool = False
+    reports_applied: bool = False
+    lists_commands: bool = False
+    """Whether the state machine keeps all commands in order, and not the last one of each key."""
+    applies_late: bool = False
+    """Whether the state machine follows a commit only once time has passed."""
+    answers_late: bool = False
+    """Likewise, for the answers to clients."""
+    has_lease: bool = False
+
+
+def defines(server: Server | type[Server], method: str) -> bool:
+    """Whether the user's class has this optional method."""
+    return callable(getattr(server if isinstance(server, type) else type(server), method, None))
+
+
+def shows_clients(server: Server | type[Server], traits: ClientTraits) -> bool:
+    """Whether the user's class shows anything of clients or of the state machine."""
+    methods = "client_write", "client_read", "applied_state"
+    return traits.reports_applied or any(defines(server, each) for each in methods)
+
+
+class Clients:
+    """Collects the answers and applied commands of one start of a server."""
+
+    def __init__(self, process: Process) -> None:
+        self._process, self._server, self._traits = process, process.server, process.traits.clients
+        self._server._note_applied = self._note_applied
+        self.answers: list[Json] = []
+        self.values: list[Json] = []
+        self.applied: list[str] = []
+        """These three lists have what is not yet reported."""
+        self.reading: dict[int, int | None] = {}
+        """The open reads, each with the term of a lease that may justify its answer."""
+        self.writing = 0
+        self.last_error: Exception | None = None
+
+    def effect(self, command: str) -> Json | None:
+        """The key that ``command`` writes or deletes; None if the user's class chooses it."""
+        if not defines(self._server, "client_write"):
+            return None
+        number = int(command[1:]) if COMMAND.fullmatch(command) else 1
+        shows_keys = defines(self._server, "applied_state") and not self._traits.lists_commands
+        if number % 3 != 2 or not shows_keys:
+            return {"key": SHARED_KEY}
+        # v5 deletes what v2 has written, v14 what v11 has, and so on. The key names the deletion.
+        if defines(self._server, "client_delete") and number % 9 != 8:
+            is_deletion = number % 9 == 5
+            return {"key": f"k{number + 3 * (not is_deletion)}", "deletes": is_deletion}
+        return {"key": f"k{number}"}
+
+    def write(self, command: str, effect: Json) -> None:
+        """Start the write that has this `effect`."""
+        name = "client_delete" if effect.get("deletes") else "client_write"
+        arguments = [effect["key"]] if effect.get("deletes") else [effect["key"], command]
+        self.writing += 1
+        self._call(name, arguments, partial(self._end_write, name, command))
+
+    def _end_write(self, name: str, command: str, result: object, error: Exception | None) -> None:
+        self.writing -= 1
+        if error:
+            self._process.forget_command(command)
+        if isinstance(error, WriteRefused):
+            self.answers.append({"command": command, "outcome": "refused"})
+        elif result is True:
+            self.answers.append({"command": command, "outcome": "committed"})
+        elif result is not None and result is not False:
+            self._refuse(name, result, "return True if the Raft acknowledges it, or else False")
+
+    def read(self, number: int) -> None:
+        """Start a read."""
+        self.reading[number] = None
+        self._call("client_read", [SHARED_KEY], partial(self._end_read, number))
+
+    def _end_read(self, number: int, result: object, error: Exception | None) -> None:
+        lease = self.reading.pop(number)
+        if error is None:
+            values = commands_in(result)
+            if not values and result not in (None, "", b"", []):
+                advice = "return the value alone, None for a missing key, and raise a refusal"
+                self._refuse("client_read", result, advice)
+            value = values[-1] if values else None
+            self.values.append({"read": number, "key": SHARED_KEY, "value": value, "lease": lease})
+
+    def take_snapshot(self) -> None:
+        """Ask the server for a snapshot."""
+        self._call("take_snapshot", [], lambda *_: None)
+
+    def _call(
+        self, name: str, arguments: list[str], end: Callable[[Any, Exception | None], None]
+    ) -> None:
+        """Start a method. An exception is a refusal, unless it shows a mistake."""
+        leads = self._process.state.role == "leader"
+
+        def done(result: object, error: Exception | None) -> None:
+            if name == "client_read" and isinstance(error, KeyError) and [*error.args] == arguments:
+                error = None
+            if error and is_mistake(error) and (leads or not isinstance(error, AssertionError)):
+                raise error
+            self.last_error = error or self.last_error
+            end(result, error)
+
+        self._process.spawn_client(getattr(self._server, name), *arguments, done=done)
+
+    def _note_applied(self, command: object) -> None:
+        """Note a command that the state machine gets. Only the checker's commands count."""
+        if found := self._process.outbox.states.client_command(command):
+            self.applied.append(found)
+            self._traits.reports_applied |= self._process.traits.is_learning
+
+    def contents(self) -> dict[str, str] | list[str] | None:
+        """The state machine, in the form of the protocol; None if the class does not show it."""
+        if not defines(self._server, "applied_state"):
+            return None
+        try:
+            state = self._server.applied_state()
+        except Exception as error:
+            refuse(f"{type(self._server).__name__}.applied_state() fails with {error!r}")
+        if not isinstance(state, Mapping):
+            if isinstance(state, str | bytes | set) or not isinstance(state, Iterable):
+                self._refuse("applied_state", state, "return a dict, or a list of commands")
+            return [*filter(None, map(self._process.outbox.states.client_command, state))]
+        if not defines(self._server, "client_write"):
+            self._refuse("applied_state", state, "for a dict, define client_write(key, value), too")
+        named = (
+            (key.decode("latin-1") if type(key) is bytes else key, state[key]) for key in state
+        )
+        found = {key: commands_in(it) for key, it in named if _KEY.fullmatch(str(key))}
+        if self._process.traits.is_learning and len({*found.get(SHARED_KEY, ())}) > 1:
+            self._traits.lists_commands = True  # a write appends to its key
+        if self._traits.lists_commands:
+            return found.get(SHARED_KEY, [])
+        return {key: values[-1] for key, values in found.items() if values}
+
+    def _refuse(self, method: str, result: object, advice: str) -> NoReturn:
+        refuse(f"{type(self._server).__name__}.{method}() returns {result!r:.200}: {advice}")

@@ -1,0 +1,69 @@
+"""What clients see of a key-value store, as outputs of a step. None of it names a log index."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TypeAlias
+
+from raft_ref.events import ReadLost
+from raft_ref.types import Command, Term
+
+KEY_VALUE = "key_value"
+"""The name by which an adapter declares these observations."""
+
+
+@dataclass(frozen=True, slots=True)
+class KeyWrite:
+    """The command of this step's request sets ``key`` to the command itself, or deletes it."""
+
+    key: str
+    deletes: bool = False
+
+    def __str__(self) -> str:
+        return f"its client {'deletes' if self.deletes else 'writes'} {self.key}"
+
+
+@dataclass(frozen=True, slots=True)
+class ReadValue(ReadLost):
+    """A read returns ``value``. For the rules, which judge read indexes, the read merely ends."""
+
+    key: str
+    value: Command | None
+    lease: Term | None = None
+    """The term of a leader whose lease, by its own clock, may have justified the answer."""
+
+    def __str__(self) -> str:
+        return f"answers read {self.id} with {self.key} = {self.value}"
+
+
+@dataclass(frozen=True, slots=True)
+class AppliedCommands:
+    """The server has passed these commands to its state machine."""
+
+    commands: tuple[Command, ...]
+
+    def __str__(self) -> str:
+        return f"applies {', '.join(self.commands)}"
+
+
+@dataclass(frozen=True, slots=True)
+class Contents:
+    """The whole state machine: the value of each key, or else a list of all its commands."""
+
+    values: tuple[tuple[str, Command], ...] | None
+    commands: tuple[Command, ...] = ()
+    covers_snapshot: bool = False
+    """Whether it is known to have loaded the server's snapshot."""
+
+    @property
+    def text(self) -> str:
+        """The contents as Python would show them, without quotes."""
+        if self.values is None:
+            return f"[{', '.join(self.commands)}]"
+        return "{" + ", ".join(f"{key}: {value}" for key, value in self.values) + "}"
+
+    def __str__(self) -> str:
+        return f"has the state {self.text}"
+
+
+StoreOutput: TypeAlias = KeyWrite | ReadValue | AppliedCommands | Contents

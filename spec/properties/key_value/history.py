@@ -1,0 +1,232 @@
+"""Judges the answers and state machines of a run against its committed commands.
+
+The log orders the writes, so no search for a linearization is needed. A read must return the value
+at some position from the last one that a client had seen when the read began.
+"""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from raft_ref.events import ClientRequest, ReadRequest, Receive, Restart
+from raft_ref.messages import InstallSnapshot
+from raft_ref.types import Command, Entry, Index, Leader, NodeId, ReadId, Term
+from spec.describe import indexed_entry
+from spec.observation.answers import ClientAnswer
+from spec.observation.changed import shallow_copy
+from spec.observation.key_value import AppliedCommands, Contents, KeyWrite, ReadValue
+from spec.properties.answers.shared_map import SharedMap
+from spec.properties.figure_3 import RaftStep, newly_committed
+from spec.properties.key_value.writes import (
+    CommittedWrite,
+    position_at,
+    positions_after,
+    positions_of_commands,
+    positions_of_values,
+)
+
+ANSWERS, READS, ORDER = "ClientAnswers", "LinearizableReads", "StateMachineOrder"
+
+
+class _Replica(NamedTuple):
+    """The state machine of one server."""
+
+    committed: Index = 0
+    """The last index that the server has ever known to be committed."""
+    loadable: Index = 0
+    """The end of the last snapshot that it has received, or started with."""
+    shown: int = 0
+    """The least position that fits its last `Contents` since its start."""
+    applied: frozenset[int] = frozenset({0})
+    """The positions that fit its `AppliedCommands` since its start."""
+    most_applied: int = 0
+
+
+_NEW_REPLICA = _Replica()
+
+
+class StoreHistory:
+    """The memory of all three properties, in a cluster of this many ``servers``. Only `after`
+    changes one, and only its own new copy."""
+
+    def __init__(self, servers: int) -> None:
+        self.broken: dict[str, str] = {}
+        """The first violation of each property."""
+        self._servers = servers
+        self._requests: SharedMap[Command, tuple[str | None, Command | None]] = SharedMap()
+        """The key and the value of each command."""
+        self._writes: tuple[CommittedWrite, ...] = ()
+        self._first: SharedMap[Command, int] = SharedMap()
+        self._committed: Index = 0
+        self._has_gap = False
+        """Whether entries were committed that no step has shown, which violates
+        `SnapshotsAreCommitted`. Nothing is judged then."""
+        self._seen = 0
+        """The last position that an answer to a write or a read has shown to a client."""
+        self._reads: SharedMap[tuple[NodeId, ReadId], int] = SharedMap()
+        """For each read, `_seen` when it began."""
+        self._replicas: dict[NodeId, _Replica] = {}
+        self._stored: SharedMap[tuple[NodeId, Term], Index] = SharedMap()
+        """The last entry of a term that a server has held within that term."""
+        self._anticipated: SharedMap[Index, Entry] = SharedMap()
+        """The entries that a majority had stored, and no commit index covered, at an answer."""
+        self._last_leader: Term = 0
+
+    def after(self, step: RaftStep) -> StoreHistory:
+        """The history with one more step."""
+        new = shallow_copy(self)
+        new._note_request(step)
+        new._note_state(step)
+        if not new._has_gap:
+            new._judge(step)
+        return new
+
+    def _fail(self, name: str, explanation: str) -> None:
+        self.broken = {name: explanation, **self.broken}
+
+    def _update(self, node: NodeId, replica: _Replica) -> None:
+        self._replicas = {**self._replicas, node: replica}
+
+    # --- what has happened -----------------------------------------------------------------------
+
+    def _note_request(self, step: RaftStep) -> None:
+        if isinstance(step.event, ReadRequest):
+            self._reads = self._reads.put((step.node, step.event.id), self._seen)
+        elif isinstance(step.event, ClientRequest):
+            outputs: tuple[object, ...] = step.outputs
+            write = next((each for each in outputs if isinstance(each, KeyWrite)), None)
+            value = None if write and write.deletes else step.event.command
+            self._requests = self._requests.put(
+                step.event.command, (write.key if write else None, value)
+            )
+
+    def _note_state(self, step: RaftStep) -> None:
+        state, log, event = step.after, step.after.log, step.event
+        if (start := step.before).commit_index > self._committed:  # a run may begin with commits
+            self._committed = first = max(self._committed, start.log.snapshot_index)
+            for index, entry in enumerate(start.log.between(first, start.commit_index), first + 1):
+                self._commit(index, entry)
+        for index, entry in newly_committed(step):
+            self._commit(index, entry)
+        self._has_gap |= min(state.commit_index, log.last_index) > self._committed
+        if isinstance(state.role, Leader):
+            self._last_leader = max(self._last_leader, state.current_term)
+        if log is not step.before.log and log.last_term == state.current_term:
+            self._stored = self._stored.put((step.node, state.current_term), log.last_index)
+        replica = self._replicas.get(step.node, _NEW_REPLICA)
+        if isinstance(event, Restart):
+            # A durable state machine resumes where it was, and a volatile one earlier.
+            resumed = frozenset(range(replica.most_applied + 1))
+            replica = replica._replace(loadable=log.snapshot_index, shown=0, applied=resumed)
+        elif isinstance(event, Receive) and isinstance(event.message, InstallSnapshot):
+            loadable = max(replica.loadable, event.message.last_included_index)
+            replica = replica._replace(loadable=loadable)
+        known = max(replica.committed, replica.loadable, state.commit_index, log.snapshot_index)
+        self._update(step.node, replica._replace(committed=known))
+
+    def _commit(self, index: Index, entry: Entry) -> None:
+        if index <= self._committed:
+            if (answered := self._anticipated.get(index)) and answered != entry:
+                lost, kept = indexed_entry(index, answered), indexed_entry(index, entry)
+                self._fail(ANSWERS, f"an answer relied on {lost}, but {kept} is committed")
+            return
+        self._has_gap |= index > self._committed + 1
+        self._committed, command = index, entry.payload
+        if command is not None and (request := self._requests.get(command)):
+            is_repetition = self._first.get(command) is not None
+            self._writes += (CommittedWrite(index, command, *request, is_repetition),)
+            if not is_repetition:
+                self._first = self._first.put(command, len(self._writes))
+
+    def _commit_by_majority(self, step: RaftStep) -> None:
+        """An entry is committed once its leader has replicated it on a majority (§5.3), even if
+        that leader moves its commit index only later."""
+        log, term = step.after.log, step.after.current_term
+        stored = sorted(self._stored.get((it, term)) or 0 for it in range(1, self._servers + 1))
+        last, first = stored[(self._servers - 1) // 2], max(self._committed, log.snapshot_index)
+        if last > first and log.term_at(last) == term:
+            for index, entry in enumerate(log.between(first, last), start=first + 1):
+                self._commit(index, entry)
+                self._anticipated = self._anticipated.put(index, entry)
+            self._update(step.node, self._replicas[step.node]._replace(committed=last))
+
+    # --- what is observed ------------------------------------------------------------------------
+
+    def _judge(self, step: RaftStep) -> None:
+        outputs: tuple[object, ...] = step.outputs
+        for each in outputs:
+            if isinstance(each, ClientAnswer) and each.outcome == "committed" and each.command:
+                self._judge_answer(step, each.command)
+        for each in outputs:
+            if isinstance(each, AppliedCommands):
+                for command in each.commands:
+                    self._judge_applied(step.node, command)
+            elif isinstance(each, Contents):
+                self._judge_contents(step, each)
+            elif isinstance(each, ReadValue):
+                self._judge_read(step.node, each)
+
+    def _judge_answer(self, step: RaftStep, command: Command) -> None:
+        if self._first.get(command) is None:
+            self._commit_by_majority(step)
+        if (position := self._first.get(command)) is None:
+            self._fail(ANSWERS, f"S{step.node} acknowledged {command!r}, which is not committed")
+        else:
+            self._seen = max(self._seen, position)
+
+    def _judge_read(self, node: NodeId, read: ReadValue) -> None:
+        least = self._reads.get((node, read.id)) or 0
+        writes = [(at, it) for at, it in enumerate(self._writes, start=1) if it.key == read.key]
+        due = max((at for at, it in writes if at <= least and not it.is_repetition), default=0)
+        fitting = [0] * (read.value is None) + [at for at, it in writes if it.value == read.value]
+        answered = f"S{node} answered a read with {read.key} = {read.value}"
+        if not fitting:
+            self._fail(READS, f"{answered}, which no committed entry writes")
+        elif fitting[-1] >= due:
+            self._seen = max(self._seen, next(at for at in fitting if at >= due))
+        # With clocks that run alike, a lease ends before another leader is elected.
+        elif read.lease is None or read.lease >= self._last_leader:
+            missed = self._writes[due - 1].command
+            self._fail(READS, f"{answered}, but a client had seen {missed!r} before the read began")
+
+    def _judge_applied(self, node: NodeId, command: Command) -> None:
+        replica, writes = self._replicas[node], self._writes
+        position, most = min(replica.applied), position_at(writes, replica.committed)
+        starts = replica.applied.union(range(position, position_at(writes, replica.loadable) + 1))
+        following = frozenset(it for it in positions_after(writes, starts, command) if it <= most)
+        if following:
+            most_applied = max(replica.most_applied, *following)
+            self._update(node, replica._replace(applied=following, most_applied=most_applied))
+            return
+        first = self._first.get(command)
+        if first is None or first > most:
+            problem = "before it knows it to be committed"
+        elif first <= position:
+            problem = "again"
+        else:
+            problem = f"without {writes[min(max(starts), first - 1)].command!r}, which precedes it"
+        self._fail(ORDER, f"S{node} applies {command!r} {problem}")
+
+    def _judge_contents(self, step: RaftStep, contents: Contents) -> None:
+        replica, writes = self._replicas[step.node], self._writes
+        if contents.values is None:
+            positions = positions_of_commands(writes, contents.commands)
+        else:
+            positions = [*positions_of_values(writes, dict(contents.values))]
+        base = step.after.log.snapshot_index
+        least = max(replica.shown, position_at(writes, base) if contents.covers_snapshot else 0)
+        most = position_at(writes, replica.committed)
+        if fitting := [each for each in positions if least <= each <= most]:
+            self._update(step.node, replica._replace(shown=fitting[0]))
+            return
+        if not positions:
+            listed = ", ".join(each.command for each in writes[-8:])
+            problem = "which no prefix of the committed commands gives"
+            problem += f" ({'..., ' * (len(writes) > 8)}{listed or 'none'})"
+        elif positions[-1] > most:
+            problem = f"but it knows only the entries up to {replica.committed} to be committed"
+        elif positions[-1] < replica.shown:
+            problem = f"although it had applied {writes[replica.shown - 1].command!r}"
+        else:
+            problem = f"without {writes[least - 1].command!r}, which its snapshot must cover"
+        self._fail(ORDER, f"the state machine of S{step.node} is {contents.text}, {problem}")

@@ -1,0 +1,70 @@
+"""The committed commands of a run, and the states to which their prefixes lead.
+
+A *position* is a number of committed commands. A command may be committed twice, if a client or the
+network repeats it. A state machine may apply or ignore such a *repetition*.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_right
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from operator import attrgetter
+from typing import NamedTuple, TypeAlias
+
+from raft_ref.types import Command, Index
+
+
+class CommittedWrite(NamedTuple):
+    """A client's command in the committed log."""
+
+    log_index: Index
+    command: Command
+    key: str | None
+    value: Command | None
+    """None if it deletes the key."""
+    is_repetition: bool
+
+
+Writes: TypeAlias = Sequence[CommittedWrite]
+
+
+def position_at(writes: Writes, index: Index) -> int:
+    """The position after the entries up to ``index``."""
+    return bisect_right(writes, index, key=attrgetter("log_index"))
+
+
+def positions_after(writes: Writes, starts: Iterable[int], command: Command) -> frozenset[int]:
+    """The positions of a state machine that was at one of ``starts``, and applies ``command``."""
+    found = set()
+    for start in starts:
+        for position in range(start, len(writes)):
+            if writes[position].command == command:
+                found.add(position + 1)
+            if not writes[position].is_repetition:
+                break
+    return frozenset(found)
+
+
+def positions_of_commands(writes: Writes, commands: Iterable[Command]) -> list[int]:
+    """The positions of a state machine that has applied exactly ``commands``, in rising order."""
+    position = 0
+    for command in commands:
+        if not (following := positions_after(writes, [position], command)):
+            return []
+        position = min(following)
+    later = (it for it in range(position, len(writes)) if not writes[it].is_repetition)
+    return [*range(position, next(later, len(writes)) + 1)]
+
+
+def positions_of_values(writes: Writes, values: Mapping[str, Command]) -> Iterator[int]:
+    """The positions of a state machine that has exactly ``values``, in rising order."""
+    wrong: set[str | None] = {*values}
+    if not wrong:
+        yield 0
+    for position, write in enumerate(writes, start=1):
+        if write.value == values.get(write.key or ""):
+            wrong.discard(write.key)
+        elif not write.is_repetition:
+            wrong.add(write.key)
+        if not wrong:
+            yield position
