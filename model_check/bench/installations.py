@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import os
+import shutil
 import subprocess
 import sys
 import time
 from collections.abc import Sequence
 from dataclasses import dataclass
+from pathlib import Path
 
 THIS = (sys.executable, "-m", "model_check")
 """The command of this installation."""
@@ -28,6 +30,20 @@ class TimedProcess:
     seconds: float
     processor_seconds: float
     """With those of its children."""
+
+
+def python_of(command: Sequence[str]) -> str:
+    """Return the Python of the installation that ``command`` starts.
+
+    Raises:
+        BenchFailed: if there is none in the directory of its program.
+    """
+    program = Path(shutil.which(command[0]) or command[0])
+    if program.name.startswith("python"):
+        return str(program)
+    if not (python := program.resolve().with_name("python")).exists():
+        raise BenchFailed(f"there is no {python}: name raft-ref in a virtual environment")
+    return str(python)
 
 
 def timed(words: Sequence[str]) -> TimedProcess:

@@ -1,7 +1,9 @@
-"""Times a whole ``conform --depth quick`` of a library, beside another installation of raft-ref."""
+"""Times a whole ``conform --depth quick`` of a library or a Python adapter, beside another
+installation of raft-ref."""
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import suppress
@@ -10,7 +12,7 @@ from itertools import product
 import psutil
 from rich.table import Table
 
-from model_check.bench.installations import BenchFailed, timed
+from model_check.bench.installations import BenchFailed, python_of, timed
 from model_check.present.json.report import Duration, ReportPart
 
 POLL = 0.5
@@ -21,6 +23,7 @@ class QuickCheck(ReportPart, frozen=True, kw_only=True):
     """The cost of checking one library on one seed: for this installation, then for the other."""
 
     library: str
+    """A library's name, or a Python adapter with its arguments."""
     seed: int
     processor_seconds: Sequence[Duration]
     """The time of all processes, without builds."""
@@ -42,14 +45,30 @@ def measure_libraries(
     """
     for library, seed in product(libraries, seeds):
         on_progress(f"{library}, seed {seed}")
-        options = "conform", f"--library={library}", "--depth=quick", f"--seed={seed}"
-        seconds, memory = zip(*(_cost([*command, *options]) for command in commands), strict=True)
+        options = "conform", "--depth=quick", f"--seed={seed}"
+        checks = [[*command, *options, *_naming(library, command)] for command in commands]
+        seconds, memory = zip(*map(_cost, checks), strict=True)
         yield QuickCheck(library=library, seed=seed, processor_seconds=seconds, memory_bytes=memory)
+
+
+def script_in(name: str) -> list[str]:
+    """Return the words of ``name`` if it is a Python file with arguments, and otherwise none."""
+    with suppress(ValueError):
+        if (words := shlex.split(name)) and words[0].endswith(".py"):
+            return words
+    return []
+
+
+def _naming(name: str, command: Sequence[str]) -> list[str]:
+    """Return the last words of a check. A script gets the installation's own Python and kit."""
+    script = script_in(name)
+    return ["--", python_of(command), *script] if script else [f"--library={name}"]
 
 
 def _cost(words: Sequence[str]) -> tuple[float, int]:
     """Return the processor seconds and the peak memory of a check."""
-    timed([*words, "--budget=0.1s"])  # only builds: a budget does not end a build
+    if "--" not in words:
+        timed([*words, "--budget=0.1s"])  # only builds: a budget does not end a build
     with ThreadPoolExecutor(1) as pool:
         check, peak = pool.submit(timed, words), 0
         while not wait([check], POLL).done:
@@ -74,7 +93,7 @@ def _memory_of_children() -> int:
 
 def checks_table(checks: Sequence[QuickCheck]) -> Table:
     """Return a table of the checks, with the ratio of this installation's time to the other's."""
-    table = Table("library", "seed", "processor seconds", "the other's", "ratio", "memory")
+    table = Table("checked", "seed", "processor seconds", "the other's", "ratio", "memory")
     for check in checks:
         own, other = check.processor_seconds
         times = f"{own:.0f}", f"{other:.0f}", f"{own / other:.2f}" if other else ""

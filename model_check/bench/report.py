@@ -50,8 +50,8 @@ class ConformBenchReport(MeasuredReport, frozen=True, kw_only=True):
     """The result if libraries or commits were named. Only then `bugs` and `installations` are
     empty, and `budget` is in processor seconds."""
     checks: Sequence[QuickCheck] = ()
-    """The result in place of `searches` if libraries were named with `--against`. These checks have
-    no budget."""
+    """The result in place of `searches` if libraries or scripts were named with `--against`. These
+    checks have no budget."""
 
 
 class BugsBenchReport(MeasuredReport, frozen=True, kw_only=True):

@@ -10,7 +10,7 @@ from tempfile import TemporaryDirectory
 import click
 
 from model_check.bench.conform import SLIPS, measure_oracles
-from model_check.bench.libraries import checks_table, measure_libraries
+from model_check.bench.libraries import checks_table, measure_libraries, script_in
 from model_check.bench.real_bugs.corpus import select_bugs
 from model_check.bench.real_bugs.measure import BugResult, measure_bugs, measured_by
 from model_check.bench.real_bugs.project import OwnAdapter, compare_speeds
@@ -47,7 +47,7 @@ from raft_ref.entry.systems import require
 
 
 @click.command("conform")
-@click.argument("names", nargs=-1, metavar="[LIBRARY[@VERSION]|COMMIT]...")
+@click.argument("names", nargs=-1, metavar="[LIBRARY[@VERSION]|COMMIT|FILE.py]...")
 @against_option
 @click.option(
     "--bugs",
@@ -97,7 +97,8 @@ def conform_command(
     a bug of bench bugs --list, and LIBRARY both kinds. Each release or commit takes a build, and up
     to twice --seconds for each seed.
 
-    With libraries and --against, both installations run conform --depth quick in turns.
+    With libraries and --against, both installations run conform --depth quick in turns. They can
+    also check a Python adapter, each with its own Python: name it as 'FILE.py [ARGUMENT]...'.
 
     Exit codes: 0 measured; 2 usage, or it could not be measured; 4 interrupted, or an adapter
     failed during a search.
@@ -109,6 +110,8 @@ def conform_command(
         if len(commands := installations(against)) > 1:
             refuse(given("seconds"), "does not apply to the whole checks of --against")
             return _compare_checks(commands, names, sorted({*seeds}), json_path)
+        if scripts := [*filter(script_in, names)]:
+            raise click.UsageError(f"{scripts[0]} is timed beside another release: give --against")
         return bench_searches(names, sorted({*seeds}), seconds, json_path)
     refuse(given("seeds"), "needs a library or a commit")
     with measuring() as on_progress:
@@ -128,10 +131,13 @@ def _compare_checks(
     seeds: Sequence[int],
     json_path: Path | None,
 ) -> int:
-    """Time both installations on the libraries with these ``names``, and report."""
+    """Time both installations on the libraries or scripts with these ``names``, and report."""
     try:
         for name in names:
-            choose(name)
+            if not (script := script_in(name)):
+                choose(name)
+            elif not Path(script[0]).is_file():
+                raise click.UsageError(f"there is no file {script[0]}")
     except TargetError as error:
         raise click.UsageError(f"{error}; for a commit, use bench bugs --against") from None
     with measuring() as on_progress:
