@@ -1,0 +1,86 @@
+//go:build raftref && linux
+
+package network
+
+import (
+	"encoding/json"
+	"fmt"
+	"net"
+	"syscall"
+	"unsafe"
+
+	"raftref/goroutines/link"
+	"raftref/goroutines/wall"
+)
+
+func init() {
+	if !link.Connected() {
+		return
+	}
+	k := newKernel(func(frame []byte) { link.Send(link.Network, frame) })
+	net.RaftrefHost, wall.Socket = k, k.systemCall
+	link.Handle(link.Network, k.input)
+	link.OnStart(link.Network, func(settings []byte) {
+		k.OwnIP = loopback
+		json.Unmarshal(settings, &k.identity)
+	})
+}
+
+func (k *kernel) Open(network string, family, sotype int) net.RaftrefSocket {
+	s := k.open(family, sotype)
+	if s == nil {
+		wall.Refuse(fmt.Sprintf("opens a socket of the network %q", network),
+			"Only tcp, udp and unix are simulated; choose one of them in the adapter.")
+	}
+	return s
+}
+
+func (s *socket) Accept() (net.RaftrefSocket, error) {
+	accepted, err := s.accept()
+	if err != nil {
+		return nil, err
+	}
+	return accepted, nil
+}
+
+// systemCall serves a call on a descriptor from syscall.RawConn. grpc-go sets options and reads so.
+func (k *kernel) systemCall(c wall.Call) (uintptr, syscall.Errno) {
+	s := k.sockets[int(c.Args[0])-firstDescriptor]
+	if s == nil {
+		return ^uintptr(0), syscall.EBADF
+	}
+	n, errno := 0, syscall.Errno(0)
+	switch c.Trap {
+	case syscall.SYS_READ:
+		n, _, errno = s.read(unsafe.Slice((*byte)(c.Pointers[1]), c.Args[2]))
+	case syscall.SYS_WRITE:
+		n, errno = s.write(unsafe.Slice((*byte)(c.Pointers[1]), c.Args[2]), s.remote)
+	case syscall.SYS_SETSOCKOPT:
+		level, name, value := int(c.Args[1]), int(c.Args[2]), 0
+		switch numbers := unsafe.Slice((*int32)(c.Pointers[3]), c.Args[4]/4); {
+		case level == syscall.SOL_SOCKET && name == syscall.SO_LINGER && len(numbers) == 2:
+			if value = int(numbers[1]); numbers[0] == 0 {
+				value = -1
+			}
+		case level == syscall.IPPROTO_IP && name == syscall.IP_ADD_MEMBERSHIP,
+			level == syscall.IPPROTO_IPV6 && name == syscall.IPV6_JOIN_GROUP:
+			wall.Refuse("joins a multicast group", "Give it the addresses of its peers in the adapter.")
+		case len(numbers) > 0:
+			value = int(numbers[0])
+		}
+		errno, _ = s.SetOption(level, name, value).(syscall.Errno)
+	case syscall.SYS_GETSOCKOPT:
+		value := unsafe.Slice((*byte)(c.Pointers[3]), *(*uint32)(c.Pointers[4]))
+		clear(value)
+		if o, ok := simulatedOptions[[2]int{int(c.Args[1]), int(c.Args[2])}]; ok && len(value) >= 4 {
+			*(*int32)(c.Pointers[3]) = int32(s.options[o])
+		}
+	default:
+		wall.Refuse(fmt.Sprintf("makes system call %d on a socket, as File and ReadMsgUDP do", c.Trap),
+			"Only reads, writes and options are simulated; use the methods of net.Conn or net.PacketConn.")
+	}
+	if errno != 0 {
+		return ^uintptr(0), errno
+	}
+	return uintptr(n), 0
+}
