@@ -1,0 +1,111 @@
+// Package goroutines connects an unchanged Raft, with its goroutines, sockets and files, to the
+// checker raft-ref.
+//
+// An adapter is a program that calls [Main]. raft-ref starts it once for each life of each server: a
+// life lasts from a start to the next crash. So global variables belong to one server, and a crash
+// resets them. The clock, the order of goroutines, the network and the disk are simulated, and follow
+// from the seed of the run.
+package goroutines
+
+import (
+	"context"
+	"time"
+
+	"raftref/goroutines/protocol"
+)
+
+// Config describes the cluster. Only ElectionTimeout is needed.
+type Config struct {
+	// ElectionTimeout is the longest time that a follower waits for a leader. The lengths of all
+	// faults are multiples of it.
+	ElectionTimeout time.Duration
+	// Servers fixes the number of first members. By default, that is the project's setting, or else
+	// 3 or 5 by the seed.
+	Servers int
+	// Spares is the number of further servers, which start outside the cluster; see Raft.AddServer.
+	Spares int
+	// IDsFromZero numbers the servers from 0, and not from 1.
+	IDsFromZero bool
+	// Address returns the address of a server, for a Raft with fixed hosts or ports. By default,
+	// server 2 has "127.0.0.1:7002". A server may listen on further ports.
+	Address func(id int) string
+	// Without switches off faults that the Raft does not claim to survive, as in
+	// PowerLosses | Resets. The verdict names them.
+	Without Faults
+	// ForceRestarts crashes and restarts the servers even if they write no files.
+	ForceRestarts bool
+}
+
+// Faults is a set of kinds of faults.
+type Faults = protocol.Faults
+
+const (
+	// Restarts are all crashes: killed processes, and power losses.
+	Restarts = protocol.Restarts
+	// PowerLosses lose or tear what a server has not synced. A killed process keeps it.
+	PowerLosses = protocol.PowerLosses
+	// Resets break TCP connections, so that a server must dial again.
+	Resets = protocol.Resets
+	// LongPauses stop a whole process, which breaks a lease that counts ticks.
+	LongPauses = protocol.LongPauses
+)
+
+// A Command sets a key. No two commands have the same Value, such as "v0017". raft-ref finds it in
+// entries and applied commands of any type and encoding.
+type Command struct{ Key, Value string }
+
+// String returns the command as one text, such as "a=v0017".
+func (c Command) String() string { return c.Key + "=" + c.Value }
+
+// Raft has the calls by which raft-ref uses one server. One of Propose and Write is needed. Each
+// further part lets raft-ref find more.
+//
+// Clients call any server, also a follower, and each call has a goroutine of its own. It may block.
+// Its context ends after a few election timeouts.
+type Raft struct {
+	// Propose submits a command, and promises nothing. It should return an error if this server is
+	// not the leader.
+	Propose func(c Command) error
+	// Write returns nil only if the command is committed. After an error, it may still be committed.
+	Write func(ctx context.Context, c Command) error
+	// Read is a read that claims to be linearizable. It returns "" and nil for a key without a value.
+	Read func(ctx context.Context, key string) (string, error)
+	// Local returns the value of a key in this server's own state machine, which may lag. After the
+	// faults end, all members must come to the same values.
+	Local func(key string) string
+	// Applied returns a slice of the commands that this life has applied. It is polled as State is,
+	// and replaces Server.Apply.
+	Applied func() any
+	// State is called whenever the server's goroutines are all blocked, but not while a fault holds
+	// one of them. It may take the Raft's lock: no sample is taken while another goroutine has it.
+	State func() State
+	// AddServer and RemoveServer change the voters by one server, and return nil once that is
+	// committed. raft-ref adds only spares, and never a server that it has removed.
+	AddServer, RemoveServer func(ctx context.Context, id int) error
+	// Calls has further calls that are safe at any time, such as taking a snapshot, by their names.
+	Calls map[string]func(ctx context.Context) error
+}
+
+// State is a server's state, in the Raft's own types. Leave out any part that is hard to get.
+type State struct {
+	// Term is the current term, of any integer type.
+	Term any
+	// VotedFor is an id or a name. A number up to 0 that is no id, and "", mean no vote.
+	VotedFor any
+	// Role is a name such as "Leader", a fmt.Stringer, or a bool that is true for a leader.
+	Role any
+	// Commit is the index of the last committed entry. For a Raft that counts committed entries,
+	// that is the count, with a FirstIndex of 1.
+	Commit any
+	// Log is a slice of entries, or of pointers to them. Each needs a field such as Term.
+	Log any
+	// FirstIndex is the index of Log[0]: often 1, or 0 for a sentinel, and higher after a snapshot.
+	// It is needed unless the entries have a field Index.
+	FirstIndex any
+}
+
+// An Entry is for the State.Log of a Raft that has no slice of entries with a term.
+type Entry struct {
+	Index, Term uint64
+	Command     any
+}

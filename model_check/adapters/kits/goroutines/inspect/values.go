@@ -1,0 +1,191 @@
+package inspect
+
+import (
+	"encoding/base64"
+	"fmt"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+
+	"raftref/goroutines/protocol"
+)
+
+// Integer returns a number of any integer type. The highest unsigned numbers, which some Rafts use
+// for "none", become negative.
+func Integer(number any) (int64, error) {
+	if result, ok := integer(concrete(reflect.ValueOf(number))); ok {
+		return result, nil
+	}
+	return 0, fmt.Errorf("is %v, of type %[1]T: give an integer", number)
+}
+
+func integer(value reflect.Value) (int64, bool) {
+	switch {
+	case value.CanInt():
+		return value.Int(), true
+	case value.Kind() == reflect.Uint32:
+		return int64(int32(value.Uint())), true
+	case value.CanUint():
+		return int64(value.Uint()), true
+	}
+	return 0, false
+}
+
+// Role returns the role that a name, a fmt.Stringer or a bool ("is the leader") stands for.
+func Role(role any) (string, error) {
+	value := concrete(reflect.ValueOf(role))
+	var name string
+	switch {
+	case !value.IsValid():
+		return protocol.Other, nil
+	case value.Kind() == reflect.Bool && value.Bool():
+		return protocol.Leader, nil
+	case value.Kind() == reflect.Bool:
+		return protocol.Other, nil
+	case value.Kind() == reflect.String:
+		name = value.String()
+	default:
+		stringer, ok := addressable(value).Addr().Interface().(fmt.Stringer)
+		if !ok {
+			return "", fmt.Errorf("is %v, of type %[1]T, which has no name: give a bool, such as state == Leader", role)
+		}
+		name = stringer.String()
+	}
+	name = strings.ToLower(name)
+	switch {
+	case name == "f" || strings.Contains(name, "follow"):
+		return protocol.Follower, nil
+	case strings.Contains(name, "pre"): // a pre-candidate has not voted for itself
+	case name == "c" || strings.Contains(name, "candidat"):
+		return protocol.Candidate, nil
+	case name == "l" || strings.Contains(name, "leader") && !strings.Contains(name, "no"):
+		return protocol.Leader, nil
+	}
+	return protocol.Other, nil
+}
+
+// Vote returns the id that a number or a name stands for, the name itself if it fits no server, or
+// protocol.NoVote.
+func Vote(vote any, addresses map[int]string) (any, error) {
+	value := concrete(reflect.ValueOf(vote))
+	var name string
+	if number, ok := integer(value); ok {
+		name = strconv.FormatInt(number, 10)
+	} else if text, ok := textOf(value); ok {
+		name = text
+	} else if value.IsValid() {
+		return nil, fmt.Errorf("is %v, of type %[1]T: give the id or the name of a server", vote)
+	}
+	id, err := strconv.Atoi(name)
+	if _, isServer := addresses[id]; err == nil && isServer {
+		return id, nil
+	}
+	if name == "" || err == nil && id <= 0 || slices.Contains(noVotes, strings.ToLower(name)) {
+		return protocol.NoVote, nil
+	}
+	for id, address := range addresses {
+		if name == address {
+			return id, nil
+		}
+	}
+	return name, nil
+}
+
+var noVotes = []string{"none", "nil", "null", "nobody", "-"}
+
+func textOf(value reflect.Value) (string, bool) {
+	switch {
+	case value.Kind() == reflect.String:
+		return value.String(), true
+	case value.Kind() == reflect.Slice && value.Type().Elem().Kind() == reflect.Uint8:
+		return string(value.Bytes()), true
+	}
+	return "", false
+}
+
+// Values returns the clients' values in a command or an entry, joined by commas. All else is left
+// out, since it may differ between the servers' copies: a time of arrival, or a client's channel.
+func Values(command any) string { return valuesIn(reflect.ValueOf(command)) }
+
+func valuesIn(command reflect.Value) string {
+	var search valueSearch
+	search.visit(command, 0)
+	return strings.Join(search.found, ",")
+}
+
+type valueSearch struct {
+	found []string
+	// path has the types of the enclosing structs. A further struct of such a type is another
+	// entry, which a pointer to a neighbour or to the whole log leads to.
+	path []reflect.Type
+}
+
+const deepest = 10
+
+func (s *valueSearch) visit(value reflect.Value, depth int) {
+	if text, ok := textOf(value); ok {
+		s.scan(text)
+		return
+	}
+	if depth > deepest {
+		return
+	}
+	switch value.Kind() {
+	case reflect.Pointer, reflect.Interface:
+		s.visit(value.Elem(), depth+1)
+	case reflect.Slice, reflect.Array:
+		for i := range value.Len() {
+			s.visit(value.Index(i), depth+1)
+		}
+	case reflect.Map:
+		before := len(s.found)
+		for entry := value.MapRange(); entry.Next(); {
+			s.visit(entry.Value(), depth+1)
+		}
+		slices.Sort(s.found[before:])
+	case reflect.Struct:
+		if holdsNoCommand(value.Type()) || slices.Contains(s.path, value.Type()) {
+			return
+		}
+		s.path = append(s.path, value.Type())
+		for i := range value.NumField() {
+			s.visit(value.Field(i), depth+1)
+		}
+		s.path = s.path[:len(s.path)-1]
+	}
+}
+
+func holdsNoCommand(kind reflect.Type) bool {
+	path := kind.PkgPath()
+	return path == "time" || path == "sync" || path == "context" || strings.Contains(path, "protobuf/internal")
+}
+
+// scan adds the values in a text, or else those in its Base64, as JSON writes bytes.
+func (s *valueSearch) scan(text string) {
+	if s.scanPlain(text) {
+		return
+	}
+	isForeign := func(r rune) bool {
+		return r > unicode.MaxASCII || !unicode.IsLetter(r) && !unicode.IsDigit(r) && r != '+' && r != '/'
+	}
+	for word := range strings.FieldsFuncSeq(text, isForeign) {
+		if len(word) > protocol.ValueLength {
+			decoded, _ := base64.RawStdEncoding.DecodeString(word)
+			s.scanPlain(string(decoded))
+		}
+	}
+}
+
+func (s *valueSearch) scanPlain(text string) (hasValue bool) {
+	for i := range len(text) {
+		if protocol.BeginsWithValue(text[i:]) {
+			hasValue = true
+			if value := text[i : i+protocol.ValueLength]; !slices.Contains(s.found, value) {
+				s.found = append(s.found, value)
+			}
+		}
+	}
+	return hasValue
+}

@@ -1,0 +1,157 @@
+// Package protocol declares what the world and the adapter in a server's process tell each other.
+// Each Request and each Report is one JSON object.
+package protocol
+
+import (
+	"fmt"
+	"time"
+)
+
+// The kinds of requests. The names of the clients' calls are also kinds of items in a schedule.
+const (
+	Describe  = "describe" // asks for the Description of a cluster with Servers servers
+	Start     = "start"    // has a Setup
+	SlowApply = "slow"     // lets each command keep the state machine busy for up to Timeout
+
+	Write   = "write"
+	Propose = "propose"
+	Read    = "read"
+	Local   = "local"
+	Call    = "call" // Key names one of the adapter's further calls
+	Add     = "add"
+	Remove  = "remove"
+)
+
+// The parts that an adapter may have, besides the clients' calls.
+const (
+	Applied = "applied"
+	State   = "state"
+)
+
+// The roles of a server.
+const (
+	Leader    = "leader"
+	Candidate = "candidate"
+	Follower  = "follower"
+	Other     = "other"
+)
+
+// A Request goes from the world to a server.
+type Request struct {
+	Kind       string
+	ID         int           `json:",omitempty"`
+	Key, Value string        `json:",omitempty"`
+	Member     int           `json:",omitempty"`
+	Servers    int           `json:",omitempty"`
+	Timeout    time.Duration `json:",omitempty"`
+	Setup      *Setup        `json:",omitempty"`
+}
+
+// A Setup tells a new process which server it is.
+type Setup struct {
+	ID, Life  int
+	Members   []int
+	Addresses map[int]string
+	Dir       string
+	Options   map[string]string
+	Seed      uint64
+}
+
+// A Report goes from a server to the world. It has one of its fields.
+type Report struct {
+	Description *Description `json:",omitempty"`
+	Started     *Started     `json:",omitempty"`
+	Answer      *Answer      `json:",omitempty"`
+	Change      *Change      `json:",omitempty"`
+	Applied     *Application `json:",omitempty"`
+}
+
+// MostServers is the size of the largest cluster, with its spares.
+const MostServers = 15
+
+// A Description is the adapter's Config.
+type Description struct {
+	ElectionTimeout time.Duration
+	Members, Spares []int
+	Addresses       map[int]string
+	Without         Faults
+	ForceRestarts   bool
+}
+
+// Faults is a set of kinds of faults.
+type Faults uint
+
+// The kinds of faults that an adapter can switch off.
+const (
+	Restarts Faults = 1 << iota
+	PowerLosses
+	Resets
+	LongPauses
+)
+
+// Started tells that the adapter's start function has returned. It has the parts of the Raft, and the
+// names of its further calls.
+type Started struct{ Has, Calls []string }
+
+// An Answer ends a client's call.
+type Answer struct {
+	ID        int
+	Value     string `json:",omitempty"`
+	HasFailed bool   `json:",omitempty"`
+	Error     string `json:",omitempty"`
+}
+
+// A Change has the parts of a server's state that differ from its last sample.
+type Change struct {
+	Term *int64 `json:"term,omitempty"`
+	// Vote is an id, a name that fits no server, or NoVote.
+	Vote   any        `json:"vote,omitempty"`
+	Role   string     `json:"role,omitempty"`
+	Commit *int64     `json:"commit,omitempty"`
+	Log    *LogChange `json:"log,omitempty"`
+	// LosesLog is set if the log can no longer be told, such as an empty one without a first index.
+	LosesLog bool `json:"loses_log,omitempty"`
+}
+
+// NoVote is the Vote of a server that has not voted.
+const NoVote = false
+
+// A LogChange keeps the entries from index First to before From, and appends Add.
+type LogChange struct {
+	First int64   `json:"first"`
+	From  int64   `json:"from"`
+	Add   []Entry `json:"add"`
+}
+
+// An Entry is a term, and the clients' values in a command, joined by commas.
+type Entry struct {
+	Term   int64
+	Values string `json:",omitempty"`
+}
+
+// An Application is a command that a state machine has applied, or a snapshot that it has restored.
+type Application struct {
+	Index     *int64 `json:",omitempty"`
+	Values    string `json:",omitempty"`
+	IsRestore bool   `json:",omitempty"`
+}
+
+// Value returns the value that the write with this number writes, such as "v0017". Its fixed form
+// can be found in a command of any encoding.
+func Value(number int) string { return fmt.Sprintf("v%04d", number) }
+
+// ValueLength is the length of each Value.
+const ValueLength = 5
+
+// BeginsWithValue reports whether text begins with a Value.
+func BeginsWithValue(text string) bool {
+	if len(text) < ValueLength || text[0] != 'v' {
+		return false
+	}
+	for _, digit := range []byte(text[1:ValueLength]) {
+		if digit < '0' || digit > '9' {
+			return false
+		}
+	}
+	return true
+}

@@ -1,0 +1,80 @@
+package goroutines
+
+import (
+	"math/rand/v2"
+	"time"
+
+	"raftref/goroutines/inspect"
+	"raftref/goroutines/protocol"
+	"raftref/goroutines/scheduler"
+)
+
+// A Server tells the adapter which server to start, and takes its reports of applied commands.
+type Server struct {
+	ID int
+	// Members has the ids of the cluster's first members, in order. Peers has those other than ID.
+	Members, Peers []int
+	// IsSpare is set for a server that is not among Members, and waits for Raft.AddServer.
+	IsSpare bool
+	// Life is 1 at the first start, and one more after each crash.
+	Life int
+	// Dir is the server's directory, and its working directory. It survives crashes.
+	Dir string
+	// Options has the project's options.
+	Options map[string]string
+
+	addresses map[int]string
+	random    *rand.Rand
+	slowest   time.Duration // the longest time that applying a command may take
+}
+
+// Address returns the host and port of a server.
+func (s *Server) Address(id int) string {
+	address, exists := s.addresses[id]
+	if !exists {
+		mistake("Server.Address was called with %d, but no server has that id: the members are %v (see Config.IDsFromZero)", id, s.Members)
+	}
+	return address
+}
+
+// Addresses returns the Address of each of these servers.
+func (s *Server) Addresses(ids []int) []string {
+	addresses := make([]string, len(ids))
+	for i, id := range ids {
+		addresses[i] = s.Address(id)
+	}
+	return addresses
+}
+
+// Apply reports that the state machine applies a command, of any type. In some runs it takes a
+// while, as a slow state machine would.
+func (s *Server) Apply(command any) {
+	if values := inspect.Values(command); values != "" {
+		s.reportApplied(protocol.Application{Values: values})
+	}
+}
+
+// ApplyAt is Apply for a Raft that tells the index, of any integer type.
+func (s *Server) ApplyAt(index, command any) {
+	number := integer("the index of Server.ApplyAt", index)
+	s.reportApplied(protocol.Application{Index: &number, Values: inspect.Values(command)})
+}
+
+// Restore reports that a snapshot replaces the state machine, so that the next command need not
+// follow the last one.
+func (s *Server) Restore() { s.reportApplied(protocol.Application{IsRestore: true}) }
+
+func (s *Server) reportApplied(application protocol.Application) {
+	report(protocol.Report{Applied: &application})
+	if s.slowest > 0 {
+		scheduler.Hold(time.Duration(s.random.Float64() * s.random.Float64() * float64(s.slowest)))
+	}
+}
+
+func integer(what string, number any) int64 {
+	result, err := inspect.Integer(number)
+	if err != nil {
+		mistake("%s %v", what, err)
+	}
+	return result
+}

@@ -1,0 +1,108 @@
+package main
+
+import (
+	"hash/fnv"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"raftref/goroutines/scheduler"
+	"raftref/goroutines/steering"
+)
+
+func now() time.Duration { return scheduler.Now() }
+
+// An action is a function that is due at some time.
+type action struct {
+	at time.Duration
+	// isItem puts it before the other actions of its time. A replay adds its items at the start, and
+	// the planner as it goes, so the order of adding must not decide that.
+	isItem bool
+	do     func()
+}
+
+// A clock runs actions in the order of their times, and else in the order in which they were added.
+type clock struct {
+	actions []action // the next one is last
+	timer   *time.Timer
+	wakeAt  time.Duration
+}
+
+func newClock() clock { return clock{timer: time.NewTimer(time.Hour)} }
+
+func (c *clock) after(delay time.Duration, do func()) { c.add(action{at: now() + delay, do: do}) }
+
+func (c *clock) add(next action) {
+	place := len(c.actions)
+	for ; place > 0; place-- {
+		if other := c.actions[place-1]; other.at > next.at || other.at == next.at && next.isItem && !other.isItem {
+			break
+		}
+	}
+	c.actions = slices.Insert(c.actions, place, next)
+	if next.at < c.wakeAt {
+		c.setTimer(next.at)
+	}
+}
+
+func (c *clock) setTimer(at time.Duration) {
+	c.wakeAt = at
+	c.timer.Reset(at - now())
+}
+
+// runFor lets time pass. It runs no action that is due at the end.
+func (c *clock) runFor(duration time.Duration) {
+	for end := now() + duration; now() < end; {
+		wakeAt := end
+		if last := len(c.actions) - 1; last >= 0 {
+			next := c.actions[last]
+			if next.at <= now() {
+				c.actions = c.actions[:last]
+				next.do()
+				continue
+			}
+			wakeAt = min(end, next.at)
+		}
+		c.setTimer(wakeAt)
+		<-c.timer.C
+		c.wakeAt = 0
+	}
+}
+
+// await lets time pass until a condition holds, and reports whether it did so within patience.
+func (w *world) await(patience time.Duration, holds func() bool) bool {
+	for end := now() + patience; !holds(); w.runFor(w.unit / 10) {
+		if now() >= end {
+			return false
+		}
+		steering.Flush() // raft-ref kills a run whose files do not grow
+	}
+	return true
+}
+
+// stream returns the seed of a stream of random numbers for one purpose. Separate streams keep the
+// removal of an item from disturbing the rest of a run.
+func stream(seed uint64, purpose string, numbers ...int) uint64 {
+	hash := fnv.New64a()
+	hash.Write([]byte(purpose))
+	for _, number := range numbers {
+		hash.Write([]byte{byte(number), byte(number >> 8)})
+	}
+	return rand.NewPCG(seed, hash.Sum64()).Uint64()
+}
+
+func (w *world) dice(purpose string, numbers ...int) steering.Dice {
+	return diceOf(rand.New(rand.NewPCG(stream(w.seed, purpose, numbers...), 0)))
+}
+
+// kindDice returns a stream that the high bits of the seed do not affect. Those vary only the timing.
+func (w *world) kindDice(purpose string) steering.Dice {
+	return diceOf(rand.New(rand.NewPCG(stream(w.seed%(1<<40), purpose), 0)))
+}
+
+type source struct{ *rand.Rand }
+
+func (s source) Int63n(n int64) int64 { return s.Int64N(n) }
+func (s source) Intn(n int) int       { return s.IntN(n) }
+
+func diceOf(random *rand.Rand) steering.Dice { return steering.Dice{Source: source{random}} }

@@ -1,0 +1,181 @@
+package main
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"raftref/goroutines/network"
+	"raftref/goroutines/protocol"
+	"raftref/goroutines/scheduler"
+	"raftref/goroutines/steering"
+)
+
+// faults has the faults that are in force.
+type faults struct {
+	barriers []*item          // the partitions and cuts
+	weather  map[string]*item // by kind
+	// hasInjected is set by the first fault, or the first call that is no read or write.
+	hasInjected bool
+	haveEnded   bool
+}
+
+// prepareFault returns a fault in words, and the function that injects it. That is nil if the fault
+// can have no effect.
+func (w *world) prepareFault(it *item) (text string, inject func()) {
+	names, lasts := serverNames(it.Servers), rounded(it.Lasts)
+	switch it.Kind {
+	case partition:
+		return fmt.Sprintf("a partition cuts off %s for %v", names, lasts), func() { w.block(it, "the partition of "+names+" ends") }
+	case cut:
+		link := "from " + serverNames(it.Servers[:1]) + " to " + serverNames(it.Servers[1:])
+		if it.IsMutual {
+			link = "between " + serverNames(it.Servers[:1]) + " and " + serverNames(it.Servers[1:])
+		}
+		return fmt.Sprintf("no packet passes %s for %v", link, lasts), func() { w.block(it, "packets pass again "+link) }
+	case reset:
+		return "the connections between " + names + " are reset", func() { w.network.Reset(it.Servers[0], it.Servers[1]) }
+	case kill, power, freeze:
+		return w.prepareOutage(it)
+	case delays:
+		text = "some packets are late"
+	case pauses:
+		text = "goroutines pause at random"
+	case slowDisk:
+		text = fmt.Sprintf("a sync takes about %v", rounded(it.Latency))
+	case slowApply:
+		text = fmt.Sprintf("applying a command takes up to %v", rounded(it.Latency))
+	default:
+		w.refuse("the schedule has an item of the unknown kind %q: replay it with the raft-ref that has saved it", it.Kind)
+	}
+	return fmt.Sprintf("for %v, %s", lasts, text), func() {
+		w.setWeather(it.Kind, it)
+		w.after(it.Lasts, func() {
+			if w.weather[it.Kind] == it {
+				w.setWeather(it.Kind, nil)
+			}
+		})
+	}
+}
+
+func (w *world) prepareOutage(it *item) (text string, inject func()) {
+	s := w.server(it.Servers[0])
+	switch it.Kind {
+	case kill:
+		text = fmt.Sprintf("server %d is killed", s.id)
+	case power:
+		text = fmt.Sprintf("server %d loses power", s.id)
+	case freeze:
+		text = fmt.Sprintf("server %d stands still for %v", s.id, rounded(it.Lasts))
+	}
+	if !s.isUp() {
+		return text, nil
+	}
+	if it.Kind == freeze {
+		return text, func() { s.life.process.Suspend(it.Lasts) }
+	}
+	return text, func() {
+		w.noteCondition("restart")
+		if it.Kind == power {
+			w.noteCondition("power loss")
+		}
+		if lost := w.stop(s, it.Kind); lost != "" {
+			noteEvent(object{"server": s.id}, "server %d loses %s", s.id, lost)
+		}
+		lives := s.lives
+		w.after(it.Lasts, func() {
+			if s.lives == lives {
+				w.start(s)
+			}
+		})
+	}
+}
+
+func (w *world) block(it *item, endText string) {
+	w.barriers = append(w.barriers, it)
+	w.network.Changed()
+	w.after(it.Lasts, func() {
+		if index := slices.Index(w.barriers, it); index >= 0 {
+			w.barriers = slices.Delete(w.barriers, index, index+1)
+			noteEvent(object{}, "%s", endText)
+			w.network.Changed()
+			w.planner.afterReturn(it.Servers)
+		}
+	})
+}
+
+func (w *world) isBlocked(from, to int) bool {
+	return slices.ContainsFunc(w.barriers, func(it *item) bool {
+		if it.Kind == partition {
+			return slices.Contains(it.Servers, from) != slices.Contains(it.Servers, to)
+		}
+		return from == it.Servers[0] && slices.Contains(it.Servers[1:], to) ||
+			it.IsMutual && to == it.Servers[0] && slices.Contains(it.Servers[1:], from)
+	})
+}
+
+// delay draws the travel time of a packet.
+func (w *world) delay(packet network.Packet, random *rand.Rand) time.Duration {
+	w.planner.afterPacket(packet)
+	var rates steering.MessageFaults
+	if it := w.weather[delays]; it != nil {
+		rates = *it.Delays
+	}
+	late := rates.LateRequest
+	if packet.IsReply {
+		late = rates.LateReply
+	}
+	// A round trip without faults must be much shorter than an election timeout.
+	const usualUnit = 200 * time.Millisecond
+	delay := diceOf(random).TravelTime(max(w.unit, usualUnit), packet.IsVote, late, rates.LateVote)
+	return time.Duration(float64(delay) * min(1, float64(w.unit)/float64(usualUnit)))
+}
+
+func (w *world) setWeather(kind string, it *item) {
+	w.weather[kind] = it
+	for _, s := range w.those((*server).isUp) {
+		w.applyWeather(kind, s)
+	}
+}
+
+func (w *world) applyWeather(kind string, s *server) {
+	var latency time.Duration
+	if it := w.weather[kind]; it != nil {
+		latency = it.Latency
+	}
+	switch kind {
+	case pauses:
+		s.life.process.SetPauses(w.pauses())
+	case slowDisk:
+		s.disk.SetSync(s.life.process, latency)
+	case slowApply:
+		send(s.life.process, protocol.Request{Kind: protocol.SlowApply, Timeout: latency})
+	}
+}
+
+// pauses returns how the goroutines are scheduled now. Their order is random even without a fault.
+func (w *world) pauses() scheduler.Pauses {
+	if it := w.weather[pauses]; it != nil {
+		return *it.Pauses
+	}
+	return scheduler.Pauses{Shuffle: 0.2}
+}
+
+// endFaults begins the fault-free phase.
+func (w *world) endFaults() {
+	note("faults_end", object{"at": now()})
+	w.planner, w.haveEnded, w.barriers = nil, true, nil
+	for _, kind := range []string{delays, pauses, slowDisk, slowApply} {
+		if w.weather[kind] != nil {
+			w.setWeather(kind, nil)
+		}
+	}
+	for _, s := range w.servers {
+		if s.exits = 0; s.status == removed {
+			w.retire(s)
+		}
+		w.start(s)
+	}
+	w.network.Heal()
+}

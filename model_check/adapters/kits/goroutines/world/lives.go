@@ -1,0 +1,288 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"raftref/goroutines/disk"
+	"raftref/goroutines/link"
+	"raftref/goroutines/protocol"
+	"raftref/goroutines/scheduler"
+	"raftref/goroutines/steering"
+)
+
+// mostExits is the number of times that a server may end by itself, without a fault that
+// could explain it.
+const mostExits = 12
+
+// A server is a machine with a disk.
+type server struct {
+	id     int
+	disk   *disk.Disk
+	status status
+	life   *life // nil while it is down
+	lives  int
+	exits  int // since the start of the run, or since the end of the faults
+	// lastExit is set while the server is down for good, since it has ended and stores nothing.
+	lastExit *link.Ending
+}
+
+// A life is a server's process.
+type life struct {
+	process *link.Process
+	// isStarted is set once the adapter's start function has returned.
+	isStarted bool
+	// parts has the parts of its Raft, and calls the names of the further calls.
+	parts, calls []string
+	// seemsLeader is set while clients would turn to this server.
+	seemsLeader bool
+	openCalls   int
+	view
+}
+
+func (w *world) newServer(id int, status status) *server {
+	d, err := disk.New(strconv.Itoa(id))
+	if err != nil {
+		giveUp("cannot make the directory of server %d: %v", id, err)
+	}
+	s := &server{id: id, disk: d, status: status}
+	d.OnChange = func(change disk.Change) { w.planner.afterFileChange(s, change) }
+	return s
+}
+
+// server returns the server with this id, or nil.
+func (w *world) server(id int) *server {
+	if index := id - w.Members[0]; 0 <= index && index < len(w.servers) {
+		return w.servers[index]
+	}
+	return nil
+}
+
+func (s *server) isUp() bool    { return s.life != nil }
+func (s *server) isReady() bool { return s.life != nil && s.life.isStarted }
+
+// those returns the servers that meet a condition.
+func (w *world) those(fits func(*server) bool) []*server {
+	return slices.DeleteFunc(slices.Clone(w.servers), func(s *server) bool { return !fits(s) })
+}
+
+func ids(servers ...*server) (result []int) {
+	for _, s := range servers {
+		result = append(result, s.id)
+	}
+	return result
+}
+
+// storesState reports whether the servers are meant to survive a restart.
+func (w *world) storesState() bool {
+	return w.ForceRestarts || slices.ContainsFunc(w.servers, func(s *server) bool { return s.disk.Writes() })
+}
+
+// environment returns the variables of a server. Those of raft-ref differ between runs of one seed.
+func environment() []string {
+	return slices.DeleteFunc(os.Environ(), func(variable string) bool { return strings.HasPrefix(variable, "RAFT_REF_LAB_") })
+}
+
+func (w *world) launch(options link.Options) *link.Process {
+	options.Receive[link.Messages] = w.recorder.Describe
+	process, err := link.Start(options)
+	if err != nil {
+		w.refuse("the adapter %s cannot be started: %v", w.command[0], err)
+	}
+	return process
+}
+
+func send(process *link.Process, request protocol.Request) {
+	process.Deliver(link.Server, []byte(asJSON(request)))
+}
+
+func decode(data []byte) (report protocol.Report) {
+	if err := json.Unmarshal(data, &report); err != nil {
+		giveUp("cannot read a server's report: %v", err)
+	}
+	return report
+}
+
+// describe gets the adapter's Config from a process that does nothing else.
+func (w *world) describe(count int) {
+	s := w.newServer(-1, spare)
+	w.servers = []*server{s}
+	options := link.Options{Command: w.command, Env: environment(), Scheduler: scheduler.Settings{Seed: 1, Rest: time.Millisecond}}
+	s.disk.Connect(&options, disk.Settings{Seed: 1})
+	described := make(chan *protocol.Description, 1)
+	options.Receive[link.Server] = func(data []byte) { described <- decode(data).Description }
+	options.Receive[link.Network] = func([]byte) {}
+	options.Ended = func(ending link.Ending) {
+		if ending.Kind == link.Refused {
+			w.refuse("%s", refusalText(ending))
+		}
+		w.refuse("the adapter ends before it calls goroutines.Main: %s", endingText(ending))
+	}
+	s.life = &life{process: w.launch(options)}
+	send(s.life.process, protocol.Request{Kind: protocol.Describe, Servers: count})
+	select {
+	case description := <-described:
+		w.Description = *description
+	case <-time.After(time.Minute):
+		w.refuse("the adapter does not call goroutines.Main: call it before anything that blocks\n%s", s.life.process.Stacks())
+	}
+	s.life.process.Kill()
+	s.disk.Remove()
+	w.servers = nil
+	if w.spectra != nil {
+		clear(w.spectra.hits)
+	}
+}
+
+// start begins a new life of a server, unless it is up or has left the cluster.
+func (w *world) start(s *server) {
+	if s.isUp() || s.status == retired || s.lastExit != nil {
+		return
+	}
+	w.starts++
+	s.lives++
+	seed := stream(w.seed, "life", s.id, s.lives)
+	options := link.Options{
+		Command: w.command, Env: environment(), Output: printer(s.id),
+		Scheduler: scheduler.Settings{Seed: seed, Pauses: w.pauses(), Rest: w.unit / 100, Host: fmt.Sprint("server", s.id)},
+		Ended:     func(ending link.Ending) { w.ended(s, ending) },
+	}
+	if w.spectra != nil {
+		options.Exchanged = func() { w.spectra.noteStep(s.id) }
+	}
+	options.Receive[link.Server] = func(data []byte) { w.receive(s, decode(data)) }
+	options.Receive[link.Network] = func(data []byte) { w.network.Output(s.id, data) }
+	s.disk.Connect(&options, disk.Settings{Seed: seed, Sync: min(w.unit/300, time.Millisecond)})
+	steering.Record("up", fmt.Sprintf(`"server":%d,"life":%d,"voter":%t,"async_disk":true`, s.id, w.starts, slices.Contains(w.Members, s.id)))
+	w.noteLife(s, "start")
+	if s.lives > 1 {
+		noteEvent(object{"server": s.id}, "server %d restarts", s.id)
+	}
+	w.network.Start(s.id, w.starts)
+	options.Start[link.Network] = w.network.Settings(s.id)
+	s.life = &life{process: w.launch(options)}
+	send(s.life.process, protocol.Request{Kind: protocol.Start, Setup: &protocol.Setup{
+		ID: s.id, Life: s.lives, Members: w.Members, Addresses: w.Addresses, Dir: disk.Dir, Options: w.options, Seed: seed,
+	}})
+	for _, kind := range []string{slowDisk, slowApply} {
+		if w.weather[kind] != nil {
+			w.applyWeather(kind, s)
+		}
+	}
+	w.planner.afterStart(s)
+}
+
+func (w *world) noteLife(s *server, event string) {
+	note("life", object{"server": s.id, "life": s.lives, "event": event})
+}
+
+// stop ends a life, and returns what a power loss has destroyed, in words.
+func (w *world) stop(s *server, event string) (lost string) {
+	s.life.process.Kill()
+	s.life = nil
+	steering.Record("down", fmt.Sprintf(`"server":%d`, s.id))
+	w.noteLife(s, event)
+	var err error
+	if event == power {
+		w.network.PowerOff(s.id)
+		losses, failure := s.disk.PowerLoss(stream(w.seed, power, s.id, s.lives))
+		lost, err = losses.String(), failure
+	} else {
+		w.network.Kill(s.id)
+		err = s.disk.Kill()
+	}
+	if err != nil {
+		giveUp("cannot simulate the crash of server %d: %v", s.id, err)
+	}
+	return lost
+}
+
+// ended handles a process that has ended by itself.
+func (w *world) ended(s *server, ending link.Ending) {
+	switch {
+	case ending.Kind == link.Refused:
+		w.refuse("%s", refusalText(ending))
+	case ending.Kind == link.Exit:
+		w.exited(s, ending)
+	case !s.life.isStarted && !w.hasInjected:
+		w.refuse("server %d does not start, although there is no fault: %s", s.id, endingText(ending))
+	case ending.Kind == link.Spin:
+		w.fail(s, "spin", ending)
+	case ending.Kind == link.Memory:
+		w.fail(s, "memory", ending)
+	default:
+		w.fail(s, "panic", ending)
+	}
+}
+
+// exited acts as a supervisor for a server that has ended on purpose, or whose start has failed. It
+// may only have missed a peer.
+func (w *world) exited(s *server, ending link.Ending) {
+	kind := "start"
+	if s.life.isStarted {
+		kind = "exit"
+	}
+	w.stop(s, "exit")
+	noteEvent(object{"server": s.id}, "server %d ends: %s", s.id, ending.Message)
+	s.exits++
+	switch {
+	case s.status == removed:
+		w.retire(s)
+	case s.status == leaving && s.exits >= mostExits: // it knows of its removal
+	case w.hasCommitted && !w.storesState(): // it would come back without its log
+		s.lastExit = &ending
+	case s.exits >= mostExits && !w.hasInjected:
+		w.refuse("server %d has ended %d times, although there is no fault: %s", s.id, s.exits, endingText(ending))
+	case s.exits >= mostExits && w.haveEnded:
+		w.fail(s, kind, ending)
+	default:
+		// Servers that end together start together, since each may need the others at once.
+		pause := w.unit << min(s.exits/2, 3)
+		w.after(pause-now()%pause, func() { w.start(s) })
+	}
+}
+
+// fail ends the run with a finding about one server.
+func (w *world) fail(s *server, kind string, ending link.Ending) {
+	w.noteLife(s, "failure")
+	var stack strings.Builder
+	for _, frame := range ending.Stack {
+		fmt.Fprintf(&stack, "%s(...)\n\t%s:%d\n", frame.Function, frame.File, frame.Line)
+	}
+	note("failure", object{
+		"server": s.id, "life": s.lives, "kind": kind, "message": ending.Message, "stack": stack.String(), "output": lastOutput(ending),
+	})
+	w.finish()
+}
+
+// lastOutput returns the last lines that a server has printed, without Go's traceback, which has
+// addresses.
+func lastOutput(ending link.Ending) string {
+	text, _, _ := strings.Cut(ending.Output, "\ngoroutine ")
+	lines := strings.Split(strings.TrimSpace(text), "\n")
+	return strings.Join(lines[max(0, len(lines)-8):], "\n")
+}
+
+// refusalText returns the message of an ending, with the first calls in the user's code.
+func refusalText(ending link.Ending) string {
+	text, count := ending.Message, 0
+	for _, frame := range ending.Stack {
+		if frame.IsUsers() && count < 4 {
+			text += fmt.Sprintf("\n  %s:%d in %s", frame.File, frame.Line, frame.Function)
+			count++
+		}
+	}
+	return text
+}
+
+func endingText(ending link.Ending) string {
+	if printed := lastOutput(ending); printed != "" {
+		return refusalText(ending) + "\nIts last output:\n  " + strings.ReplaceAll(printed, "\n", "\n  ")
+	}
+	return refusalText(ending)
+}

@@ -1,0 +1,178 @@
+// This program is the world: it makes one run of a cluster of an adapter's processes, in virtual
+// time, and records it for the checker raft-ref.
+//
+//	world -- ADAPTER COMMAND...
+//
+// A run has a phase with faults, and then one without, in which the cluster must recover. Each fault
+// and each client's call of the first phase is an item of the run's schedule. The planner chooses the
+// items by the seed and by what the servers do. A replay takes them from a file instead, and is exact
+// because the planner affects a run by items alone. Any part of a schedule is a schedule, too.
+//
+// The settings come from variables that begin with RAFT_REF_LAB_:
+//
+//	SEED         its low 40 bits choose the size of the cluster and the kinds of faults
+//	WIRE, NOTES  the files for the messages, and for all else; see notes.go
+//	CALM         1 for a run without faults
+//	SCHEDULE     a file with the schedule to replay
+//	SERVERS      the number of first members
+//	OPTIONS      a JSON object of texts, for the adapter
+//	OUTPUT       0 drops what the servers print
+//	SPECTRA      1 notes the blocks of code that each step has executed
+//	HELLO        1 only checks that the adapter starts, and that its Config is valid
+//
+// The files:
+//
+//	clock.go     timed actions, and streams of random numbers
+//	lives.go     starts and ends processes; reports.go takes what they report
+//	schedule.go  the items; faults.go, clients.go and members.go carry them out
+//	planner.go   chooses items by the seed, and aims.go by what the servers do
+//	recovery.go  the fault-free phase
+//	notes.go     the notes; output.go has the servers' output, and spectra.go their executed code
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"raftref/goroutines/link"
+	"raftref/goroutines/messages"
+	"raftref/goroutines/network"
+	"raftref/goroutines/protocol"
+	"raftref/goroutines/steering"
+)
+
+// A world is one run. Its methods never block, but for those that let time pass, which only main's
+// goroutine calls. One goroutine runs at a time, so it needs no locks.
+type world struct {
+	clock
+	command []string
+	seed    uint64
+	options map[string]string
+
+	protocol.Description
+	// unit is the election timeout.
+	unit     time.Duration
+	servers  []*server // in the order of their ids
+	starts   int
+	network  *network.Network
+	recorder *messages.Recorder
+	spectra  *spectra
+
+	// has holds the parts of the adapter that any life has shown.
+	has map[string]bool
+
+	faults
+	clients
+	progress
+	// pendingChange is the change of the members whose outcome is not known, if any.
+	pendingChange *item
+	// planner is nil in a replay, and once the faults have ended.
+	planner    *planner
+	conditions map[string]bool
+}
+
+func main() {
+	if len(os.Args) < 3 || os.Args[1] != "--" {
+		giveUp("usage: world -- ADAPTER COMMAND...")
+	}
+	seed := uint64(steering.Number("SEED"))
+	link.World(seed)
+	steering.Buffer()
+	w := &world{clock: newClock(), command: os.Args[2:], seed: seed, has: map[string]bool{}, conditions: map[string]bool{}}
+	w.weather, w.spectra = map[string]*item{}, openSpectra()
+	if strings.Contains(w.command[0], "/") { // each server has another working directory
+		w.command[0], _ = filepath.Abs(w.command[0])
+	}
+	if text := steering.Setting("OPTIONS"); text != "" {
+		if err := json.Unmarshal([]byte(text), &w.options); err != nil {
+			giveUp("the options are no JSON object of texts: %v", err)
+		}
+	}
+	w.startCluster()
+	if path := steering.Setting("SCHEDULE"); path != "" {
+		w.replay(path)
+	} else {
+		w.plan()
+	}
+	w.endFaults()
+	w.awaitRecovery()
+	w.finish()
+}
+
+func isHello() bool { return steering.Number("HELLO") != 0 }
+
+// startCluster asks a first process for the adapter's Config, and starts all servers.
+func (w *world) startCluster() {
+	wanted := int(steering.Number("SERVERS"))
+	count := wanted
+	if count == 0 {
+		count = int(w.kindDice("servers").Pick(3, 3, 3, 5))
+	}
+	w.recorder = messages.NewRecorder(messages.Config{Record: steering.Record, Passed: w.observeMessage})
+	w.describe(count)
+	if wanted != 0 && wanted != len(w.Members) {
+		w.refuse("the project asks for %d servers, but the adapter's Config.Servers is %d: remove one of the two", wanted, len(w.Members))
+	}
+	if isHello() {
+		w.exit(0)
+	}
+	w.unit = w.ElectionTimeout
+	w.network = network.New(network.Config{
+		Seed: w.seed, Addresses: w.Addresses, IsCalm: steering.Number("CALM") != 0,
+		After: w.after, Now: now, Blocked: w.isBlocked, Delay: w.delay, Tap: w.recorder,
+		Input:  func(id int, data []byte) { w.server(id).life.process.Deliver(link.Network, data) },
+		Refuse: func(id int, text string) { w.refuse("server %d: %s", id, text) },
+	})
+	for _, id := range w.Members {
+		w.servers = append(w.servers, w.newServer(id, member))
+	}
+	for _, id := range w.Spares {
+		w.servers = append(w.servers, w.newServer(id, spare))
+	}
+	for _, s := range w.servers {
+		w.start(s)
+	}
+}
+
+// finish ends a run that can be judged.
+func (w *world) finish() {
+	w.noteWorld()
+	w.noteHistory()
+	steering.Note("done", "")
+	w.exit(0)
+}
+
+// refuse ends a run because of a mistake in its setup.
+func (w *world) refuse(format string, values ...any) {
+	text := fmt.Sprintf(format, values...)
+	if isHello() {
+		fmt.Fprintln(os.Stderr, text)
+		w.exit(1)
+	}
+	steering.Note("refused", asJSON(text))
+	w.exit(0)
+}
+
+func (w *world) exit(code int) {
+	for _, s := range w.servers {
+		if s.life != nil {
+			s.life.process.Kill()
+		}
+		s.disk.Remove()
+	}
+	flushOutput()
+	steering.Flush()
+	os.Exit(code)
+}
+
+// giveUp ends the process because of a problem of raft-ref or of the machine.
+func giveUp(format string, values ...any) {
+	flushOutput()
+	steering.Flush()
+	fmt.Fprintf(os.Stderr, format+"\n", values...)
+	os.Exit(3)
+}

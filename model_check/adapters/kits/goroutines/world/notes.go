@@ -1,0 +1,133 @@
+// This file writes the notes. Each is a line with a kind, a tab, and mostly a JSON object. Every
+// object has "line", the number of lines of the wire so far, and "t", the time in milliseconds. No
+// note has a real time, a process id or a temporary path, so that equal runs have equal notes.
+//
+//	item, faults_end  the schedule; see schedule.go
+//	event             a consequence of an item, or a step of the fault-free phase, in words
+//	life              a server starts, or ends
+//	state, applied    a server's reports; see reports.go
+//	acknowledged      a write has succeeded; history has all operations at the end
+//	failure, stall    a server panics or cannot start; the cluster does not recover
+//	finding           another violation
+//	condition         the first fault of a kind that helps to tell bugs apart
+//	refused           a mistake in the setup, as a JSON string
+//	recovered, world, done  the end of the run
+
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"raftref/goroutines/protocol"
+	"raftref/goroutines/steering"
+)
+
+type object = map[string]any
+
+func asJSON(value any) string {
+	data, err := json.Marshal(value)
+	if err != nil {
+		giveUp("cannot write a note: %v", err)
+	}
+	return string(data)
+}
+
+func milliseconds(duration time.Duration) float64 { return float64(duration.Microseconds()) / 1000 }
+
+// note writes a value that is a JSON object with at least one field.
+func note(kind string, value any) {
+	steering.Note(kind, fmt.Sprintf(`{"line":%d,"t":%.3f,%s`, steering.Lines(), milliseconds(now()), asJSON(value)[1:]))
+}
+
+func noteEvent(fields object, format string, values ...any) {
+	fields["text"] = fmt.Sprintf(format, values...)
+	note("event", fields)
+}
+
+func (w *world) noteCondition(name string) {
+	if !w.conditions[name] {
+		w.conditions[name] = true
+		note("condition", object{"name": name})
+	}
+}
+
+// An omission is a fault or a check that a run has gone without.
+type omission struct {
+	What string `json:"what"`
+	Why  string `json:"why"`
+	How  string `json:"how"`
+}
+
+// noteWorld describes the cluster, with all that the run has shown of the adapter.
+func (w *world) noteWorld() {
+	has := []string{}
+	for _, part := range []string{protocol.Propose, protocol.Write, protocol.Read, protocol.Local, protocol.Applied, protocol.State} {
+		if w.has[part] {
+			has = append(has, part)
+		}
+	}
+	if w.has[protocol.Add] || w.has[protocol.Remove] {
+		has = append(has, "members")
+	}
+	if w.has[protocol.Call] {
+		has = append(has, "calls")
+	}
+	note("world", object{
+		"servers": w.Members, "spares": append([]int{}, w.Spares...), "election_timeout_ms": milliseconds(w.unit),
+		"has": has, "left_out": w.omissions(), "undecoded": w.recorder.Undecoded(),
+	})
+}
+
+func (w *world) omissions() []omission {
+	omissions := []omission{}
+	for _, fault := range []struct {
+		kind       protocol.Faults
+		what, name string
+	}{
+		{protocol.Restarts, "restarts", "Restarts"},
+		{protocol.PowerLosses, "power losses", "PowerLosses"},
+		{protocol.Resets, "resets of connections", "Resets"},
+		{protocol.LongPauses, "long pauses", "LongPauses"},
+	} {
+		if w.Without&fault.kind != 0 {
+			omissions = append(omissions, omission{fault.what, "the adapter switches them off", "remove " + fault.name + " from Config.Without"})
+		}
+	}
+	// A Raft may write its first file with its first entry.
+	if w.Without&protocol.Restarts == 0 && !w.storesState() && w.hasCommitted {
+		omissions = append(omissions, omission{"restarts", "the servers write no files", "store the state in s.Dir, or set Config.ForceRestarts"})
+	}
+	if w.isProgressHidden {
+		omissions = append(omissions, omission{"progress", "the adapter shows no commit", "set Raft.Write or State.Commit, or call s.Apply"})
+	}
+	if w.has[protocol.Add] && len(w.Spares) == 0 {
+		omissions = append(omissions, omission{"additions of servers", "the cluster has no spares", "set Config.Spares"})
+	}
+	return omissions
+}
+
+// serverNames returns a phrase such as "servers 1, 2 and 4".
+func serverNames(ids []int) string {
+	var names []string
+	for _, id := range slices.Sorted(slices.Values(ids)) {
+		names = append(names, strconv.Itoa(id))
+	}
+	if last := len(names) - 1; last > 0 {
+		return "servers " + strings.Join(names[:last], ", ") + " and " + names[last]
+	}
+	return "server " + strings.Join(names, "")
+}
+
+// rounded returns a duration with about three digits.
+func rounded(duration time.Duration) time.Duration {
+	step := time.Duration(1)
+	for duration/step >= 1000 {
+		step *= 10
+	}
+	return duration.Round(step)
+}

@@ -1,0 +1,351 @@
+package main
+
+import (
+	"slices"
+	"time"
+
+	"raftref/goroutines/protocol"
+	"raftref/goroutines/scheduler"
+	"raftref/goroutines/steering"
+)
+
+const (
+	// mostCalls limits the clients' calls of a run, and mostOpenCalls those that wait at one server.
+	mostCalls     = 600
+	mostOpenCalls = 12
+)
+
+// features selects the faults of a run. Most runs lack several, since a fault may keep the cluster
+// from the state in which another does harm.
+type features struct {
+	phases, keys int
+
+	hasKills, hasPowerLosses, hasResets, hasCuts, hasFreezes bool
+	hasDelays, hasPauses, hasSlowDisks, hasSlowApply         bool
+	hasChanges, hasCalls                                     bool
+	// beginsEarly lets the faults begin before the first commit.
+	beginsEarly bool
+}
+
+func (w *world) drawFeatures() features {
+	d := w.kindDice("features")
+	if steering.Number("CALM") != 0 {
+		return features{keys: 2}
+	}
+	mayRestart := w.Without&protocol.Restarts == 0
+	return features{
+		phases:         int(d.Pick(3, 4, 5)),
+		keys:           int(d.Pick(1, 2, 4, 12)),
+		hasKills:       d.Chance(0.55) && mayRestart,
+		hasPowerLosses: d.Chance(0.45) && mayRestart && w.Without&protocol.PowerLosses == 0,
+		hasResets:      d.Chance(0.5) && w.Without&protocol.Resets == 0,
+		hasCuts:        d.Chance(0.4),
+		hasFreezes:     d.Chance(0.25) && w.Without&protocol.LongPauses == 0,
+		hasDelays:      d.Chance(0.6),
+		hasPauses:      d.Chance(0.5),
+		hasSlowDisks:   d.Chance(0.3),
+		hasSlowApply:   d.Chance(0.3),
+		hasChanges:     d.Chance(0.6),
+		hasCalls:       d.Chance(0.8),
+		beginsEarly:    d.Chance(0.2),
+	}
+}
+
+// A planner chooses the items of a run. It is the steering.Cluster of its nemesis, which chooses the
+// faults that all of raft-ref's programs for Go inject; the planner adds those of processes and TCP.
+type planner struct {
+	w *world
+	*steering.Nemesis
+	features
+	aims
+	// reads is the share of reads among the clients' calls in this phase.
+	reads          float64
+	calls, written int
+	lastKey        string // of an acknowledged write
+	leader         *server
+}
+
+// plan runs the phase with faults.
+func (w *world) plan() {
+	p := &planner{w: w, features: w.drawFeatures(), leader: w.servers[0], reads: 0.3}
+	p.Nemesis = steering.NewNemesis(p, len(w.servers), w.unit)
+	p.aims = newAims(len(w.servers))
+	w.planner = p
+	isStarting := func(s *server) bool { return s.isMember() && !s.isReady() }
+	if !w.await(w.patience(), func() bool { return len(w.those(isStarting)) == 0 }) || !p.beginsEarly && !p.warmUp() {
+		return
+	}
+	for range p.phases {
+		p.phase()
+	}
+	if p.phases == 0 {
+		p.serve(3*w.unit, 0.3, 0, 0)
+	}
+}
+
+// warmUp offers commands until one is committed, since a Raft may take long to begin. It reports
+// whether faults are worth injecting.
+func (p *planner) warmUp() bool {
+	w, pause := p.w, p.w.unit/2
+	isWorking := func() bool { return w.hasCommitted || !w.canShowCommit() && p.hasTraffic && now() > 3*w.unit }
+	for end := now() + w.patience()/5; now() < end; pause = pause * 5 / 4 {
+		if w.await(pause, isWorking) {
+			return true
+		}
+		for _, s := range p.clientTargets(len(w.servers)) {
+			p.write(s, 0)
+		}
+	}
+	return !w.canShowCommit()
+}
+
+// phase runs the cluster for four to nine election timeouts, with newly drawn rates of faults and calls.
+func (p *planner) phase() {
+	lasts := p.units(4, 9)
+	p.drawAims()
+	p.SetLeader(p.index(p.leader))
+	rates := p.BeginPhase()
+	p.loss = rates.Loss
+	p.drawWeather(rates, lasts)
+	p.reads = p.Pick(0, 0.3, 0.6)
+	// Without commands, a new leader has only entries of earlier terms to commit.
+	p.serve(lasts, p.Pick(0, 0.15, 0.4, 1), p.Pick(0, 0.3, 1), p.Pick(0, 0.2, 0.6))
+}
+
+func (p *planner) drawWeather(rates steering.MessageFaults, lasts time.Duration) {
+	// A late packet holds up all that follow it on its connection, so fewer are late than of messages.
+	rates.Loss, rates.LateRequest, rates.LateReply = 0, rates.LateRequest/5, rates.LateReply/5
+	if p.hasDelays && rates != (steering.MessageFaults{}) {
+		p.inject(0, item{Kind: delays, Lasts: lasts, Delays: &rates})
+	}
+	if p.hasPauses && p.Chance(0.7) {
+		longest := p.units(0.01, p.Pick(0.03, 0.1, 0.5))
+		if p.w.Without&protocol.LongPauses != 0 {
+			longest = min(longest, p.w.unit/50)
+		}
+		p.inject(0, item{Kind: pauses, Lasts: lasts, Pauses: &scheduler.Pauses{
+			Shuffle: p.Pick(0.2, 1), Yield: p.Pick(0, 0.1, 0.5), Sleep: p.Pick(0.005, 0.02, 0.1), Longest: longest,
+		}})
+	}
+	if p.hasSlowDisks && p.w.storesState() && p.Chance(0.6) {
+		p.inject(0, item{Kind: slowDisk, Lasts: lasts, Latency: p.units(0.01, p.Pick(0.05, 0.3))})
+	}
+	if p.hasSlowApply && p.w.has[protocol.Applied] && p.Chance(0.6) {
+		p.inject(0, item{Kind: slowApply, Lasts: lasts, Latency: p.units(0.05, p.Pick(0.3, 2))})
+	}
+}
+
+// serve lets time pass. Clients call about every gap election timeouts, or never. The rates are those
+// of the operator's calls and of further faults, for each election timeout.
+func (p *planner) serve(lasts time.Duration, gap, callRate, faultRate float64) {
+	const step = 0.15 // the mean, in election timeouts
+	for end := now() + lasts; now() < end; steering.Flush() {
+		if gap > 0 && p.Chance(step/gap) {
+			p.Propose(int(p.Pick(1, 1, 1, 2, 4)))
+		}
+		if p.hasCalls && p.Chance(step*(0.2+callRate)) {
+			p.callOperator()
+		}
+		if p.hasChanges && p.Chance(step*p.changeRate()) {
+			p.changeMembers()
+		}
+		if p.Chance(step * faultRate) {
+			p.injectAnyFault()
+		}
+		p.w.runFor(min(p.units(0, 2*step), end-now()))
+	}
+}
+
+func (p *planner) injectAnyFault() {
+	s := p.anyServer()
+	if p.Chance(0.5) {
+		s = p.leader
+	}
+	other := p.anyOf(p.w.those(func(other *server) bool { return other != s }))
+	switch choice := p.Intn(4); {
+	case choice == 0 && p.hasCuts && other != nil:
+		targets := ids(other)
+		if p.Chance(0.4) {
+			targets = ids(p.w.those(func(other *server) bool { return other != s })...)
+		}
+		isMutual := len(targets) == 1 && p.Chance(0.6)
+		if len(targets) == 1 && p.Chance(0.5) {
+			s, targets = other, ids(s)
+		}
+		p.inject(0, item{Kind: cut, Servers: append(ids(s), targets...), IsMutual: isMutual, Lasts: p.units(0.5, 5)})
+	case choice == 1 && p.hasResets && other != nil:
+		p.inject(0, item{Kind: reset, Servers: ids(s, other)})
+	case choice == 2 && p.hasFreezes:
+		p.freeze(s)
+	case choice == 3:
+		p.crash(s, 0, p.units(0, p.Pick(0.2, 4)))
+	}
+}
+
+// freeze stops a process, whose clients are waiting when it goes on.
+func (p *planner) freeze(s *server) {
+	lasts := p.units(0.5, 4)
+	p.inject(0, item{Kind: freeze, Servers: ids(s), Lasts: lasts})
+	p.w.after(lasts*19/20, func() { p.read(s, 0) })
+}
+
+// inject adds an item to the schedule. It comes after all that happens at this instant, as in a replay.
+func (p *planner) inject(delay time.Duration, it item) {
+	it.At = now() + delay + 1
+	p.w.schedule(it)
+}
+
+// crash crashes a server after a delay, and reports whether this run has crashes.
+func (p *planner) crash(s *server, delay, downtime time.Duration) bool {
+	if !p.hasKills && !p.hasPowerLosses || !p.w.storesState() {
+		return false
+	}
+	kind := kill
+	if p.hasPowerLosses && (!p.hasKills || p.Chance(0.7)) {
+		kind = power
+	}
+	if s.isUp() {
+		p.inject(delay, item{Kind: kind, Servers: ids(s), Lasts: downtime})
+	}
+	return true
+}
+
+func (p *planner) units(least, most float64) time.Duration { return p.Units(p.w.unit, least, most) }
+func (p *planner) index(s *server) int                     { return s.id - p.w.servers[0].id }
+func (p *planner) anyServer() *server                      { return p.anyOf(p.w.servers) }
+
+// anyOf returns a random one of the servers, or nil if there is none.
+func (p *planner) anyOf(servers []*server) *server {
+	if len(servers) == 0 {
+		return nil
+	}
+	return servers[p.Intn(len(servers))]
+}
+
+func (p *planner) IsUp(index int) bool { return p.w.servers[index].isUp() }
+
+func (p *planner) Restart(index int, downtime time.Duration) {
+	// A run without crashes gets an outage of the same length.
+	if s := p.w.servers[index]; !p.crash(s, 0, downtime) && downtime > p.w.unit {
+		p.Isolate([]int{index}, downtime)
+	}
+}
+
+func (p *planner) Isolate(indexes []int, lasts time.Duration) {
+	var servers []*server
+	for _, index := range indexes {
+		servers = append(servers, p.w.servers[index])
+	}
+	if len(servers) > 0 && len(servers) < len(p.w.servers) {
+		p.inject(0, item{Kind: partition, Servers: ids(servers...), Lasts: lasts})
+	}
+}
+
+// Propose makes count calls at each server that clients would turn to.
+func (p *planner) Propose(count int) {
+	for _, s := range p.clientTargets(1) {
+		spread := p.units(0, p.Pick(0, 0.02))
+		for range count {
+			if delay := p.Between(0, spread); s.offers(protocol.Read) && p.Chance(p.reads) {
+				p.read(s, delay)
+			} else {
+				p.write(s, delay)
+			}
+		}
+	}
+}
+
+// clientTargets returns up to two servers that seem to lead, which includes deposed leaders, and now
+// and then another. If none seems to, it returns some that are tried at random.
+func (p *planner) clientTargets(tries int) []*server {
+	isLeader := func(s *server) bool { return s.isReady() && s.life.seemsLeader }
+	targets, others := p.w.those(isLeader), p.w.those(func(s *server) bool { return s.isReady() && !isLeader(s) })
+	for len(targets) > 2 {
+		index := p.Intn(len(targets))
+		targets = slices.Delete(targets, index, index+1)
+	}
+	if knowsRoles := len(others) > 0 && others[0].life.role != ""; len(targets) > 0 || knowsRoles {
+		if tries = 0; p.Chance(0.15) {
+			tries = 1
+		}
+	} else {
+		tries = max(tries, (len(others)+1)/2)
+	}
+	for ; tries > 0 && len(others) > 0; tries-- {
+		index := p.Intn(len(others))
+		targets, others = append(targets, others[index]), slices.Delete(others, index, index+1)
+	}
+	return targets
+}
+
+func (p *planner) call(s *server, delay time.Duration, it item) {
+	if s.offers(it.Kind) && s.life.openCalls < mostOpenCalls && p.calls < mostCalls {
+		p.calls++
+		it.Servers = ids(s)
+		p.inject(delay, it)
+	}
+}
+
+func (p *planner) anyKey() string { return string(rune('a' + p.Intn(p.keys))) }
+
+func (p *planner) write(s *server, delay time.Duration) {
+	kind := protocol.Write
+	if !s.offers(kind) || s.offers(protocol.Propose) && p.Chance(0.2) {
+		kind = protocol.Propose
+	}
+	if before := p.calls; p.written+1 < firstProbe {
+		p.call(s, delay, item{Kind: kind, Key: p.anyKey(), Value: protocol.Value(p.written + 1)})
+		p.written += p.calls - before
+	}
+}
+
+// read mostly asks for the key that was written last, since only a changed key can be stale.
+func (p *planner) read(s *server, delay time.Duration) {
+	key := p.lastKey
+	if key == "" || p.Chance(0.3) {
+		key = p.anyKey()
+	}
+	p.call(s, delay, item{Kind: protocol.Read, Key: key})
+}
+
+func (p *planner) mostlyLeader() *server {
+	if leader := p.anyOf(p.w.those(func(s *server) bool { return s.isReady() && s.life.seemsLeader })); leader != nil && p.Chance(0.75) {
+		return leader
+	}
+	return p.anyServer()
+}
+
+func (p *planner) callOperator() {
+	if s := p.mostlyLeader(); s.offers(protocol.Call) {
+		p.call(s, 0, item{Kind: protocol.Call, Key: s.life.calls[p.Intn(len(s.life.calls))]})
+	}
+}
+
+func (p *planner) changeRate() float64 {
+	if p.w.pendingChange != nil {
+		return 1
+	}
+	return 0.2
+}
+
+// changeMembers repeats the pending change, or begins another. Writes follow at once, so that the
+// change and further entries are committed together.
+func (p *planner) changeMembers() {
+	w, s := p.w, p.mostlyLeader()
+	members, spares := w.those((*server).isMember), w.those(func(s *server) bool { return s.status == spare })
+	var change item
+	switch {
+	case w.pendingChange != nil:
+		change = item{Kind: w.pendingChange.Kind, Member: w.pendingChange.Member}
+	case len(spares) > 0 && w.has[protocol.Add] && (len(members) < 3 || p.Chance(0.5)):
+		change = item{Kind: protocol.Add, Member: spares[0].id}
+	case len(members) > 2 || len(members) == 2 && p.Chance(0.3):
+		change = item{Kind: protocol.Remove, Member: p.anyOf(members).id}
+	}
+	if s.offers(change.Kind) {
+		p.call(s, 0, change)
+		for range int(p.Pick(0, 1, 3)) {
+			p.write(s, p.Between(0, time.Duration(p.Pick(0, 5))*time.Millisecond))
+		}
+	}
+}

@@ -1,0 +1,327 @@
+package main
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"raftref/goroutines/protocol"
+	"raftref/goroutines/steering"
+)
+
+// A probe is a write of the fault-free phase. It has a key of its own, so that it hides no lost write.
+const (
+	probeKey   = "z"
+	firstProbe = 9000
+	lastProbe  = 9999
+)
+
+// A recovery is the fault-free phase.
+type recovery struct {
+	*world
+	probes []*operation
+	// commitBefore is the highest commit index at the end of the faults.
+	commitBefore int64
+}
+
+// patience returns the time that a cluster gets for each step of its recovery. After failed dials,
+// grpc-go backs off for up to 144 seconds.
+func (w *world) patience() time.Duration { return max(100*w.unit, 150*time.Second) }
+
+// awaitRecovery checks that the cluster commits again, that all members catch up, and that it still
+// has all values. It notes a stall if not.
+func (w *world) awaitRecovery() {
+	r := &recovery{world: w, commitBefore: w.highestCommit}
+	r.awaitStarts()
+	// Rafts also recover without commands, and a probe would hide how they do.
+	w.runFor(time.Duration(w.kindDice("rest").Pick(0.5, 0.5, 3) * float64(w.unit)))
+	if r.awaitCommit() && r.awaitMembers() && r.readBack() && r.compareMachines() {
+		steering.Note("recovered", "")
+	}
+}
+
+// mustRun reports whether the cluster counts on a server.
+func (s *server) mustRun() bool { return s.isMember() && s.lastExit == nil }
+
+func (r *recovery) awaitStarts() {
+	isLate := func(s *server) bool { return s.mustRun() && !s.isReady() }
+	if r.await(r.patience(), func() bool { return len(r.those(isLate)) == 0 }) {
+		return
+	}
+	late := r.those(isLate)
+	if !r.hasInjected || len(r.has) == 0 {
+		r.refuse("the adapter's start function has not returned at %s after %v: if the Raft's start blocks for good, call it in a goroutine%s",
+			serverNames(ids(late...)), r.patience(), blockedStart(late[0]))
+	}
+	r.stall("no-start", late, "%s has not started", serverNames(ids(late[0])))
+	r.finish()
+}
+
+// blockedStart returns the stack of the goroutine that runs a server's start function.
+func blockedStart(s *server) string {
+	if s.isUp() {
+		for stack := range strings.SplitSeq(s.life.process.Stacks(), "\n\n") {
+			if strings.Contains(stack, "goroutines.(*life).begin(") {
+				return "\n" + stack
+			}
+		}
+	}
+	return ""
+}
+
+// persist repeats an attempt, less and less often, until its goal is reached.
+func (r *recovery) persist(patience time.Duration, attempt func(round int), isReached func() bool) bool {
+	pause := r.unit / 2
+	for end, round := now()+patience, 0; !isReached(); round++ {
+		if now() >= end {
+			return false
+		}
+		attempt(round)
+		r.await(pause, isReached)
+		pause = min(pause*5/4, r.patience()/20)
+	}
+	return true
+}
+
+// targets returns the servers that a round of calls goes to: the leader, and now and then all.
+func (r *recovery) targets(round int) []*server {
+	leaders := r.those(func(s *server) bool { return s.isReady() && s.life.seemsLeader })
+	if len(leaders) > 0 && round%4 != 3 {
+		return []*server{leaders[round%len(leaders)]}
+	}
+	return r.those(func(s *server) bool { return s.isReady() && s.status != spare })
+}
+
+func (r *recovery) ask(s *server, it item) *operation {
+	it.Servers = ids(s)
+	if it.Kind != protocol.Local {
+		fields := object{"server": s.id}
+		if it.Value != "" {
+			fields["value"] = it.Value
+		}
+		noteEvent(fields, "%s", callText(&it))
+	}
+	return r.call(&it)
+}
+
+func (r *recovery) probe(round int) {
+	for _, s := range r.targets(round) {
+		it := item{Kind: protocol.Write, Key: probeKey, Value: protocol.Value(firstProbe + len(r.probes))}
+		if !s.offers(it.Kind) {
+			it.Kind = protocol.Propose
+		}
+		if firstProbe+len(r.probes) <= lastProbe {
+			r.probes = append(r.probes, r.ask(s, it))
+		}
+		// Without Write, only a read may show that a probe is committed.
+		if it.Kind == protocol.Propose && s.offers(protocol.Read) {
+			r.ask(s, item{Kind: protocol.Read, Key: probeKey})
+		}
+	}
+	for _, s := range r.those(func(s *server) bool { return s.offers(protocol.Local) }) {
+		r.ask(s, item{Kind: protocol.Local, Key: probeKey})
+	}
+}
+
+// hasShownProbe reports whether a call of one of these kinds has proved that a probe is committed.
+// If a server is given, only its calls count.
+func (r *recovery) hasShownProbe(s *server, kinds ...string) bool {
+	return slices.ContainsFunc(r.operations, func(op *operation) bool {
+		return op.Key == probeKey && op.hasSucceeded() && slices.Contains(kinds, op.Kind) &&
+			(op.Kind == protocol.Write || op.answer.Value != "") && (s == nil || op.Servers[0] == s.id)
+	})
+}
+
+func (r *recovery) isCommitted() bool {
+	if r.has[protocol.Write] {
+		return r.hasShownProbe(nil, protocol.Write)
+	}
+	if r.showsCommit && !r.showsLogValues && !r.showsApplied && r.highestCommit > r.commitBefore && len(r.probes) > 0 {
+		return true
+	}
+	return r.hasShownProbe(nil, protocol.Read, protocol.Local) ||
+		len(r.those(func(s *server) bool { return s.isUp() && (s.life.appliedProbe || s.life.committedProbe) })) > 0
+}
+
+func (r *recovery) awaitCommit() bool {
+	if r.persistDespiteRemoval(r.probe, r.isCommitted) {
+		return true
+	}
+	if r.isProgressHidden = !r.canShowCommit(); r.isProgressHidden {
+		return false
+	}
+	for _, s := range r.servers {
+		if s.lastExit != nil {
+			r.fail(s, "exit", *s.lastExit)
+		}
+	}
+	r.stall("no-commit", r.those((*server).isUp), "the cluster has committed no command%s", r.lastErrors(protocol.Write, protocol.Propose))
+	return false
+}
+
+func (w *world) canShowCommit() bool {
+	return w.has[protocol.Write] || w.has[protocol.Read] || w.has[protocol.Local] || w.has[protocol.Applied] || w.showsCommit
+}
+
+// persistDespiteRemoval is persist for a cluster with a removal whose outcome may be unknown. If the
+// server was removed, it may disrupt the others. If not, they may need it. So both are tried.
+func (r *recovery) persistDespiteRemoval(attempt func(int), isReached func() bool) bool {
+	if !r.canShowCommit() {
+		return r.persist(15*r.unit, attempt, isReached) // for the recorded messages
+	}
+	if r.persist(r.patience(), attempt, isReached) {
+		return true
+	}
+	unsure := r.those(func(s *server) bool { return s.status == leaving })
+	for _, s := range unsure {
+		r.retire(s)
+	}
+	return len(unsure) > 0 && r.persist(r.patience(), attempt, isReached)
+}
+
+// awaitMembers waits until each member has got as far as a probe, by the best evidence that it gives.
+func (r *recovery) awaitMembers() bool {
+	commit := r.highestCommit
+	isBehind := func(s *server) bool {
+		switch {
+		case !s.mustRun():
+			return false
+		case !s.isReady():
+			return true
+		case s.offers(protocol.Local):
+			return !r.hasShownProbe(s, protocol.Local)
+		case r.showsApplied:
+			return !s.life.appliedProbe
+		}
+		return r.showsCommit && s.life.commit < commit
+	}
+	haveCaughtUp := func() bool { return len(r.those(isBehind)) == 0 }
+	if r.await(r.unit/2, haveCaughtUp) || r.persistDespiteRemoval(r.probe, haveCaughtUp) {
+		return true
+	}
+	behind := r.those(isBehind)
+	r.stall("behind", behind, "the cluster commits, but %s has not caught up", serverNames(ids(behind[0])))
+	return false
+}
+
+// writtenKeys returns the keys of all writes, and whether each has an acknowledged one.
+func (r *recovery) writtenKeys() map[string]bool {
+	keys := map[string]bool{}
+	for _, op := range r.operations {
+		if op.Value != "" {
+			keys[op.Key] = keys[op.Key] || op.Kind == protocol.Write && op.hasSucceeded()
+		}
+	}
+	return keys
+}
+
+// readBack reads each key that has an acknowledged write, so that the history shows a lost one.
+func (r *recovery) readBack() bool {
+	if !r.has[protocol.Read] {
+		return true
+	}
+	keys, first := r.writtenKeys(), len(r.operations)
+	unread := func() (result []string) {
+		for _, key := range slices.Sorted(maps.Keys(keys)) {
+			isRead := func(op *operation) bool { return op.Kind == protocol.Read && op.Key == key && op.hasSucceeded() }
+			if keys[key] && !slices.ContainsFunc(r.operations[first:], isRead) {
+				result = append(result, key)
+			}
+		}
+		return result
+	}
+	read := func(round int) {
+		for _, s := range r.targets(round) {
+			for _, key := range unread() {
+				if s.offers(protocol.Read) {
+					r.ask(s, item{Kind: protocol.Read, Key: key})
+				}
+			}
+		}
+		if round > 0 { // a new leader may need a commit in its term before it reads
+			r.probe(round)
+		}
+	}
+	if r.persistDespiteRemoval(read, func() bool { return len(unread()) == 0 }) {
+		return true
+	}
+	r.stall("no-read", r.those((*server).isUp), "the cluster commits, but has answered no read of %s%s", unread()[0], r.lastErrors(protocol.Read))
+	return false
+}
+
+// compareMachines waits until the state machines of all members have the same values. A late write
+// may still change them.
+func (r *recovery) compareMachines() bool {
+	var reads []*operation
+	readAll := func(round int) {
+		if round > 0 { // followers may learn of a commit only with the next entry
+			r.probe(round)
+		}
+		reads = nil
+		for _, key := range slices.Sorted(maps.Keys(r.writtenKeys())) {
+			for _, s := range r.those(func(s *server) bool { return s.mustRun() && s.offers(protocol.Local) && key != probeKey }) {
+				reads = append(reads, r.ask(s, item{Kind: protocol.Local, Key: key}))
+			}
+		}
+	}
+	difference := func() (a, b *operation) {
+		for i, read := range reads[min(1, len(reads)):] {
+			if last := reads[i]; last.Key == read.Key && last.answer != nil && read.answer != nil && last.answer.Value != read.answer.Value {
+				return last, read
+			}
+		}
+		return nil, nil
+	}
+	areEqual := func() bool {
+		a, _ := difference()
+		return a == nil && !slices.ContainsFunc(reads, func(op *operation) bool { return op.answer == nil })
+	}
+	readAll(0)
+	if r.persist(r.patience(), readAll, areEqual) {
+		return true
+	}
+	if a, b := difference(); a != nil {
+		const format = "after the faults, both have caught up, but server %d has %s=%q and server %d has %s=%q"
+		note("finding", object{
+			"rule": "StateMachineSafety", "key": "machines-differ", "steps": []object{}, "format": format,
+			"summary": fmt.Sprintf(format, a.Servers[0], a.Key, a.answer.Value, b.Servers[0], b.Key, b.answer.Value),
+		})
+	} else {
+		r.stall("no-read", r.those((*server).isUp), "Raft.Local has not returned")
+	}
+	return false
+}
+
+// lastErrors returns the last error of each server for calls of these kinds, as the end of a sentence.
+func (r *recovery) lastErrors(kinds ...string) (text string) {
+	for _, s := range r.servers {
+		for _, op := range slices.Backward(r.operations) {
+			if op.Servers[0] == s.id && slices.Contains(kinds, op.Kind) && op.answer != nil && op.answer.HasFailed {
+				text += fmt.Sprintf("; server %d says %q", s.id, op.answer.Error[:min(len(op.answer.Error), 100)])
+				break
+			}
+		}
+	}
+	return text
+}
+
+// stall notes that the cluster has not recovered, with the goroutines of the servers concerned.
+func (r *recovery) stall(key string, concerned []*server, format string, values ...any) {
+	text := fmt.Sprintf("%v after the faults have ended, ", r.patience())
+	if !r.hasInjected {
+		text = fmt.Sprintf("in %v without any fault, ", r.patience())
+	}
+	text += fmt.Sprintf(format, values...)
+	if unreached := r.network.Unreached(); len(unreached) > 0 {
+		text += "; no server has ever listened on " + strings.Join(unreached, ", ") + " (see Config.Address)"
+	}
+	stacks := map[int]string{}
+	for _, s := range concerned {
+		if s.isUp() {
+			stacks[s.id] = s.life.process.Stacks()
+		}
+	}
+	note("stall", object{"key": key, "text": text, "servers": append([]int{}, ids(concerned...)...), "stacks": stacks})
+}

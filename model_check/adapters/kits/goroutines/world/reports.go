@@ -1,0 +1,145 @@
+package main
+
+import (
+	"strings"
+
+	"raftref/goroutines/messages"
+	"raftref/goroutines/protocol"
+)
+
+// A view is what a life has reported of itself.
+type view struct {
+	role   string
+	commit int64
+	first  int64
+	log    []protocol.Entry
+	// appliedProbe and committedProbe tell that it has got as far as a write of the fault-free phase.
+	appliedProbe, committedProbe bool
+}
+
+// progress is what the run has shown of commits.
+type progress struct {
+	// hasCommitted is set once some command of a client seems to be committed.
+	hasCommitted bool
+	// These tell which evidence of a commit the adapter has given so far.
+	showsApplied, showsCommit, showsLogValues bool
+	highestCommit                             int64
+	isProgressHidden                          bool
+	// hasDecoded is set once a message of Raft was decoded.
+	hasDecoded bool
+}
+
+func (w *world) receive(s *server, report protocol.Report) {
+	switch {
+	case report.Started != nil:
+		w.started(s, report.Started)
+	case report.Answer != nil:
+		w.answered(s, report.Answer)
+	case report.Change != nil:
+		w.changed(s, report.Change)
+	case report.Applied != nil:
+		w.applied(s, report.Applied)
+	}
+}
+
+func (w *world) started(s *server, started *protocol.Started) {
+	s.life.isStarted, s.life.parts, s.life.calls = true, started.Has, started.Calls
+	for _, part := range started.Has {
+		w.has[part] = true
+	}
+}
+
+// changed notes the parts of a state that have changed. A log of null is not known.
+func (w *world) changed(s *server, change *protocol.Change) {
+	l, fields := s.life, object{"server": s.id, "life": s.lives}
+	if change.Term != nil {
+		fields["term"] = *change.Term
+	}
+	if change.Vote == protocol.NoVote {
+		fields["vote"] = nil
+	} else if change.Vote != nil {
+		fields["vote"] = change.Vote
+	}
+	if change.Role != "" {
+		fields["role"], l.role, l.seemsLeader = change.Role, change.Role, change.Role == protocol.Leader
+	}
+	if change.LosesLog {
+		fields["log"], l.log = nil, nil
+	}
+	if log := change.Log; log != nil {
+		added := make([][2]any, len(log.Add))
+		for i, entry := range log.Add {
+			added[i] = [2]any{entry.Term, orNull(entry.Values)}
+			w.showsLogValues = w.showsLogValues || entry.Values != ""
+		}
+		fields["log"] = object{"first": log.First, "from": log.From, "add": added}
+		var kept []protocol.Entry
+		if log.From > log.First {
+			kept = l.log[log.First-l.first : log.From-l.first]
+		}
+		l.first, l.log = log.First, append(kept, log.Add...)
+	}
+	isNewCommit := false
+	if change.Commit != nil {
+		fields["commit"], l.commit = *change.Commit, *change.Commit
+		isNewCommit = w.showsCommit && l.commit > w.highestCommit
+		if isNewCommit || !w.showsCommit {
+			w.highestCommit = l.commit
+		}
+		w.showsCommit, w.hasCommitted = true, w.hasCommitted || isNewCommit
+	}
+	note("state", fields)
+	if w.haveEnded && w.showsCommit {
+		for _, entry := range l.log[:max(0, min(int64(len(l.log)), l.commit-l.first+1))] {
+			l.committedProbe = l.committedProbe || hasProbe(entry.Values)
+		}
+	}
+	w.planner.afterChange(s, change, isNewCommit)
+}
+
+func (w *world) applied(s *server, applied *protocol.Application) {
+	fields := object{"server": s.id, "life": s.lives}
+	if applied.IsRestore {
+		fields["restore"] = true
+	} else {
+		fields["value"] = orNull(applied.Values)
+	}
+	if applied.Index != nil {
+		fields["index"] = *applied.Index
+	}
+	note("applied", fields)
+	w.has[protocol.Applied] = true
+	if applied.Values != "" {
+		w.showsApplied, w.hasCommitted = true, true
+		s.life.appliedProbe = s.life.appliedProbe || hasProbe(applied.Values)
+		w.planner.afterApply(s, applied.Values)
+	}
+}
+
+func orNull(text string) any {
+	if text == "" {
+		return nil
+	}
+	return text
+}
+
+func hasProbe(values string) bool {
+	for value := range strings.SplitSeq(values, ",") {
+		if value >= protocol.Value(firstProbe) {
+			return true
+		}
+	}
+	return false
+}
+
+// observeMessage takes a decoded request or reply as it leaves.
+func (w *world) observeMessage(message messages.Message) {
+	w.hasDecoded = w.hasDecoded || message.Kind != messages.Other
+	if sender := w.server(message.From); message.Kind == messages.Append && !message.IsReply && sender.isUp() && sender.life.role == "" {
+		if !sender.life.seemsLeader {
+			w.planner.afterElection(sender)
+		}
+		sender.life.seemsLeader = true
+	}
+	w.planner.afterMessage(message)
+}

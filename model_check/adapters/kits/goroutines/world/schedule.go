@@ -1,0 +1,94 @@
+package main
+
+import (
+	"encoding/json"
+	"os"
+	"slices"
+	"time"
+
+	"raftref/goroutines/protocol"
+	"raftref/goroutines/scheduler"
+	"raftref/goroutines/steering"
+)
+
+// The kinds of faults. Package protocol has the kinds of the clients' calls.
+const (
+	partition = "partition" // cuts Servers off from all others
+	cut       = "cut"       // stops the packets from the first of Servers to the others
+	reset     = "reset"     // resets the connections between two Servers
+	kill      = "kill"
+	power     = "power"
+	freeze    = "freeze" // stops a process for a while
+	// These are the weather: each holds for the whole cluster, until it ends or the next replaces it.
+	delays    = "delays"
+	pauses    = "pauses"
+	slowDisk  = "slow-disk"
+	slowApply = "slow-apply"
+)
+
+// An item is a fault or a client's call. It includes its own end, so it needs no other item.
+type item struct {
+	At      time.Duration `json:"at"`
+	Kind    string        `json:"kind"`
+	Text    string        `json:"text"`
+	Servers []int         `json:"servers"`
+	Lasts   time.Duration `json:"lasts,omitempty"`
+
+	Key    string `json:"key,omitempty"`
+	Value  string `json:"value,omitempty"`
+	Member int    `json:"member,omitempty"`
+	// IsMutual makes a cut stop both directions.
+	IsMutual bool                    `json:"mutual,omitempty"`
+	Delays   *steering.MessageFaults `json:"delays,omitempty"`
+	Pauses   *scheduler.Pauses       `json:"pauses,omitempty"`
+	// Latency is that of a sync, or the longest for applying a command.
+	Latency time.Duration `json:"latency,omitempty"`
+
+	// IsSkipped tells that it had no effect, such as a call at a server that is down.
+	IsSkipped bool `json:"skipped,omitempty"`
+}
+
+// schedule carries an item out at its time, unless the faults have ended by then.
+func (w *world) schedule(it item) {
+	w.add(action{at: it.At, isItem: true, do: func() {
+		if w.haveEnded {
+			return
+		}
+		var do func()
+		if slices.ContainsFunc(it.Servers, func(id int) bool { return w.server(id) == nil }) {
+			it.Text = "the cluster has no " + serverNames(it.Servers)
+		} else if _, isCall := callTexts[it.Kind]; isCall {
+			it.Text, do = w.prepareCall(&it)
+		} else {
+			it.Text, do = w.prepareFault(&it)
+		}
+		it.IsSkipped, it.Servers = do == nil, append([]int{}, it.Servers...)
+		note("item", it)
+		if do != nil {
+			w.hasInjected = w.hasInjected || !slices.Contains([]string{protocol.Write, protocol.Propose, protocol.Read}, it.Kind)
+			do()
+		}
+	}})
+}
+
+// replay runs the phase with faults by the schedule in a file.
+func (w *world) replay(path string) {
+	var schedule struct {
+		End   time.Duration
+		Items []item
+	}
+	data, err := os.ReadFile(path)
+	if err == nil {
+		err = json.Unmarshal(data, &schedule)
+	}
+	if err != nil {
+		w.refuse("cannot read the schedule: %v", err)
+	}
+	for _, it := range schedule.Items {
+		w.schedule(it)
+	}
+	for now() < schedule.End {
+		w.runFor(min(w.unit, schedule.End-now()))
+		steering.Flush()
+	}
+}
