@@ -1,0 +1,113 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"syscall"
+	"time"
+	"unsafe"
+
+	"raftref/goroutines/disk"
+)
+
+func write(name, text string) { check(os.WriteFile(name, []byte(text), 0o600)) }
+
+func read(name string) {
+	data, err := os.ReadFile(name)
+	if os.IsNotExist(err) {
+		data, err = []byte("missing"), nil
+	}
+	say(string(must(data, err)))
+}
+
+var actions = map[string]func(arguments []string){
+	"read": func(a []string) { read(a[0]) },
+	"append": func(a []string) {
+		check(os.MkdirAll(filepath.Dir(a[0]), 0o700))
+		file, _ := openFile(a[0], os.O_APPEND)
+		must(file.WriteString("x"))
+		read(must(filepath.Abs(a[0])))
+	},
+	"clear": func(a []string) {
+		_, err := os.Stat(a[0])
+		say(fmt.Sprint(err == nil))
+		check(os.RemoveAll(filepath.Dir(a[0])))
+		check(os.Mkdir(filepath.Dir(a[0]), 0o700))
+		read(a[0])
+	},
+	"link": func(a []string) {
+		os.Symlink(a[0], "link") // which fails in the second life
+		say(must(os.Readlink("link")))
+		say(fmt.Sprint(os.WriteFile("link", nil, 0o600) == nil))
+	},
+	"tour":  tour,
+	"deep":  func([]string) { descend(3000) },
+	"print": func([]string) { say(fmt.Sprint(os.WriteFile("/dev/null", []byte("x"), 0))) },
+
+	"rewrite":  func(a []string) { write(a[0], string(must(os.ReadFile(a[0])))+"x") },
+	"update":   func(a []string) { os.OpenFile(a[0], os.O_RDWR, 0) },
+	"truncate": func(a []string) { os.Truncate(a[0], 0) },
+	"rename":   func(a []string) { os.Rename(a[0], "moved") },
+	"hardlink": func(a []string) { os.Link(a[0], "linked") },
+	"chmod":    func(a []string) { os.Chmod(a[0], 0) },
+	"fchmod":   func(a []string) { must(os.Open(a[0])).Chmod(0) },
+	"chtimes":  func(a []string) { os.Chtimes(a[0], time.Now(), time.Now()) },
+	"by proc": func(a []string) {
+		os.WriteFile(fmt.Sprint("/proc/self/fd/", must(os.Open(a[0])).Fd()), nil, 0)
+	},
+	"exec":   func(a []string) { exec.Command("/bin/rm", a[0]).Run() },
+	"socket": func([]string) { syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM, 0) },
+	"signal": func(a []string) { must(os.FindProcess(must(strconv.Atoi(a[0])))).Kill() },
+	"unseen": func(a []string) {
+		name := must(syscall.BytePtrFromString(a[0]))
+		_, _, errno := syscall.RawSyscall6(syscall.SYS_TRUNCATE, uintptr(unsafe.Pointer(name)), 0, 0, 0, 0, 0)
+		say(errno.Error())
+	},
+}
+
+// tour uses the common functions of package os, and says what it sees.
+func tour([]string) {
+	check(os.Chdir(disk.Dir))
+	check(os.RemoveAll("a"))
+	check(os.MkdirAll("a/old", 0o700))
+	for _, name := range []string{"m", "z", "b"} {
+		write("a/old/"+name, name)
+		time.Sleep(time.Hour)
+	}
+	root := must(os.OpenRoot("a/old"))
+	check(os.Rename("a/old", "a/new"))
+	must(io.Copy(must(root.Create("copy")), must(root.Open("z"))))
+	check(os.Symlink("../new/copy", "a/new/link"))
+	read("a/new/link")
+	say(fmt.Sprint(must(must(os.Open("a/new")).Readdirnames(0))))
+	say(must(os.Stat("a/new/b")).ModTime().Sub(must(os.Stat("a/new/m")).ModTime()).Round(time.Hour).String())
+	say(must(os.Getwd()) + " " + must(os.UserHomeDir()) + " " + must(os.MkdirTemp("", "")))
+	check(filepath.Walk(".", func(name string, info fs.FileInfo, err error) error {
+		say(fmt.Sprint(name, " ", info.ModTime().UnixNano()))
+		return err
+	}))
+}
+
+// descend makes calls with buffers on the stack at every depth, so that it moves during some.
+func descend(depth int) {
+	if depth == 0 {
+		return
+	}
+	var status syscall.Stat_t
+	data := [4]byte{1, 2, 3, byte(depth)}
+	number := must(syscall.Open("deep", syscall.O_CREAT|syscall.O_RDWR, 0o600))
+	check(syscall.SetNonblock(number, true))
+	must(syscall.Write(number, data[:]))
+	clear(data[:])
+	must(syscall.Pread(number, data[:], 0))
+	if check(syscall.Fstat(number, &status)); status.Size != 4 || data[3] != byte(depth) {
+		panic("a pointer into the stack has gone stale")
+	}
+	check(syscall.Close(number))
+	descend(depth - 1)
+}

@@ -1,0 +1,101 @@
+"""A server has private files, reads the real ones, and changes nothing outside."""
+
+import subprocess
+import sys
+
+import pytest
+
+from raft_ref.files import landlock
+from tests.integration.goroutine_files.programs import run
+
+
+@pytest.fixture
+def real(tmp_path):
+    """A file of the user's, which must stay as it is, and alone."""
+    (path := tmp_path / "data" / "real").parent.mkdir()
+    path.write_text("mine")
+    before = path.stat()
+    yield path
+    assert path.stat().st_ctime_ns == before.st_ctime_ns
+    assert path.read_text() == "mine"
+    assert sorted(tmp_path.rglob("*")) == [path.parent, path]
+
+
+@pytest.fixture
+def said(program, tmp_path):
+    def act(*arguments):
+        lives = run(program, tmp_path, "run", *arguments)
+        assert [(it["Ending"]["Kind"], it["Ending"]["Code"]) for it in lives] == [("exit", 0)] * 2
+        return [life["Said"] for life in lives]
+
+    return act
+
+
+def refusal(program, directory, *arguments):
+    ending = run(program, directory, "run", *arguments)[0]["Ending"]
+    assert ending["Kind"] == "refused"
+    assert any(frame["File"].endswith("program/actions.go") for frame in ending["Stack"])
+    return ending["Message"]
+
+
+def test_a_server_reads_real_files(said, real):
+    assert said("read", real) == said("read", "data/real") == [["mine"], ["mine"]]
+
+
+@pytest.mark.parametrize("path", ["new", "data/real", "{}/fixed/raft-1/log", "data/../a/b"])
+def test_a_written_path_is_private_starts_empty_and_outlasts_a_life(said, real, tmp_path, path):
+    assert said("append", path.format(tmp_path)) == [["x"], ["xx"]]
+
+
+def test_a_removed_path_is_gone_only_for_the_server(said, real):
+    assert said("clear", real) == [["true", "missing"], ["false", "missing"]]
+
+
+def test_a_link_does_not_lead_out(said, real):
+    assert said("link", real)[0] == [str(real), "false"]
+
+
+def test_names_times_and_order_repeat(said):
+    first = said("tour")
+    assert first[0][:3] == ["z", "[b copy link m z]", "2h0m0s"]
+    assert first[0][3].startswith("/raft-ref/data /raft-ref/home /raft-ref/tmp/")
+    assert said("tour") == first
+
+
+def test_a_call_survives_a_move_of_the_stack(said):
+    assert said("deep") == [None, None]
+
+
+def test_devices_stay_writable(said):
+    assert said("print")[0] == ["<nil>"]
+
+
+@pytest.mark.parametrize(
+    "action", ["rewrite", "update", "truncate", "rename", "hardlink", "chmod", "fchmod", "chtimes"]
+)
+def test_a_change_of_a_real_file_is_refused(program, tmp_path, real, action):
+    assert f"changes {real}, which exists outside" in refusal(program, tmp_path, action, real)
+
+
+@pytest.mark.parametrize(
+    ("action", "message"),
+    [
+        ("by proc", "changes /proc/self/fd/"),
+        ("exec", "starts the program /bin/rm"),
+        ("socket", "opens a real socket"),
+    ],
+)
+def test_other_ways_out_are_refused(program, tmp_path, real, action, message):
+    assert message in refusal(program, tmp_path, action, real)
+
+
+def test_a_signal_is_refused(program, tmp_path):
+    with subprocess.Popen([sys.executable, "-c", "input()"], stdin=subprocess.PIPE) as other:
+        assert "to another process" in refusal(program, tmp_path, "signal", other.pid)
+        other.communicate(b"\n")
+    assert other.returncode == 0
+
+
+@pytest.mark.skipif(landlock.version() < 3, reason="needs Landlock")
+def test_the_kernel_stops_what_the_hooks_do_not_see(said, real):
+    assert said("unseen", real)[0] == ["permission denied"]
