@@ -13,7 +13,7 @@ from pathlib import Path
 
 import click
 
-from model_check.adapters.kits import install_kits
+from model_check.adapters.kits import GOROUTINES, install_kits
 from model_check.adapters.skeletons import SKELETONS
 from model_check.cli.adapter_copy import copy_adapter
 from model_check.cli.options.profile import has_profile
@@ -44,6 +44,11 @@ from raft_ref.files.errors import InputError
     "DIR), or a plain skeleton, which also suits leases and followers that pull.",
 )
 @click.option(
+    "--threads",
+    is_flag=True,
+    help="In Go: run your Raft unchanged, with its goroutines, sockets and files.",
+)
+@click.option(
     "--workflow",
     is_flag=True,
     help="Also write a GitHub workflow for pull requests; in an existing project, only that.",
@@ -56,6 +61,7 @@ def new_command(
     lang: str | None,
     library: str | None,
     kit: bool | None,
+    threads: bool = False,
     workflow: bool,
     directory: Path | None,
 ) -> None:
@@ -66,6 +72,11 @@ def new_command(
 
     Exit codes: 0 it was written, 2 usage error.
     """
+    if threads and (lang != "go" or library or kit is False):
+        raise click.UsageError(
+            "--threads needs --lang go, and its kit. For threads in Python, subclass "
+            "raft_ref.aio.ThreadedServer; in other languages, record messages or traces"
+        )
     if library and not lang:
         if workflow or kit is not None:
             raise click.UsageError(
@@ -79,13 +90,19 @@ def new_command(
             f"give either --lang, with one of {', '.join(SKELETONS)}, or --library"
         )
     if kit and lang not in ON_KIT:
-        raise click.UsageError(f"only {' and '.join(ON_KIT)} have a kit: leave out --kit")
+        raise click.UsageError("only go and rust have a kit: leave out --kit")
     try:
         with usable(directory or DEFAULT_FOLDER):
             if directory is None and (project := _existing_project()):
                 _extend(project, lang, workflow=workflow)
             else:
-                _create(lang, directory, kit=kit, workflow=workflow)
+                _create(
+                    lang,
+                    directory,
+                    kit=True if threads else kit,
+                    threads=threads,
+                    workflow=workflow,
+                )
     except (TargetError, InputError) as error:
         raise click.ClickException(str(error)) from None
 
@@ -103,20 +120,27 @@ def _extend(project: Project, language: str, *, workflow: bool) -> None:
     _report(scaffold, [])
 
 
-def _create(language: str, directory: Path | None, *, kit: bool | None, workflow: bool) -> None:
+def _create(
+    language: str, directory: Path | None, *, kit: bool | None, threads: bool, workflow: bool
+) -> None:
     # Scripts that give DIR alone rely on the skeleton's files, its build, and the default depth.
     is_dir_alone = directory is not None and kit is None
     on_kit = language in ON_KIT and kit is not False and not is_dir_alone
     layout, own_file = choose_layout(directory), Path.cwd() / PROJECT_FILE
     profile = own_file if not is_dir_alone and has_profile(own_file) else None
+    chosen_kit = GOROUTINES if threads else language if on_kit else None
     scaffold = plan_project(
-        language, layout, on_kit=on_kit, is_quick=workflow or not is_dir_alone, profile=profile
+        language, layout, kit=chosen_kit, is_quick=workflow or not is_dir_alone, profile=profile
     )
     if workflow:
         add_workflow(scaffold, language, layout.project)
     scaffold.write()
     if on_kit:
         install_kits(layout.project)  # for the editor
+    if chosen_kit == "go":
+        scaffold.advice.append(
+            ("or", "if your Raft owns its goroutines, start over with --threads")
+        )
     elif is_dir_alone and language in ON_KIT:
         scaffold.advice.append(
             ("or", "with --kit, the adapter is short, and crashes come between writes")

@@ -24,7 +24,8 @@ _GENERATED = re.compile(
 )
 _PROTOCOL_FILE = "The adapter protocol of raft-ref"
 _ADAPTER = re.compile(
-    r'"raftref/kit|\bCluster\) \((?:\w+\.)?Adapter, error\)|\bEvent\) (?:\w+\.)?Outputs\b'
+    r'"raftref/(?:kit|goroutines)'
+    r"|\bCluster\) \((?:\w+\.)?Adapter, error\)|\bEvent\) (?:\w+\.)?Outputs\b"
     r"|\braft_ref_kit\b|\bResult<\((?:\w+::)?About\b|\bProtocol\.(?:serve|Server)\b"
     r"|\braft_ref(?:\.| import )(?:adapter|aio)\b"
 )

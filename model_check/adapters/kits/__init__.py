@@ -1,8 +1,11 @@
 """The kits for Go and Rust: libraries with the world around a Raft, for short adapters.
 
-A kit owns the disk, the apply thread, the clients and the shutdown of a server. It is assembled
-from its folder here and the protocol and simulation files of its language's skeleton. raft-ref
-writes it into an ignored folder of the user's project, where compilers and editors find it.
+raft-ref writes a kit into an ignored folder of the user's project, where compilers and editors find
+it. ``goroutines/`` runs a Go Raft unchanged, with its threads, sockets and files.
+
+A kit for a stepped Raft owns the disk, the apply thread, the clients and the shutdown of a server.
+It is assembled from its folder here and the protocol and simulation files of its language's
+skeleton.
 
 A library's call that acts like a timeout, such as forgetting the leader, cannot be one of
 ``Library.Calls``. The adapter makes that call in ``Timeout`` instead, when a setting says so.
@@ -11,37 +14,49 @@ A library's call that acts like a timeout, such as forgetting the leader, cannot
 from __future__ import annotations
 
 import os
+import re
+from collections.abc import Iterator
 from importlib.resources import files
+from importlib.resources.abc import Traversable
 from pathlib import Path
 
 from model_check.adapters.skeletons import skeleton_files
 
 KITS = Path(".raft-ref/kit")
 """The folder of the kits, relative to the project file."""
-MANIFESTS = {"go.mod": "go", "go.work": "go", "Cargo.toml": "rust"}
-"""The language of each file in which a project can depend on a kit."""
+GOROUTINES = "goroutines"
+"""The kit for a Go Raft with threads. Each kit for a stepped Raft has the name of its language."""
+MANIFESTS = {"go.mod": ("go", GOROUTINES), "go.work": ("go",), "Cargo.toml": ("rust",)}
+"""The kits on which a project can depend in each kind of file."""
 _WITHOUT_MANIFESTS = frozenset({"node_modules", "target", "vendor"})
 
 
-def kit_files(language: str) -> dict[str, str]:
+def kit_files(kit: str) -> dict[str, str]:
     """Return the text of each file of a kit, by its path."""
-    found = files(__name__).joinpath(language).iterdir()
-    texts = {each.name: each.read_text("utf-8") for each in found if each.is_file()}
-    for name, text in skeleton_files(language).items():
+    texts = dict(_texts_below(files(__name__).joinpath(kit)))
+    for name, text in skeleton_files(kit).items() if kit != GOROUTINES else ():
         if not name.startswith(("protocol.", "simulation")):
             continue
-        if language == "go":
+        if kit == "go":
             texts[f"protocol/{name}"] = text.replace("\npackage main\n", "\npackage protocol\n")
         else:
             texts[name] = text
     return texts
 
 
+def _texts_below(folder: Traversable, prefix: str = "") -> Iterator[tuple[str, str]]:
+    for each in folder.iterdir():
+        if each.is_file():
+            yield prefix + each.name, each.read_text("utf-8")
+        elif each.name not in _WITHOUT_MANIFESTS:
+            yield from _texts_below(each, f"{prefix}{each.name}/")
+
+
 def install_kits(project: Path) -> None:
     """Write or update the kits on which a manifest below the directory ``project`` depends."""
-    for language in sorted(_used_kits(project)):
+    for kit in sorted({kit for _, kit in kit_dependencies(project)}):
         update_file(project / KITS.parent / ".gitignore", "*\n")
-        folder, texts = project / KITS / language, kit_files(language)
+        folder, texts = project / KITS / kit, kit_files(kit)
         for name, text in texts.items():
             update_file(folder / name, text)
         # Go would compile a file that only an earlier version of the kit had.
@@ -50,16 +65,15 @@ def install_kits(project: Path) -> None:
                 path.unlink(missing_ok=True)
 
 
-def _used_kits(project: Path) -> set[str]:
-    """Return the languages whose kit a manifest names."""
-    used = set()
+def kit_dependencies(project: Path) -> Iterator[tuple[Path, str]]:
+    """Yield each manifest below the directory ``project`` that names a kit, with that kit."""
     for directory, folders, names in os.walk(project):
-        folders[:] = [each for each in folders if each[0] != "." and each not in _WITHOUT_MANIFESTS]
-        for name in MANIFESTS.keys() & names:
-            path, kit = Path(directory, name), (KITS / MANIFESTS[name]).as_posix()
-            if path.is_file() and kit.encode() in path.read_bytes():
-                used.add(MANIFESTS[name])
-    return used
+        folders[:] = sorted(it for it in folders if it[0] != "." and it not in _WITHOUT_MANIFESTS)
+        for name in sorted(MANIFESTS.keys() & names):
+            path = Path(directory, name)
+            text = path.read_text("latin-1") if path.is_file() else ""
+            named = re.findall(rf"{re.escape(KITS.as_posix())}/(\w+)", text)
+            yield from ((path, kit) for kit in MANIFESTS[name] if kit in named)
 
 
 def update_file(path: Path, text: str) -> None:

@@ -19,7 +19,9 @@ from model_check.targets.projects.adapter_files import project_tree
 from model_check.targets.projects.base import built_base, choose_project_base
 from model_check.targets.projects.build import build_project
 from model_check.targets.projects.file import Project
+from model_check.targets.projects.go_modules import own_module
 from model_check.targets.projects.probed import language_of, probed_project, sources_in
+from model_check.targets.projects.threads import start_failure
 from model_check.targets.session import BuildSession
 from model_check.targets.target import Target
 from raft_ref.files.text import abridged
@@ -37,6 +39,9 @@ def load_project(project: Project, file_options: Collection[str] = ()) -> Target
         description=project.table.adapter or "",
         # A flag may have overruled the file's profile.
         implied_profile=None if project.table.profile else PAPER.name,
+        has_threads=bool(project.table.threads),
+        package=own_module(project) if project.table.threads else "",
+        quick_share=project.table.quick_share,
         has_sources=True,
         builds_to_probe=bool(project.table.build),
         known_bugs_file=project.known_bugs_file,
@@ -74,9 +79,12 @@ class _ProjectTarget(Target):
     def release(self, version: str, settings: Adapter, session: BuildSession) -> tuple[str, ...]:
         def build() -> tuple[str, ...]:
             base = choose_project_base(version, self.project)
-            return built_base(base, partial(answers_init, settings), session.say, "known").command
+            return built_base(base, partial(self._starts, settings), session.say, "known").command
 
         return session.once((self, "release", version), version, build)
+
+    def _starts(self, settings: Adapter, command: tuple[str, ...]) -> bool:
+        return not start_failure(command) if self.has_threads else answers_init(settings, command)
 
     def _chosen_base(self, text: str, settings: Adapter, session: BuildSession) -> ChosenBase:
         base = choose_project_base(text, self.project)
@@ -87,7 +95,9 @@ class _ProjectTarget(Target):
 
         def build() -> BuiltBase:
             with session.building(f"the base, {base.name}"):
-                copy = built_base(base, partial(answers_init, settings), session.say)
+                copy = built_base(base, partial(self._starts, settings), session.say)
+            if self.has_threads and (failure := start_failure(copy.command)):
+                raise TargetError(f"its adapter does not start: {failure}")
             return BuiltBase(
                 name=base.name,
                 command=copy.command,

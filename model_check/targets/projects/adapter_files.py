@@ -18,7 +18,7 @@ from model_check.targets.projects.file import Project
 from model_check.targets.projects.omissions import Omissions, from_root, is_build_file, matches
 
 _SPEAKS_PROTOCOL = re.compile(
-    rb"""["']unobservable\b|raft_ref\.(?:adapter|aio)|raftref/kit|raft[_-]ref[_-]kit"""
+    rb"""["']unobservable\b|raft_ref\.(?:adapter|aio)|raftref/(?:kit|goroutines)|raft[_-]ref[_-]kit"""
 )
 _ADAPTER_NAME = re.compile(r"(?i)adapter|raft[_-]?(ref|check)")
 _PROTOCOL_FILE = re.compile(r"(?i)(protocol|simulation\w*)\.(go|rs|java)")

@@ -122,7 +122,9 @@ def _own_project(project: Project, tree: Tree, today: Tree, name: str) -> Projec
         except TargetError as error:
             problem = str(error).replace(os.path.relpath(copy), path)
             raise TargetError(f"in the base, {name}: {problem}") from None
-    return Project(project.root / path, own.table) if own and own.table.adapter else None
+    # A stepped adapter cannot be compared with an adapter with threads.
+    is_alike = own and own.table.adapter and bool(own.table.threads) == bool(project.table.threads)
+    return Project(project.root / path, own.table) if own and is_alike else None
 
 
 def built_base(

@@ -14,6 +14,7 @@ from model_check.targets.git import outside_hooks
 from model_check.targets.processes import run_tool
 from model_check.targets.projects.file import Project, as_argument
 from model_check.targets.projects.go_modules import lend_vendored_modules
+from model_check.targets.projects.threads import build_world, refuse_cgo, threaded_environment
 from raft_ref.files.text import abridged, printable
 
 _SHOWN_LINES = 40
@@ -28,15 +29,30 @@ def build_project(
     Raises:
         TargetError: if it fails, or leaves no adapter.
     """
-    build, program = project.table.build, project.program
+    build, has_threads = project.table.build, project.table.threads
     environment = {**outside_hooks(), **dict(project.environment)}
     try:
         install_kits(project.directory)
-        lend_vendored_modules(project)
+        vendored = lend_vendored_modules(project)
+        if build and has_threads:
+            environment = threaded_environment(project, environment, vendored)
     except OSError as error:
         raise TargetError(f"cannot write {error.filename}: {error.strerror}") from None
     if build:
-        _run_build(project, build, environment, say, confinement)
+        try:
+            _run_build(project, build, environment, say, confinement)
+        except TargetError:
+            if has_threads:  # the compiler would only name what the C code defines
+                refuse_cgo(project, environment)
+            raise
+    _require_program(project, environment)
+    if build and has_threads:
+        refuse_cgo(project, environment)
+        build_world(project, environment)
+
+
+def _require_program(project: Project, environment: Mapping[str, str]) -> None:
+    build, program = project.table.build, project.program
     if program is None:
         return
     path = os.path.join(project.directory, program) if "/" in program else program

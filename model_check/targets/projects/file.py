@@ -17,6 +17,7 @@ from typing import Annotated, Any, Literal
 
 import msgspec
 
+from model_check.adapters.kits import KITS
 from model_check.targets.errors import TargetError
 from model_check.targets.git import repository_root
 from model_check.targets.protocol_code import ProtocolCode
@@ -25,6 +26,8 @@ from raft_ref.files.errors import InputError
 from spec.monitor.profiles import PROFILE_KEYS, PROJECT_TABLE
 
 PROJECT_FILE = "raft-ref.toml"
+WORLD = KITS.parent / "world"
+"""The program that simulates the world around a Raft with threads, relative to the project file."""
 
 _Text = Annotated[str, msgspec.Meta(pattern=r"^\s*[^\s\0][^\0]*$")]
 _NEEDS = {
@@ -34,7 +37,9 @@ _NEEDS = {
     "known_bugs": "adapter",
     "language": "adapter",
     "protocol_code": "adapter",
+    "quick_share": "adapter",
     "source": "library",
+    "threads": "adapter",
 }
 """For each key that means nothing alone: the key that it needs."""
 _EXAMPLES = {
@@ -44,6 +49,9 @@ _EXAMPLES = {
     "exclude": '["assets", "*.iso"]',
     "language": '"python", "go", "rust" or "java"',
     "protocol_code": '{without_files = ["net/*"], without_functions = ["*.Describe"]}',
+    "main_files": '["cmd/server/*.go"]',
+    "quick_share": "0.25",
+    "threads": "true",
     "depth": '"quick"',
     "loss": "false",
     "options": '{NAME = "VALUE"}',
@@ -58,11 +66,14 @@ class ConformTable(msgspec.Struct, frozen=True, kw_only=True):
 
     build: _Text | None = None
     adapter: _Text | None = None
+    threads: bool | None = None
+    main_files: tuple[_Text, ...] | None = None
     adapter_files: tuple[_Text, ...] | None = None
     exclude: tuple[_Text, ...] | None = None
     known_bugs: _Text | None = None
     language: Literal["python", "go", "rust", "java"] | None = None
     protocol_code: ProtocolCode | None = None
+    quick_share: Annotated[float, msgspec.Meta(gt=0, le=1)] | None = None
     library: _Text | None = None
     source: _Text | None = None
     against: _Text | None = None
@@ -114,10 +125,14 @@ class Project:
 
     @property
     def command(self) -> tuple[str, ...]:
-        """The command that starts the adapter, from any directory."""
+        """The command that starts the adapter, from any directory. With threads, it makes a run of
+        a cluster: `WORLD` starts the adapter for each server, in that server's directory."""
         text = as_argument(self.table.adapter or "")
         words = text.split() if self.program else ["sh", "-c", text]
         variables = ["env", *map("=".join, self.environment)] if self.environment else []
+        if self.table.threads:
+            program = str(self.directory / words[0]) if "/" in words[0] else words[0]
+            words = [str(self.directory / WORLD), "--", program, *words[1:]]
         shell = "/bin/sh", "-c", 'cd "$0" && exec "$@"', str(self.directory)
         return *self.launcher, *variables, *shell, *words
 
@@ -233,7 +248,25 @@ def _validated(table: dict[str, Any], path: Path) -> ConformTable:
         shlex.split(table.get("adapter", ""), comments=True)
     except ValueError as error:
         raise _error(path, "adapter", f"adapter is no command ({error})", "correct it") from None
+    if table.get("threads"):
+        _require_fit_for_threads(table, path)
+    elif "main_files" in table:
+        raise _error(
+            path, "main_files", "main_files needs threads = true", "set that, or delete it"
+        )
     return msgspec.convert(table, ConformTable)
+
+
+def _require_fit_for_threads(table: dict[str, Any], path: Path) -> None:
+    if "build" not in table:
+        remedy = 'add a key such as build = "cd raft-check && go build -o adapter ."'
+        raise _error(path, "threads", "raft-ref must build an adapter with threads itself", remedy)
+    if not _PLAIN_COMMAND.fullmatch(table["adapter"].strip()):
+        remedy = "name the program that build writes, with plain arguments if it needs any"
+        raise _error(path, "adapter", "an adapter with threads cannot start by a shell", remedy)
+    if table.get("language", "go") != "go":
+        remedy = "in Python, delete threads: the adapter's class says whether the Raft has threads"
+        raise _error(path, "threads", "threads is for a Raft in Go", remedy)
 
 
 def _require_known(path: Path, key: str, known: tuple[str, ...], place: str) -> None:

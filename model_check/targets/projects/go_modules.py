@@ -14,8 +14,8 @@ import re
 from collections.abc import Iterator
 from pathlib import Path
 
-from model_check.adapters.kits import KITS, update_file
-from model_check.targets.checkout import directories
+from model_check.adapters.kits import GOROUTINES, KITS, kit_dependencies, update_file
+from model_check.targets.go import Go
 from model_check.targets.projects.file import Project
 from raft_ref.files.documents import read_text
 
@@ -46,22 +46,48 @@ def vendor_folder(folder: Path, root: Path) -> Path | None:
     return next((it / "vendor" for it in homes if (it / "vendor/modules.txt").is_file()), None)
 
 
-def lend_vendored_modules(project: Project) -> None:
-    """Write the files of `VENDORED`, if the project's build names them.
+def adapter_manifest(project: Project) -> Path | None:
+    """Return the ``go.mod`` of the project's adapter, which depends on the kit for its kind."""
+    wanted = GOROUTINES if project.table.threads else "go"
+    found = kit_dependencies(project.directory)
+    manifests = [path for path, kit in found if (path.name, kit) == ("go.mod", wanted)]
+    program = project.directory / (project.program or "")
+    return max(manifests, key=lambda path: path.parent == program.parent, default=None)
+
+
+def own_module(project: Project) -> str:
+    """Return the path of the nearest module around the adapter's own; without any, ``main``."""
+    manifest = adapter_manifest(project)
+    folders = (
+        (it for it in manifest.parent.parents if it.is_relative_to(project.root))
+        if manifest
+        else ()
+    )
+    return next(filter(None, map(Go.package_in, folders)), "main")
+
+
+def lend_vendored_modules(project: Project) -> dict[str, str]:
+    """Write the files of `VENDORED`, if the project's build names them, and return the overlay.
 
     Raises:
         OSError: if a file cannot be read or written.
     """
-    if VENDORED.as_posix() not in (project.table.build or ""):
-        return
-    manifests = (folder / "go.mod" for folder in directories(project.directory))
-    for path in filter(Path.is_file, manifests):
-        if KITS.as_posix().encode() in path.read_bytes():
-            _write(path, vendor_folder(path.parent, project.root), project.directory / VENDORED)
-            return
+    if VENDORED.as_posix() in (project.table.build or "") and (path := adapter_manifest(project)):
+        return _write(path, vendor_folder(path.parent, project.root), project.directory / VENDORED)
+    return {}
 
 
-def _write(manifest: Path, vendor: Path | None, target: Path) -> None:
+def go_version(manifest: str) -> str:
+    """Return the version of Go for which a go.mod or a go.work is written."""
+    return next(directives(manifest, "go"), [DEFAULT_GO])[0]
+
+
+def version_numbers(version: str) -> list[int]:
+    """Return the numbers by which versions of Go are ordered."""
+    return [*map(int, re.findall(r"\d+", version))]
+
+
+def _write(manifest: Path, vendor: Path | None, target: Path) -> dict[str, str]:
     text, overlay = read_text(manifest), {}
     replaced = [*directives(text, "replace")]
     required = {words[0]: words[-1] for words in directives(text, "require")}
@@ -90,6 +116,7 @@ def _write(manifest: Path, vendor: Path | None, target: Path) -> None:
     update_file(target / "overlay.json", json.dumps({"Replace": overlay}))
     if os.path.isfile(sums := manifest.with_name("go.sum")):
         update_file(target / "go.sum", read_text(sums))
+    return overlay
 
 
 def _quoted(word: str) -> str:

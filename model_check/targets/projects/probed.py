@@ -42,6 +42,7 @@ from model_check.targets.projects.file import PROJECT_FILE, Project
 from model_check.targets.projects.omissions import Omissions
 from model_check.targets.projects.probed_build import ProbedProject
 from model_check.targets.projects.protocol_code import SUFFIXES
+from model_check.targets.projects.threads import start_failure
 from model_check.targets.protocol_code import handwritten, is_adapter
 from raft_ref.entry import CLASS_ADAPTER
 from raft_ref.files.packages import is_installed
@@ -115,7 +116,7 @@ def probed_project(
             built = ProbedProject(
                 language=language, command=copy.command, table=table, root=project.root
             )
-            _require_hits(adapter, built, scratch / "first hits")
+            _require_hits(project, adapter, built, scratch / "first hits")
             return built
 
         probed = with_dependencies_if_needed(project, edited, attempt, say)
@@ -215,11 +216,15 @@ def _crate_roots(tree: Tree, sources: Collection[str]) -> set[str]:
     }
 
 
-def _require_hits(adapter: Adapter, probed: ProbedProject, hits: Path) -> None:
+def _require_hits(project: Project, adapter: Adapter, probed: ProbedProject, hits: Path) -> None:
     """Raise `TargetError` unless the ``probed`` command starts a program that has the probes."""
     remedy = f"in {PROJECT_FILE}, build must compile the program that adapter starts"
     hits.write_bytes(bytes(len(probed.table.probes) or 1))
-    _start(adapter, ("env", f"{VARIABLE}={hits}", *probed.command), remedy)
+    command = "env", f"{VARIABLE}={hits}", *probed.command
+    if not project.table.threads:
+        _start(adapter, command, remedy)
+    elif failure := start_failure(command):
+        raise TargetError(f"the adapter does not start with probes ({failure}): {remedy}")
     if not any(hits.read_bytes()):
         raise TargetError(f"the adapter was not rebuilt with probes: {remedy}")
 

@@ -13,13 +13,15 @@ import shlex
 from collections.abc import Iterator
 from pathlib import Path
 
-from model_check.adapters.kits import KITS, kit_files
+from model_check.adapters.kits import GOROUTINES, KITS, kit_files
 from model_check.targets.errors import TargetError
+from model_check.targets.go_overlay import SUPPORTED
 from model_check.targets.projects.go_modules import (
-    DEFAULT_GO,
     VENDORED,
     directives,
+    go_version,
     vendor_folder,
+    version_numbers,
 )
 from model_check.targets.projects.scaffold.files import Scaffold, quoted, render
 from model_check.targets.projects.scaffold.layout import Layout, relative
@@ -29,8 +31,8 @@ _SKELETON_VERSION = "1.19"
 _COMMENT = re.compile(r"(?s)/\*.*?\*/|//[^\n]*")
 
 
-def on_kit(layout: Layout) -> Scaffold:
-    """Return the adapter's module, and a test in the user's module."""
+def on_kit(layout: Layout, kit: str = "go") -> Scaffold:
+    """Return the module of an adapter on this ``kit``, and a test in the user's module."""
     # `own` and `work` have the nearest go.mod and go.work, or are empty.
     folder, own, work = layout.folder, layout.above("go.mod")[:1], layout.above("go.work")[:1]
     used = [
@@ -40,12 +42,16 @@ def on_kit(layout: Layout) -> Scaffold:
     ]
     modules = {_module_path(file): file.parent for file in (*own, *used) if file.is_file()}
     manifests = [*(home / "go.mod" for home in modules.values()), *work]
-    versions = map(_go_version, [kit_files("go")["go.mod"], *map(read_text, manifests)])
-    version = max(versions, key=_numbers)
+    kit_manifest = kit_files(kit)["go.mod"]
+    versions = [*map(go_version, [kit_manifest, *map(read_text, manifests)])]
+    version = max(versions, key=version_numbers)
+    # The version of the main module decides how timers, HTTP routes and more behave.
+    is_older = kit == GOROUTINES and own and versions[1] != version
+    behaviour = ".".join(map(str, version_numbers(versions[1])[:2])) if is_older else ""
     # Go opens internal packages by the importer's path, whatever its module.
     name = "/".join([*[*modules][:1], re.sub(r"(?a)\W+", "-", folder.name).strip("-") or "adapter"])
     home = own[0].parent if own else folder
-    modules["raftref/kit"] = layout.project / KITS / "go"
+    modules[next(directives(kit_manifest, "module"))[0]] = layout.project / KITS / kit
     replaced = {
         old: new
         for file in manifests
@@ -54,15 +60,21 @@ def on_kit(layout: Layout) -> Scaffold:
     }
     replaced |= {module: _local(path, folder) for module, path in modules.items()}
     required = {module: _first_version(module) for module in modules}
+    vendor_flags = _vendor_flags(layout, kit)
     scaffold = Scaffold(
-        files={folder / file: render(f"go/{file}") for file in ("adapter.go", "example.go")},
-        needs=f"Go {version}",
+        files={folder / file: render(f"{kit}/{file}") for file in ("adapter.go", "example.go")},
+        needs=f"Go {SUPPORTED if kit == GOROUTINES else version}",
         # With -mod=mod, go.mod and go.sum follow the library's dependencies in every revision.
-        build=f"GOWORK=off go build -mod=mod {_vendor_flags(layout)}-buildvcs=false -o adapter .",
+        build=f"GOWORK=off go build -mod=mod {vendor_flags}-buildvcs=false -o adapter .",
         run="./adapter",
     )
     scaffold.files[folder / "go.mod"] = render(
-        "go/go.mod.jinja", name=name, version=version, required=required, replaced=replaced
+        "go/go.mod.jinja",
+        name=name,
+        version=version,
+        behaviour=behaviour,
+        required=required,
+        replaced=replaced,
     )
     if (home / "go.sum").is_file():
         scaffold.files[folder / "go.sum"] = read_text(home / "go.sum")
@@ -70,18 +82,20 @@ def on_kit(layout: Layout) -> Scaffold:
     return scaffold
 
 
-def _vendor_flags(layout: Layout) -> str:
+def _vendor_flags(layout: Layout, kit: str) -> str:
     """Return the flags with which the adapter gets the modules that the user has vendored."""
     if vendor_folder(layout.folder, layout.checkout) is None:
         return ""
     files = shlex.quote(relative(layout.project / VENDORED, layout.folder))
-    return f"-modfile={files}/go.mod -overlay={files}/overlay.json "
+    # Go takes one overlay, so the overlay for threads includes that of the vendored modules.
+    overlay = "" if kit == GOROUTINES else f"-overlay={files}/overlay.json "
+    return f"-modfile={files}/go.mod {overlay}"
 
 
 def complete_skeleton(scaffold: Scaffold, layout: Layout) -> None:
     """Add a test to the plain skeleton, and let it compile in a module for an older Go."""
     for manifest in layout.above("go.mod")[:1]:
-        if _numbers(_go_version(read_text(manifest))) < _numbers(_SKELETON_VERSION):
+        if version_numbers(go_version(read_text(manifest))) < version_numbers(_SKELETON_VERSION):
             constraint = f"//go:build go{_SKELETON_VERSION}\n\n"  # sets a file's language version
             scaffold.files = {path: constraint + text for path, text in scaffold.files.items()}
     _add_test(scaffold, layout, layout.folder)
@@ -112,14 +126,6 @@ def _module_path(manifest: Path) -> str:
     for words in directives(read_text(manifest), "module"):
         return words[0]
     raise TargetError(f"{relative(manifest)} names no module: add the line `module PATH`")
-
-
-def _go_version(manifest: str) -> str:
-    return next(directives(manifest, "go"), [DEFAULT_GO])[0]
-
-
-def _numbers(version: str) -> list[int]:
-    return [*map(int, re.findall(r"\d+", version))]
 
 
 def _first_version(module: str) -> str:

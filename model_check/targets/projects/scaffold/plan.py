@@ -4,29 +4,38 @@ from __future__ import annotations
 
 import os
 import shlex
+from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 
+from model_check.adapters.kits import GOROUTINES
 from model_check.adapters.skeletons import SKELETONS, skeleton_files
 from model_check.targets.projects.file import PROJECT_FILE
 from model_check.targets.projects.scaffold import go, rust
 from model_check.targets.projects.scaffold.files import Scaffold, quoted, render
 from model_check.targets.projects.scaffold.layout import Layout, relative
 
-ON_KIT = {"go": go.on_kit, "rust": rust.on_kit}
-"""The languages that have a kit."""
+ON_KIT: dict[str, Callable[[Layout], Scaffold]] = {
+    "go": go.on_kit,
+    "rust": rust.on_kit,
+    GOROUTINES: partial(go.on_kit, kit=GOROUTINES),
+}
+"""For each kit, the function that returns an adapter on it."""
 
 
 def plan_project(
-    language: str, layout: Layout, *, on_kit: bool, is_quick: bool, profile: Path | None
+    language: str, layout: Layout, *, kit: str | None, is_quick: bool, profile: Path | None
 ) -> Scaffold:
-    """Return the files of a project, which uses the user's ``profile`` if there is one.
+    """Return the files of a project, which uses a ``kit`` and the user's ``profile`` if given.
 
     Raises:
         TargetError, InputError: if a manifest of the user is not valid.
     """
     folder, file = layout.folder, layout.project / PROJECT_FILE
-    scaffold = ON_KIT[language](layout) if on_kit else _on_skeleton(language, layout)
-    keys = _commands(scaffold, language, layout)
+    scaffold = ON_KIT[kit](layout) if kit else _on_skeleton(language, layout)
+    keys: dict[str, str | bool] = {**_commands(scaffold, language, layout)}
+    if kit == GOROUTINES:
+        keys["threads"] = True
     if os.path.lexists(file):
         lines = " and ".join(f"{key} = {quoted(value)}" for key, value in keys.items())
         scaffold.advice.append(("edit", f"{relative(file)}: under [conform], set {lines}"))
@@ -44,7 +53,7 @@ def plan_project(
     elif outputs:
         scaffold.files[ignore] = "".join(f"{pattern}\n" for pattern in outputs)
     sources = {path.stem.lower(): path for path in scaffold.files if path.parent == folder}
-    ending = f"and delete {sources['example'].name}" if on_kit else "in place of the example"
+    ending = f"and delete {sources['example'].name}" if kit else "in place of the example"
     scaffold.advice.append(("next", f"call your Raft in {relative(sources['adapter'])}, {ending}"))
     return scaffold
 
